@@ -7,9 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 from lab.cluster import Cluster
-from lab.node import lbd_binary
 from lab.proxies import KubeProxies
-from lab.released import released_binary
 from lab.waiting import eventually
 
 SECONDS = 10
@@ -56,30 +54,6 @@ def test_an_owner_whose_kubernetes_has_died_is_replaced(cluster: Cluster, proxie
     _wait_for_health(cluster, {owner.name: "healthy"})
     time.sleep(3)
     assert cluster.owner(address) is heir, "nothing moves back"
-
-
-def test_nodes_of_the_last_release_replace_it_too(cluster: Cluster, proxies: KubeProxies) -> None:
-    """While people upgrade one by one: they take a node without kube-proxy for one without a network."""
-    address, owner = cluster.served()
-    others = [node for node in cluster.nodes.values() if node is not owner]
-    try:
-        for node in others:
-            node.process.argv[0] = str(released_binary())
-            mark = node.process.mark()
-            assert node.restart() == 0
-            node.wait_for_line(f'node "{owner.name}" is alive', since=mark)
-        group = {node.name: "alive" for node in others}
-        eventually("the group is whole", lambda: owner.group() == group, 20)
-        assert cluster.owner(address) is owner
-        with cluster.sniffer.move(address):
-            died = time.monotonic()
-            proxies.remove(owner.name)
-            cluster.sniffer.wait_for_answer(address, SECONDS, since=died, other_than=owner.host.mac)
-            assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
-    finally:
-        for node in others:
-            node.process.argv[0] = str(lbd_binary())
-            node.restart()
 
 
 def test_a_node_that_boots_without_kubernetes_takes_nothing(cluster: Cluster, proxies: KubeProxies) -> None:

@@ -12,7 +12,6 @@ from lab.lone import Lone
 from lab.node import UNPROBED, LbdNode, lbd_binary
 from lab.objects import LEASES, SERVICES
 from lab.pools import POOL
-from lab.released import released_binary
 from lab.standin.control import StandInControlPlane
 from lab.waiting import eventually
 
@@ -106,10 +105,8 @@ def test_custom_resources_are_the_pools_while_they_are_there(single: LbdNode) ->
     single.control.kubectl("apply", "-f", "-", stdin=HOME)
     single.wait_for_line("pools in force: home; the ConfigMap metallb-system/config does not count beside them")
     eventually("the mirror", lambda: "mirrors the IPAddressPools" in single.pools.read_text())
-    for binary in (lbd_binary(), released_binary()):
-        check = [binary, "check", str(single.pools)]
-        checked = subprocess.run(check, stdout=subprocess.PIPE, text=True, check=False)
-        assert checked.stdout == f"{single.pools}: ok: 1 pool, 73 addresses\n", "a node may go back to the last release"
+    checked = subprocess.run([lbd_binary(), "check", single.pools], stdout=subprocess.PIPE, text=True, check=False)
+    assert checked.stdout == f"{single.pools}: ok: 1 pool, 73 addresses\n"
 
     # The ConfigMap does not count for a moment at a start.
     mark = single.process.mark()

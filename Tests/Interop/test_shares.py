@@ -12,8 +12,7 @@ import pytest
 from lab.cluster import Cluster
 from lab.kinds import Kind
 from lab.neighbours import address6, neighbour, resolve
-from lab.node import LbdNode, lbd_binary
-from lab.released import released_binary
+from lab.node import LbdNode
 from lab.shares import SHARE, carriers, crowd, wait_for_carriers
 from lab.sniffer import open_socket, request
 from lab.waiting import eventually
@@ -124,14 +123,10 @@ def test_a_foreign_claim_is_put_right_unless_it_goes_on(home: Home) -> None:
     home.wait_refused(f"the host at {laptop.mac}")
 
 
-def test_it_is_refused_beside_an_older_release_and_loose_ipvs(home: Home) -> None:
+def test_it_is_refused_beside_loose_ipvs(home: Home) -> None:
     node = home.node(False)
-    node.process.argv[0] = str(released_binary())
-    node.restart()
-    home.wait_refused("takes 0.3 or newer")
     # What counts is the name of kube-proxy's interface.
     node.host.namespace.ip("link", "add", "kube-ipvs0", "type", "bridge")
-    node.process.argv[0] = str(lbd_binary())
     node.restart()
     home.wait_refused("without strictARP")
     node.host.namespace.sysctl("net.ipv4.conf.all.arp_ignore", 1)

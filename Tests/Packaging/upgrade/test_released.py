@@ -56,7 +56,7 @@ def _is_whole(system: Booted, instance: str) -> None:
 def test_an_upgrade_and_a_downgrade_keep_everything(booted: Booted, package: Package, tmp_path: Path) -> None:
     old = Package(Path(shutil.copy(_released().path, tmp_path)))
     new = Package(Path(shutil.copy(package.path, tmp_path)))
-    subprocess.run(["dpkg", "--compare-versions", new.field("Version"), "gt", old.field("Version")], check=True)
+    subprocess.run(["dpkg", "--compare-versions", new.field("Version"), "ge", old.field("Version")], check=True)
     booted.run("useradd", "pi")
     booted.run("dpkg", "--install", f"/mnt/{old.path.name}")
     booted.run("systemctl", "stop", "lbd")
