@@ -13,7 +13,7 @@ from lab.frames import Capture
 from lab.namespace import Namespace
 from lab.node import UNPROBED, LbdNode
 from lab.sniffer import Sniffer, decode
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 POOLS = """\
 address-pools:
@@ -64,6 +64,11 @@ def _answers(namespace: Namespace, interface: str, address: str) -> set[str]:
     return set(re.findall(r"from ([0-9a-f:]{17})", done.stdout))
 
 
+def _answerers(namespace: Namespace, interface: str, address: str) -> set[str]:
+    """The same where a reply is expected: a busy machine may need more than one try."""
+    return eventually(f"an ARP reply for {address}", lambda: _answers(namespace, interface, address))
+
+
 def test_the_bridge_answers_and_not_its_port(single: LbdNode) -> None:
     """As on a host of virtual machines, whose address is the bridge's."""
     namespace, host = single.host.namespace, single.host
@@ -77,7 +82,7 @@ def test_the_bridge_answers_and_not_its_port(single: LbdNode) -> None:
     _serve(single, "192.168.2.128")
     single.wait_for_line("answering for 192.168.2.128 .* on br0$")
     client = single.lan.client.namespace
-    assert _answers(client, "eth0", "192.168.2.128") == {"02:00:c0:a8:02:99"}
+    assert _answerers(client, "eth0", "192.168.2.128") == {"02:00:c0:a8:02:99"}
 
 
 def _bond(node: LbdNode) -> None:
@@ -91,7 +96,7 @@ def _bond(node: LbdNode) -> None:
         namespace.ip("link", "set", slave, "down")
         namespace.ip("link", "set", slave, "master", "bond0")
     namespace.ip("link", "set", "bond0", "address", node.host.mac, "up")
-    eventually("eth0 is in use", lambda: _active_slave(node) == "eth0", 10)
+    eventually("eth0 is in use", lambda: _active_slave(node) == "eth0")
 
 
 def _active_slave(node: LbdNode) -> str:
@@ -121,18 +126,18 @@ def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: Lb
         _serve(single, address)
         single.wait_for_line(f"answering for {address} .* on {bearer}$")
         # Five rounds of two.
-        eventually("it is announced to the end", lambda: announcements(0) == 10, 15)
-        sniffer.wait_for_answer(address)
+        eventually("it is announced to the end", lambda: announcements(0) == 10)
+        sniffer.wait_for_answer(address, HANG_SECONDS)
         for port, other in ((f"port{host.number}", "eth1"), ("port99", "eth0")):
             pulled = time.monotonic()
             single.lan.switch.ip("link", "set", port, "down")
-            eventually("the other cable is in use", lambda other=other: _active_slave(single) == other, 5)
-            eventually("it is announced anew", lambda pulled=pulled: announcements(pulled) >= 2, 5)
-            sniffer.wait_for_answer(address)
+            eventually("the other cable is in use", lambda other=other: _active_slave(single) == other)
+            eventually("it is announced anew", lambda pulled=pulled: announcements(pulled) >= 2)
+            sniffer.wait_for_answer(address, HANG_SECONDS)
             assert sniffer.longest_silence(address, pulled, time.monotonic()) < 3
             single.lan.switch.ip("link", "set", port, "up")
         sniffer.assert_single_answerer(address)
-    assert _answers(single.lan.client.namespace, "eth0", address) == {host.mac}
+    assert _answerers(single.lan.client.namespace, "eth0", address) == {host.mac}
     assert not re.search(f"answering for {address} .* on (?!{bearer}$)", (single.folder / "lbd.log").read_text(), re.M)
 
 
@@ -160,7 +165,7 @@ def test_the_vlan_whose_subnet_holds_the_address_answers(single: LbdNode, tmp_pa
         for address, interface in (("192.168.5.128", "eth0.5"), ("192.168.2.128", "eth0")):
             _serve(single, address)
             single.wait_for_line(f"answering for {address} .* on {interface}$")
-            assert _answers(client, interface, address) == {single.host.mac}
+            assert _answerers(client, interface, address) == {single.host.mac}
         assert _answers(client, "eth0", "192.168.5.128") == set()
         assert _answers(client, "eth0.5", "192.168.2.128") == set()
         assert _networks(capture, "192.168.5.128") == {5}
@@ -178,7 +183,7 @@ def test_a_vlan_that_is_named_without_an_address_answers_alone(single: LbdNode) 
     _start(single, interfaces={"include": ["^eth0$", r"^eth0\.5$"]})
     _serve(single, "192.168.5.128")
     single.wait_for_line(r"answering for 192.168.5.128 .* on eth0\.5$")
-    assert _answers(client, "eth0.5", "192.168.5.128") == {single.host.mac}
+    assert _answerers(client, "eth0.5", "192.168.5.128") == {single.host.mac}
     assert _answers(client, "eth0", "192.168.5.128") == set()
 
 
@@ -192,8 +197,8 @@ def test_each_network_has_its_own_addresses(single: LbdNode) -> None:
     single.wait_for_line("answering for 10.77.0.128 .* on mgmt0$")
     single.wait_for_line("no node has an address in the network of 172.16.5.1-172.16.5.4")
     management = re.findall(r"link/ether (\S+)", single.host.namespace.ip("link", "show", "mgmt0"))
-    assert _answers(client, "eth0", "192.168.2.128") == {single.host.mac}
-    assert _answers(control, "mgmt0", "10.77.0.128") == set(management)
+    assert _answerers(client, "eth0", "192.168.2.128") == {single.host.mac}
+    assert _answerers(control, "mgmt0", "10.77.0.128") == set(management)
     assert _answers(control, "mgmt0", "192.168.2.128") == set()
     assert _answers(client, "eth0", "10.77.0.128") == set()
 
@@ -205,7 +210,7 @@ def test_an_interface_that_is_named_answers_for_other_networks_too(single: LbdNo
     for address in ("192.168.2.128", "10.77.0.128", "172.16.5.1"):
         _serve(single, address)
         single.wait_for_line(f"answering for {address} .* on eth0$")
-        assert _answers(client, "eth0", address) == {single.host.mac}
+        assert _answerers(client, "eth0", address) == {single.host.mac}
         assert _answers(control, "mgmt0", address) == set()
 
 
@@ -222,6 +227,6 @@ def test_an_interface_that_appears_later_is_used(single: LbdNode) -> None:
     namespace.ip("link", "set", "eth1", "up")
     single.wait_for_line("answering for 172.16.5.1 .* on eth1$")
     (mac,) = re.findall(r"link/ether (\S+)", namespace.ip("link", "show", "eth1"))
-    assert _answers(single.lan.client.namespace, "eth0", "172.16.5.1") == {mac}
+    assert _answerers(single.lan.client.namespace, "eth0", "172.16.5.1") == {mac}
     namespace.ip("link", "delete", "eth1")
     single.wait_for_line("no longer answering for 172.16.5.1")

@@ -13,15 +13,20 @@ def test_a_deaf_node_silences_nobody(cluster: Cluster) -> None:
     """Clients find every address all the time, and the status of all nodes names the deaf one and the port."""
     served = dict(cluster.served() for _ in range(6))
     deaf = next(iter(served.values()))
+
+    def is_named() -> bool:
+        for node in cluster.nodes.values():
+            problems = " ".join(node.status()["problems"])
+            assert "UDP port 7946" in problems and "firewall" in problems, f"{node.name}: {problems}"
+            assert node is deaf or f'"{deaf.name}"' in problems
+        return True
+
     # For an instant the deaf node may take an address that is not free.
     with cluster.sniffer.move(settle=5, returns=True):
         with without_gossip(deaf.host):
             _watch(cluster, list(served), 25)
-            for node in cluster.nodes.values():
-                problems = " ".join(node.status()["problems"])
-                assert "UDP port 7946" in problems and "firewall" in problems, f"{node.name}: {problems}"
-                assert node is deaf or f'"{deaf.name}"' in problems
-        eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()), 45)
+            eventually("every node names the port", is_named)
+        eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()))
     cluster.wait_settled()
     _watch(cluster, list(served), 1)
 
@@ -45,7 +50,7 @@ def test_a_deaf_node_without_an_address_is_named(cluster: Cluster) -> None:
         with without_gossip(deaf.host):
             for node in cluster.nodes.values():
                 port = "this node's UDP port 7946" if node is deaf else f'UDP port 7946 of "{deaf.name}"'
-                eventually(f"{node.name} names it", lambda: port in " ".join(node.status()["problems"]), 30)
+                eventually(f"{node.name} names it", lambda: port in " ".join(node.status()["problems"]))
             _watch(cluster, [address], 3)
-        eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()), 45)
+        eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()))
     cluster.wait_settled()

@@ -14,7 +14,7 @@ from .lan import Lan
 from .namespace import Namespace
 from .objects import LEASES
 from .scope import Scope
-from .waiting import eventually
+from .waiting import HANG_SECONDS, eventually
 
 _COLLECTIONS = {
     "Namespace": "/api/v1/namespaces",
@@ -130,7 +130,7 @@ class ControlPlane(ABC):
         status = self.api("GET", f"/api/v1/namespaces/{namespace}/services/{service}")["status"]
         return [entry["ip"] for entry in status.get("loadBalancer", {}).get("ingress") or []]
 
-    def address(self, service: str, namespace: str = "default", timeout: float = 20) -> str:
+    def address(self, service: str, namespace: str = "default", timeout: float = HANG_SECONDS) -> str:
         """The first address of a Service, once it has one."""
         what = f"an address for {namespace}/{service}"
         return str(eventually(what, lambda: self.ingress(service, namespace), timeout)[0])

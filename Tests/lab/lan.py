@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 
 from .namespace import Namespace, sweep
 from .scope import Scope
+from .waiting import HANG_SECONDS
 
 NODES = ("gooseberry", "blackberry", "raspberry")
 """The names of the nodes unless told otherwise."""
@@ -150,7 +151,7 @@ class Lan(Scope):
         """Pulls the node's LAN cable at the switch, or puts it back: its `eth0` stays up and loses its carrier."""
         self.switch.ip("link", "set", f"port{self.nodes[node].number}", "up" if plugged else "down")
 
-    def wait_for_carrier(self, node: str, timeout: float = 10) -> None:
+    def wait_for_carrier(self, node: str, timeout: float = HANG_SECONDS) -> None:
         """Waits until the node's kernel calls its LAN link up again after `set_cable`."""
         self._wait_for_link(self.nodes[node], "eth0", time.monotonic() + timeout)
 
@@ -235,7 +236,7 @@ class Lan(Scope):
         host.namespace.ip("link", "set", "eth0", "up")
         host.namespace.ip("route", "add", "default", "via", "192.168.2.1")
 
-    def _wait_for_links(self, timeout: float = 10) -> None:
+    def _wait_for_links(self, timeout: float = HANG_SECONDS) -> None:
         """Waits until the kernel calls every host's links up: it takes up to a second for that after their carrier."""
         deadline = time.monotonic() + timeout
         for host in (*self.nodes.values(), *self.clients.values()):

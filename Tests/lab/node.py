@@ -15,7 +15,7 @@ from .control import ControlPlane
 from .lan import Host, Lan
 from .process import Process, Program
 from .varlink import call
-from .waiting import eventually
+from .waiting import HANG_SECONDS, eventually
 
 UNPROBED = {"addresses": {"probe": False}}
 """For daemons that start often, so that no test waits until its addresses are known to be free."""
@@ -113,12 +113,12 @@ class LbdNode(Node, Program):
         self.process.start()
         return self
 
-    def stop(self, timeout: float = 15) -> int:
+    def stop(self, timeout: float = HANG_SECONDS) -> int:
         """SIGTERM, the planned stop; waits for the end and gives the exit status."""
         self.process.signal(signal.SIGTERM)
         return self.process.wait(timeout)
 
-    def restart(self, timeout: float = 15) -> int:
+    def restart(self, timeout: float = HANG_SECONDS) -> int:
         """SIGUSR1, which keeps everything, and a new daemon at once; gives the exit status of the old one."""
         self.process.signal(signal.SIGUSR1)
         status = self.process.wait(timeout)
@@ -129,7 +129,7 @@ class LbdNode(Node, Program):
         """SIGHUP."""
         self.process.signal(signal.SIGHUP)
 
-    def wait_for_line(self, pattern: str, timeout: float = 10, since: int = 0) -> str:
+    def wait_for_line(self, pattern: str, timeout: float = HANG_SECONDS, since: int = 0) -> str:
         """The first line of the daemon's log that holds the regular expression."""
         return self.process.wait_for_line(pattern, timeout, since)
 

@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 
 from .namespace import Namespace
+from .waiting import HANG_SECONDS
 
 OWN_BUS = {"DBUS_SYSTEM_BUS_ADDRESS": "unix:abstract=lab-bus"}
 """A bus for each network namespace: by this machine's own, its Avahi would publish the lab's names."""
@@ -63,7 +64,7 @@ class Process:
         """Its exit status, or minus the signal that ended it; nil while it runs."""
         return self._child.poll() if self._child is not None else None
 
-    def wait(self, timeout: float = 10) -> int:
+    def wait(self, timeout: float = HANG_SECONDS) -> int:
         """Waits for its end and gives its exit status, or minus the signal that ended it."""
         assert self._child is not None, f"{self.label} was not started"
         try:
@@ -102,7 +103,7 @@ class Process:
             log.seek(since)
             return log.read().decode(errors="replace").splitlines()
 
-    def wait_for_line(self, pattern: str, timeout: float = 10, since: int = 0) -> str:
+    def wait_for_line(self, pattern: str, timeout: float = HANG_SECONDS, since: int = 0) -> str:
         """The first line of the log after `since` that holds the regular expression; waits for it."""
         deadline = time.monotonic() + timeout
         while True:

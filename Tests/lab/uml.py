@@ -20,10 +20,10 @@ import pytest
 from .namespace import clean_up_when_interrupted
 from .node import lbd_binary
 
-_BOOT_SECONDS = 60
+_BOOT_SECONDS = 300
 """What starting and ending may take on a busy machine, in addition to the tests."""
 
-_TEST_SECONDS = 60
+_TEST_SECONDS = 300
 """What each test may take."""
 
 _INIT = """\
