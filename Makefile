@@ -7,12 +7,18 @@ SHELL := /bin/bash
 export PATH := $(PATH):/usr/libexec/swift/bin
 
 PYTHON := /usr/bin/python3
+PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
+# Builds run as the owner of the checkout, also under sudo.
+AS_OWNER := scripts/as-owner
+SWIFT := $(AS_OWNER) swift
 SWIFT_SOURCES := Package.swift Sources Tests
 RELEASE := .build/release/lbd
 # The program in this machine's package. `make check` tests it and need not build another.
 PACKAGED := .build/packaged/usr/bin/lbd
 # The program that the tests of the whole daemon run.
 PROGRAM := $(RELEASE)
+# The demo needs no Swift on this machine: without it, it runs the program of the package, which `make install` then uses.
+DEMO_PROGRAM := $(if $(shell command -v swift),$(RELEASE),$(PACKAGED))
 # Most of what the interop tests do is to wait: so many of them run side by side, each in networks of its own.
 WORKERS := 8
 # These look for gaps of tenths of a second, so they run when the others are done.
@@ -23,31 +29,40 @@ VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
 DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs kubernetes monitoring systemd)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
 DEB_ARM64 := dist/lbd_$(VERSION)_arm64.deb
-DEBS := $(foreach architecture,amd64 arm64,dist/lbd_$(VERSION)_$(architecture).deb)
+ARCHITECTURES := amd64 arm64
+DEBS := $(ARCHITECTURES:%=dist/lbd_$(VERSION)_%.deb)
+# What `make deb` builds.
+ARCH := $(ARCHITECTURES)
+$(if $(filter-out $(ARCHITECTURES),$(ARCH)),$(error There is no package for ARCH=$(ARCH). Use arm64 (Raspberry Pi) or amd64))
+RELEASES := 0.1 0.2 0.3
 
 # Debian packages: to build; to try out; to package; to check. kubectl may come from elsewhere.
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
   libncurses6 libsqlite3-0 libxml2
-DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 arping iptables nftables curl openssl kubectl=kubernetes-client
+DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 arping iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
 DEB_PACKAGES := make git mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
 CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-xdist procps rsync jq conntrack \
-  serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping dnsmasq-base isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
+  serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean packages-build packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root packages-build packages-check packages-deb
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
 
-packages-build:
+# The first prerequisite of each target that needs root, so that nothing is built before the refusal.
+root:
+	@((EUID == 0)) || { echo "This needs root. Run: sudo make $(strip $(MAKECMDGOALS) $(MAKEOVERRIDES))" >&2; exit 1; }
+
+packages-build: ## install Swift and the libraries that make and make check-quick need
 	@scripts/require-swift
 	@scripts/install-packages $(BUILD_PACKAGES)
 
@@ -59,161 +74,159 @@ packages-deb:
 	@scripts/install-packages $(DEB_PACKAGES)
 
 build: packages-build ## the daemon with debugging symbols: .build/debug/lbd
-	swift build --product lbd
+	$(SWIFT) build --product lbd
 
 release: packages-build ## the daemon as it is shipped: .build/release/lbd
-	@echo "Building lbd (a minute or two the first time)"
-	swift build --configuration release --product lbd --static-swift-stdlib
+	@echo "Building lbd (about five minutes the first time)"
+	$(SWIFT) build --configuration release --product lbd --static-swift-stdlib
 
 $(RELEASE): release
 
 $(PACKAGED): $(DEB)
 	rm -rf .build/packaged
-	@mkdir -p .build
-	dpkg-deb --extract $< .build/packaged
+	@$(AS_OWNER) mkdir -p .build
+	$(AS_OWNER) dpkg-deb --extract $< .build/packaged
 	@touch $@
 
-deb: $(DEBS) ## the Debian packages, as root: dist/lbd_VERSION_ARCHITECTURE.deb
+deb: root $(ARCH:%=dist/lbd_$(VERSION)_%.deb) ## the Debian packages in dist/, as root (ARCH=arm64: only the Pi's)
 
 $(DEBS): dist/lbd_$(VERSION)_%.deb: $(DEB_SOURCES) | packages-deb
+	@echo "Building the $* package in a clean Debian 13 (about ten minutes and 3 GB the first time)"
 	scripts/make-deb $* dist
 	@touch $@
 
-install: ## this machine's package, built and installed, as root
-	@((EUID == 0)) || { echo "Needs root: sudo make install" >&2; exit 1; }
-	@echo "Building the package, unless dist/ has it, in a clean Debian 13 (some ten minutes and 3 GB the first time)"
-	@$(MAKE) --no-print-directory $(DEB)
+install: root ## this machine's package, built and installed, as root
+	@$(MAKE) --no-print-directory --silent $(DEB)
 	@scripts/install-deb $(DEB)
 
-apt-repo: ## a signed apt repository for a web server, as root: dist/apt (URL=its address, KEY=fingerprint of a key of yours)
+apt-repo: root ## a signed apt repository for a web server, as root: dist/apt (URL=its address, KEY=fingerprint of a key of yours)
 	@scripts/install-packages $(APT_REPO_PACKAGES)
 	@URL="$(URL)" scripts/make-apt-repo "$(KEY)" dist/apt
 	@$(MAKE) --no-print-directory deb
 	URL="$(URL)" scripts/make-apt-repo "$(KEY)" dist/apt $(DEBS)
 
-demo: ## see it work: three nodes, a client and a small control plane in network namespaces (KUBE=real: a real one)
-	@scripts/require-swift
+demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: keep it up; KUBE=real: a real API server)
 	@scripts/install-packages $(DEMO_PACKAGES)
-	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/demo.py
+	@$(MAKE) --no-print-directory --silent $(DEMO_PROGRAM)
+	@LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(PYTHON) Tests/demo.py
 
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
-	swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
+	$(SWIFT) format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	scripts/lint-scripts
 
 format: ## put the sources into shape
-	swift format --in-place --parallel --recursive $(SWIFT_SOURCES)
+	$(SWIFT) format --in-place --parallel --recursive $(SWIFT_SOURCES)
 
-check-quick: packages-build ## module tests and a few hundred seeds of the simulation, in under two minutes after a build
-	swift build --build-tests -Xswiftc -warnings-as-errors
-	swift test --skip-build --parallel
-	scripts/check-traces 3
+check-quick: packages-build ## module tests and a few hundred seeds of the simulation; needs no root
+	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
+	$(SWIFT) test --skip-build --parallel
+	$(AS_OWNER) scripts/check-traces 3
 
 simulation: packages-build ## all seeds of the simulation, and the bugs that it has to find
-	swift build --build-tests -Xswiftc -warnings-as-errors
-	SIM_MANY=1 swift test --skip-build --parallel --filter '^(Simulation\.|SWIMTests\.NetworkTests/)'
-	scripts/check-traces 40
+	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
+	SIM_MANY=1 $(SWIFT) test --skip-build --parallel --filter '^(Simulation\.|SWIMTests\.NetworkTests/)'
+	$(AS_OWNER) scripts/check-traces 40
 
 soak: packages-build ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
-	swift build --build-tests
+	$(SWIFT) build --build-tests
 	SIM_SEEDS=$(or $(SEEDS),10000) SIM_FROM=$(or $(FROM),1000000) \
-	  swift test --skip-build --parallel --filter 'Simulation\.(SimulationTests|FailoverTests)'
+	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.(SimulationTests|FailoverTests)'
 
 fuzzers: packages-check
-	Tests/Fuzz/build.sh
+	$(AS_OWNER) Tests/Fuzz/build.sh
 
 fuzz: packages-check ## two minutes of fuzzing from the kept corpus
-	Tests/Fuzz/run.sh 13
+	$(AS_OWNER) Tests/Fuzz/run.sh 13
 
-interop: packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces
+interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces
 	Tests/lab/kube_build.sh
 	Tests/lab/helm_build.sh
-	scripts/released-build
-	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTHON) -m pytest -p no:cacheprovider --durations=10 \
-	  --numprocesses=$(WORKERS) --dist=loadfile $(UNDISTURBED:%=--ignore=%)
-	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTHON) -m pytest -p no:cacheprovider \
+	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) --durations=10 \
+	  --numprocesses=$(WORKERS) --dist=loadfile --ignore=upgrade $(UNDISTURBED:%=--ignore=%)
+	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) \
 	  --numprocesses=2 --dist=loadfile $(UNDISTURBED)
 
-packaging: packages-check $(DEB) ## the Debian package, looked at and installed
-	scripts/released-build >/dev/null
-	cd Tests/Packaging && $(PYTHON) -m pytest -p no:cacheprovider --durations=5 --ignore=release
+packaging: root packages-check $(DEB) ## the Debian package, looked at and installed
+	cd Tests/Packaging && $(PYTEST) --durations=5 --ignore=release --ignore=upgrade
 
-appliance: packages-check $(PROGRAM) $(DEB) ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
+appliance: root packages-check $(PROGRAM) $(DEB) ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/rig/root.sh trixie >/dev/null
 	Tests/Appliance/rig/root.sh bookworm >/dev/null
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTHON) -m pytest -p no:cacheprovider --durations=10 --ignore=arm64 --ignore=kubeadm
+	  $(PYTEST) --durations=10 --ignore=arm64 --ignore=kubeadm
 	cd Tests/Appliance && LBD_SUITE=bookworm LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTHON) -m pytest -p no:cacheprovider $(ON_DEBIAN_12)
+	  $(PYTEST) $(ON_DEBIAN_12)
 
-check-arm64: packages-check release $(DEB_ARM64) ## an arm64 machine that boots, emulated: Debian's kernel, systemd, lbd
+check-arm64: root packages-check release $(DEB_ARM64) ## an arm64 machine that boots, emulated: Debian's kernel, systemd, lbd
 	@scripts/install-packages $(ARM64_PACKAGES)
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/arm64/root.sh >/dev/null
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
-	  $(PYTHON) -m pytest -p no:cacheprovider arm64
+	  $(PYTEST) arm64
 
-check-kubeadm: packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and Pods (needs micromamba)
+check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and Pods (needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
-	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTHON) -m pytest -p no:cacheprovider kubeadm
+	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) kubeadm
 
-check-upgrade: export LBD_RELEASE = 0.2
-check-upgrade: packages-check $(PACKAGED) ## from lbd 0.2 and back, node by node and by the package; make check does so for 0.1
-	scripts/released-build >/dev/null
-	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PACKAGED) $(PYTHON) -m pytest -p no:cacheprovider test_releases.py
-	cd Tests/Packaging && $(PYTHON) -m pytest -p no:cacheprovider test_released.py
+check-upgrade: root packages-check $(PACKAGED) ## from each release and back, node by node and by the package (RELEASES=0.3: from one)
+	for release in $(RELEASES); do \
+	  export LBD_RELEASE=$$release; \
+	  scripts/released-build >/dev/null; \
+	  (cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PACKAGED) $(PYTEST) --numprocesses=$(WORKERS) --dist=loadfile upgrade); \
+	  (cd Tests/Packaging && $(PYTEST) upgrade); \
+	done
 
 # Tests of real programs mostly wait, and builds and the simulation know no clock, so the two kinds share the time. The
 # seeds of check-quick are among those of the simulation.
-check: packages-check ## everything but what check-release adds
+check: root packages-check ## everything but what check-release adds
 	$(MAKE) lint
 	scripts/meanwhile '$(MAKE) simulation fuzzers' $(MAKE) --jobs=1 interop packaging appliance PROGRAM=$(PACKAGED)
-	swift test --skip-build --parallel --skip '^Simulation\.'
+	$(SWIFT) test --skip-build --parallel --skip '^Simulation\.'
 	$(MAKE) fuzz
 
-check-release: ## everything, for a release: also a second build of both packages, piuparts, arm64, false alarms
+check-release: root ## everything, for a release: also a second build of both packages, piuparts, arm64, false alarms
 	$(MAKE) check
 	$(MAKE) check-upgrade
 	$(MAKE) check-kubeadm
 	$(MAKE) deb
 	@scripts/install-packages $(RELEASE_PACKAGES)
-	cd Tests/Packaging && $(PYTHON) -m pytest -p no:cacheprovider --durations=5 release
+	cd Tests/Packaging && $(PYTEST) --durations=5 release
 	$(MAKE) check-arm64
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
 
-bench: $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100)
+bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
 	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTHON) Tests/bench.py
 	@echo "In simulation, packets and bytes a second from each node: beats, gossip, direct messages"
-	@SIM_COST=1 swift test --filter 'Simulation\.CostTests' | grep '^|'
+	@SIM_COST=1 $(SWIFT) test --filter 'Simulation\.CostTests' | grep '^|'
 
-bench-failover: ## what faults cost, beside keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100)
+bench-failover: root ## what faults cost, beside keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
 	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/failover.py --docs docs
 
-bench-api-server: ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
+bench-api-server: root ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
 	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/api_server.py
 
-soak-alarms: ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
+soak-alarms: root ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
 	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/alarms.py
 
 soak-calm: packages-build ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
-	swift build --build-tests
+	$(SWIFT) build --build-tests
 	SIM_MINUTES=$$(($(or $(HOURS),24) * 60 / 8)) \
-	  swift test --skip-build --parallel --filter 'Simulation\.FailoverTests/nothingMovesWithoutReason'
+	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.FailoverTests/nothingMovesWithoutReason'
 
 clean: ## remove what was built here, and as root what builds and tests keep in /var/cache/lbd
 	@scripts/clean
