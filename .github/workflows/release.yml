@@ -81,7 +81,7 @@ jobs:
         id: deploy
       - name: Install lbd from there, as everybody does
         run: |
-          curl -fsS --retry 20 --retry-delay 15 --retry-all-errors --output install "${URL}install"
+          curl -fsSL --retry 20 --retry-delay 15 --retry-all-errors --output install "${URL}install"
           sudo sh install
 
   release:
