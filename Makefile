@@ -3,8 +3,8 @@ SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := build
 
-# Debian's swiftlang keeps most of its tools here.
-export PATH := $(PATH):/usr/libexec/swift/bin
+# Debian's swiftlang keeps most of its tools in the first. A user's PATH, kept by sudo for Swift's sake, lacks the others.
+export PATH := $(PATH):/usr/libexec/swift/bin:/usr/sbin:/sbin
 
 PYTHON := /usr/bin/python3
 PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
