@@ -1,362 +1,372 @@
 #!/usr/bin/python3
-"""Shows lbd at work: three nodes, a laptop and a control plane in network namespaces of this machine.
+"""Shows lbd at work on a home network made of network namespaces: enroll, a Service, and a power cut.
 
-Goes the way that a home-lab owner goes with kubectl, checks every step, then kills the daemon that announces the
-Service's address. Started by `sudo make demo`; with KUBE=real the control plane is etcd and a real kube-apiserver, with
-kube-proxy on the nodes, else a stand-in. Exit status 0: every step held.
+`sudo make demo` runs it. HOLD=1 keeps it up until Ctrl-C. KUBE=real uses etcd, kube-apiserver and kube-proxy instead of
+the stand-in. The output fits into 60 lines. Exit status: 0 done, 1 a step failed, 2 cannot start, 130 interrupted.
 """
 
 from __future__ import annotations
 
-import ipaddress
+import contextlib
+import http.client
+import itertools
 import os
-import re
+import pty
+import select
+import shlex
 import shutil
+import signal
+import socket
+import socketserver
 import subprocess
 import sys
 import tempfile
 import textwrap
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import TypeVar
 
-import yaml
 from lab import objects
-from lab.control import ControlPlane
+from lab.control import APIError, ControlPlane
+from lab.dhcp import Dnsmasq
+from lab.kube import KubeControlPlane, programs
 from lab.kubelet import Kubelet
-from lab.lan import Host, Lan
-from lab.namespace import Namespace
+from lab.lan import Lan
 from lab.node import LbdNode, lbd_binary
-from lab.scope import Scope
-from lab.sniffer import Sniffer
+from lab.proxies import KubeProxies
+from lab.scope import Scope, in_background
 from lab.standin.control import StandInControlPlane
 
-POOL = ipaddress.ip_network("192.168.2.128/25")
-TAKEOVER_SECONDS = 10
-"""The limit for a takeover; it takes a fraction of a second."""
-TOOLS = ("arping", "curl", "ip", "kubectl", "nft", "openssl")
-WALK = Path(__file__).resolve().parent / "walk"
-"""The manifests that the owner of a home lab writes."""
+TOOLS = ("curl", "dnsmasq", "ip", "kubectl", "nft")
+REAL_TOOLS = ("iptables", "openssl")
+PAGE_PORT = 7472
+PAUSE_SECONDS = 0.02
+"""The time between two requests of the client."""
+LIMIT_SECONDS = 90
+"""Ends a step that hangs."""
+HOLD_HOURS = 12
 
+ON = """\
+#!/bin/sh
+# Runs a command on a host of the demo.
+case $#:$1 in
+[01]:*) echo "usage: $0 HOST COMMAND..." >&2; exit 2 ;;
+{cases}
+*) echo "$0: the hosts are {hosts}" >&2; exit 2 ;;
+esac
+host=$1
+shift
+if [ "$1" = lbd ]; then
+    shift
+    set -- {binary} "$@" --config {directory}/"$host"/etc/lbd.yaml
+fi
+export no_proxy='*' NO_PROXY='*' PATH={path} HOME={directory} KUBECONFIG={kubeconfig}
+exec ip netns exec "$namespace" "$@"
+"""
 
 T = TypeVar("T")
 
 
-class StepFailed(Exception):
-    """A step did not hold; the message is a plain sentence."""
-
-
 def say(text: str) -> None:
-    """A line or paragraph of explanation."""
-    print(textwrap.fill(" ".join(text.split()), 110), flush=True)
+    """Prints a paragraph."""
+    print(textwrap.fill(text, 100), flush=True)
 
 
-def expect(holds: object, sentence: str) -> None:
-    """Raises StepFailed with the sentence where something does not hold."""
-    if not holds:
-        raise StepFailed(sentence)
+def heading(title: str) -> None:
+    """Prints the title of a step."""
+    print(f"\n\033[1m{title}\033[0m" if sys.stdout.isatty() else f"\n{title}", flush=True)
+
+
+def pause(seconds: float) -> None:
+    """Sleeps, and raises KeyboardInterrupt after Ctrl-C. SIGINT is blocked elsewhere: see `main`."""
+    if signal.sigtimedwait([signal.SIGINT], seconds):
+        raise KeyboardInterrupt
+
+
+def wait_for(what: str, look: Callable[[], T | None]) -> T:
+    """Returns the first true result of `look`. A failed assertion in it counts as false."""
+    deadline = time.monotonic() + LIMIT_SECONDS
+    while time.monotonic() < deadline:
+        pause(0.1)
+        with contextlib.suppress(AssertionError):
+            if found := look():
+                return found
+    raise RuntimeError(f"waited {LIMIT_SECONDS} s for {what}")
+
+
+def request(address: str) -> float | None:
+    """Gets the page on a new connection. Returns the time of the response, or None if the request failed."""
+    # The timeout is below TCP's first retransmission, so a lost SYN counts as a failure.
+    with contextlib.closing(http.client.HTTPConnection(address, timeout=0.9)) as connection:
+        try:
+            connection.request("GET", "/")
+            return time.monotonic() if connection.getresponse().read().startswith(b"hello") else None
+        except (OSError, http.client.HTTPException):
+            return None
 
 
 class Demo(Scope):
-    """The demonstration, from `with` to the end of it."""
-
-    STEPS = 8
+    """The network, the cluster and the steps. Everything is removed at the end of `with`."""
 
     def __init__(self, is_real: bool) -> None:
-        """A demonstration on a real control plane or on the stand-in."""
         self.is_real = is_real
-        self.begun = time.monotonic()
-        self.step_number = 0
-        self.control: ControlPlane
         self.nodes: dict[str, LbdNode] = {}
 
     def _begin(self) -> None:
-        """Makes the folder that everything is written to."""
-        self.folder = Path(tempfile.mkdtemp(prefix="lbd-demo-"))
-        self._open.callback(shutil.rmtree, self.folder, ignore_errors=True)
-        for manifest in WALK.iterdir():
-            shutil.copy(manifest, self.folder)
+        self.directory = Path(tempfile.mkdtemp(prefix="lbd-demo-"))
+        self._open.callback(shutil.rmtree, self.directory, ignore_errors=True)
 
-    # Showing
-
-    def step(self, title: str) -> None:
-        """A heading."""
-        self.step_number += 1
-        bold, plain = ("\033[1m", "\033[0m") if sys.stdout.isatty() else ("", "")
-        seconds = time.monotonic() - self.begun
-        print(f"\n{bold}== {self.step_number}/{self.STEPS}  {title}{plain}  ({seconds:.0f} s)", flush=True)
-
-    def show(self, command: str, on: Namespace | None = None, prompt: str = "") -> str:
-        """Prints a shell command, runs it where kubectl is or in `on`, prints what it says, and gives that."""
-        print(f"{prompt}$ {command}", flush=True)
-        return self.quietly(command, on, is_shown=True)
-
-    def quietly(self, command: str, on: Namespace | None = None, is_shown: bool = False) -> str:
-        """As `show`, without telling unless it is shown or fails."""
-        path = f"PATH={lbd_binary().resolve().parent}:{os.environ['PATH']}"
-        environment = ["env", f"--chdir={self.folder}", f"KUBECONFIG={self.kubeconfig}", f"HOME={self.folder}", path]
-        done = (on or self.lan.control).run(*environment, "bash", "-c", command, check=False, timeout=60)
-        output = done.stdout + done.stderr
-        if is_shown and output:
-            print(textwrap.indent(output.rstrip(), "  "), flush=True)
-        expect(done.returncode == 0, f"`{command}` ended with status {done.returncode}: {output.strip()}")
+    def show(self, host: str, command: str) -> str:
+        """Prints a command, runs it on a host, and prints and returns its output."""
+        pause(0)
+        print(f"{host}$ {command}", flush=True)
+        # lbd enroll writes its summary for people only to a terminal.
+        reader, writer = pty.openpty()
+        argv = ["timeout", str(LIMIT_SECONDS), "sh", str(self.directory / "on"), host, *shlex.split(command)]
+        with subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=writer, stderr=writer) as child:
+            os.close(writer)
+            data = b""
+            with open(reader, "rb", buffering=0) as terminal, contextlib.suppress(OSError):  # EIO is its end of file.
+                while chunk := terminal.read(4096):
+                    data += chunk
+        output = data.decode(errors="replace")
+        print("".join(f"  {line}\n" for line in output.splitlines() if line.strip()), end="", flush=True)
+        assert child.returncode == 0, f"`{command}` exited with status {child.returncode}"
         return output
 
-    def wait_for(self, what: str, look: Callable[[], T], timeout: float) -> T:
-        """What `look` gives once that is true, asked again and again; says that it waits when it takes long."""
-        begun = told = time.monotonic()
-        while not (found := look()):
-            now = time.monotonic()
-            expect(now - begun < timeout, f"Within {timeout:.0f} s there was no sign of {what}.")
-            if now - told >= 5:
-                told = now
-                print(f"  … waiting for {what}, {now - begun:.0f} s of at most {timeout:.0f} s", flush=True)
-            time.sleep(0.2)
-        return found
-
-    # The steps
-
-    def run(self) -> None:
-        """All steps; raises StepFailed at the first that does not hold."""
-        self.build_the_lan()
-        self.prepare_the_cluster()
-        self.start_the_daemons()
-        self.hand_out_a_pool()
-        self.deploy()
-        address = self.create_the_service()
-        with Sniffer(self.lan.client) as sniffer:
-            owner = self.reach_it(address)
-            self.kill_the_owner(address, owner, sniffer)
-        seconds = time.monotonic() - self.begun
-        print(f"\nEvery step held, in {seconds:.0f} s.", flush=True)
-
-    def build_the_lan(self) -> None:
-        """Network, control plane and nodes."""
-        self.step("A home network: three nodes, a laptop and a control plane, each a network namespace")
-        self.lan = self._open.enter_context(Lan())
+    def build(self) -> None:
+        """Starts the network, the router, the control plane, and lbd and one pod on each node."""
+        say("Starting a home network in network namespaces: a router (dnsmasq), a laptop, and three nodes")
         if self.is_real:
-            say("The control plane is etcd and a real kube-apiserver, with kube-proxy on each node.")
-            self._start_real()
+            say("that each run lbd and a web server pod. etcd, kube-apiserver and kube-proxy are real.")
         else:
-            say(
-                """The control plane is a stand-in for the API server, made for trying things out. It runs no
-                controllers: this demonstration makes the Pods and the EndpointSlices, and in the place of kube-proxy it
-                puts nftables rules into each node that lead a Service's address to the Pods."""
-            )
-            plane = StandInControlPlane(self.lan.control, self.folder / "control")
-            self._open.callback(plane.close)
-            plane.start()
-            self.control = plane
-        self.kubeconfig = self.control.kubeconfig_for("admin")
-        nodes = yaml.safe_dump_all([objects.node(host) for host in self.lan.nodes.values()])
-        (self.folder / "nodes.yaml").write_text(nodes)
-        self.quietly("kubectl apply --validate=false -f nodes.yaml")
-        for name in self.lan.nodes:
-            node = self.nodes[name] = LbdNode(self.lan, name, self.control, self.folder)
-            self._open.callback(node.close)
-        self._open.enter_context(self.control.data_path(self.lan, self.folder))
+            say("that each run lbd and a web server pod. Kubernetes is a stand-in (KUBE=real runs the real one).")
+        self.lan = self._open.enter_context(Lan())
+        self.router = self._open.enter_context(Dnsmasq(self.lan, self.directory, "192.168.2.100", "192.168.2.199"))
+        plane = KubeControlPlane if self.is_real else StandInControlPlane
+        self.control: ControlPlane = plane(self.lan.control, self.directory / "control")
+        self._open.callback(self.control.close)
+        pause(0)
+        self.control.start()
+        self.control.apply(*(objects.node(host) for host in self.lan.nodes.values()))
+        self.data_path = self._open.enter_context(self.control.data_path(self.lan, self.directory))
         self._open.enter_context(Kubelet(self.lan, self.control))
-        nodes = self.show("kubectl get nodes -o wide | cut -c 1-72")
-        expect(all(name in nodes for name in self.lan.nodes), "kubectl does not show the three nodes.")
-        for host in (*self.lan.nodes.values(), self.lan.client):
-            print(f"  {host.name:<12} eth0 {host.address:<14} {host.mac}")
+        self._write_on()
+        # Real nodes fetch this kubeconfig through lbd-join.socket, which needs systemd and a kubelet.
+        admin = str(self.control.kubeconfig_for("admin"))
+        settings = self.directory / "lbd.yaml"
+        settings.write_text("{}\n")
+        enrolled = self.lan.control.run(str(lbd_binary()), "enroll", "--kubeconfig", admin, "--config", str(settings))
+        kubeconfig = self.directory / "kubeconfig"
+        kubeconfig.touch(0o600)
+        kubeconfig.write_text(enrolled.stdout)
+        # The nodes have no Avahi to publish names.
+        options = {"kubernetes": {"kubeconfig": str(kubeconfig)}, "names": False}
+        for name in self.lan.nodes:
+            node = LbdNode(self.lan, name, self.control, self.directory, options)
+            self._open.callback(node.kill)
+            self.nodes[name] = node.start()
+            metadata = {"namespace": "default", "name": f"web-{name}", "labels": {"app": "web"}}
+            spec = {"nodeName": name, "containers": [{"name": "web", "image": "web"}]}
+            self.control.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+        wait_for("the nodes to find each other", self._is_whole)
 
-    def _start_real(self) -> None:
-        """The real control plane, built first where it was not yet."""
-        from lab.kube import KubeControlPlane
+    def _write_on(self) -> None:
+        """Writes the script that runs a command on a host, for the steps and for the user."""
+        hosts = {**self.lan.nodes, "laptop": self.lan.client}
+        script = self.directory / "on"
+        script.write_text(
+            ON.format(
+                cases="\n".join(f"*:{name}) namespace={host.namespace} ;;" for name, host in hosts.items()),
+                hosts=", ".join(hosts),
+                binary=shlex.quote(str(lbd_binary().absolute())),
+                directory=shlex.quote(str(self.directory)),
+                path=shlex.quote(os.environ["PATH"]),
+                kubeconfig=shlex.quote(str(self.control.kubeconfig_for("admin"))),
+            )
+        )
+        script.chmod(0o700)
 
-        plane = KubeControlPlane(self.lan.control, self.folder / "control")
-        self._open.callback(plane.close)
-        plane.start()
-        self.control = plane
+    def _is_whole(self) -> bool:
+        """Whether each daemon knows a leader and sees the others alive."""
+        return all(
+            node.status().get("leader") and list(node.group().values()) == ["alive"] * (len(self.nodes) - 1)
+            for node in self.nodes.values()
+        )
 
-    def prepare_the_cluster(self) -> None:
-        """Namespaces, permissions and the gossip secret."""
-        self.step("What lbd needs in the cluster: an account with its permissions, and a secret")
-        self.show("lbd enroll > kubeconfig")
+    def _owner(self) -> str | None:
+        """The node that announces the Service's address, if all running daemons agree on a running one."""
+        running = {name: node for name, node in self.nodes.items() if node.is_running}
+        owners = {
+            next((each.get("owner") for service in node.status()["services"] for each in service["addresses"]), None)
+            for node in running.values()
+        }
+        return owners.pop() if len(owners) == 1 and owners <= running.keys() else None
+
+    def _wait_for_pods(self, count: int) -> None:
+        """Waits until the Service has `count` endpoints and serves the laptop reliably."""
         for node in self.nodes.values():
-            shutil.copy(self.folder / "kubeconfig", node.settings["kubernetes"]["kubeconfig"])
-        secret = '--from-literal=secretkey="$(openssl rand -base64 128)"'
-        self.show(f"kubectl create secret generic -n metallb-system memberlist {secret}")
+            wait_for(f"{count} endpoints", lambda: node.assert_knows("default", "web", count))
+        with self.lan.client.namespace.entered():
+            wait_for(f"responses from {self.address}", lambda: all(request(self.address) for _ in range(20)))
 
-    def start_the_daemons(self) -> None:
-        """lbd on each node."""
-        self.step("lbd on each node (installed from its package, systemd starts it at boot)")
-        for name, node in self.nodes.items():
-            print(f"{name} $ lbd run --config {node.config.relative_to(self.folder)}", flush=True)
-            node.start()
-        time.sleep(0.3)
-        for name, node in self.nodes.items():
-            expect(node.is_running, f"lbd on {name} has ended with status {node.process.status()}.")
-        self.wait_for("a Lease of each daemon", self._has_leases, 30)
-        self.show("kubectl get lease -n lbd-system")
+    def serve(self) -> None:
+        """Enrolls the cluster, creates a Service and requests its page."""
+        first = next(iter(self.nodes))
+        heading("1. Set up the cluster. Services get their addresses from the router.")
+        self.show(first, "lbd enroll --dhcp")
+        heading("2. Create a Service and use it.")
+        self.show(first, "kubectl create service loadbalancer web --tcp=80:8080")
+        self.address = wait_for("the Service's address", lambda: self.control.ingress("web"))[0]
+        assert self.address in self.router.leases(), f"the router has no lease for {self.address}"
+        self._wait_for_pods(len(self.nodes))
+        self.show(first, "kubectl get service web")
+        self.curl()
+        self.show(first, "lbd status")
 
-    def _has_leases(self) -> bool:
-        """Whether each daemon has its Lease, and one holds that of the leader."""
-        names = self.quietly("kubectl get lease -n lbd-system -o name")
-        return all(f"lbd-node-{name}" in names for name in self.nodes) and "lbd-controller" in names
+    def curl(self) -> None:
+        """Requests the page from the laptop."""
+        page = self.show("laptop", f"curl -sS {self.address}")
+        assert page.startswith("hello from web-"), "the response is not from a pod"
 
-    def hand_out_a_pool(self) -> None:
-        """The ConfigMap, and its mirror on each node."""
-        self.step("The pool of addresses")
-        self.show("cat config.yaml")
-        self.show("kubectl apply -f config.yaml")
-        for name, node in self.nodes.items():
-            there = node.pools
+    def cut_power(self) -> None:
+        """Cuts the owner's power under a running client, and prints what the client lost."""
+        self.dead = name = wait_for("an owner", self._owner)
+        heading(f"3. Cut the power of {name}, which announces {self.address}.")
+        say(
+            "Its pod is deleted first, because of a limit: lbd moves the address, but kube-proxy keeps sending a share "
+            "of the requests to a dead node's pods until Kubernetes notices, after about 50 s."
+        )
+        self.control.delete(f"/api/v1/namespaces/default/pods/web-{name}")
+        wait_for("the pod to end", lambda: not self.lan.nodes[name].pods)
+        self._wait_for_pods(len(self.nodes) - 1)
+        assert self._owner() == name, f"the address left {name} before the power cut"
 
-            def is_mirrored(there: Path = there) -> bool:
-                return there.exists() and "192.168.2.128/25" in there.read_text()
+        # The pool's threads inherit the laptop's namespace.
+        with self.lan.client.namespace.entered(), ThreadPoolExecutor(64) as pool:
+            sent = []
 
-            self.wait_for(f"the pool in {name}'s pools.yaml", is_mirrored, 15)
-        print("Each node keeps it for a boot without the API server, in /etc/lbd/pools.yaml on a real one:", flush=True)
-        first = next(iter(self.nodes.values()))
-        self.show(f"head -n 3 {first.pools.relative_to(self.folder)}", prompt=f"{first.name} ")
+            def send(count: int) -> None:
+                for _ in range(count):
+                    sent.append(pool.submit(request, self.address))
+                    pause(PAUSE_SECONDS)
 
-    def deploy(self) -> None:
-        """Three web servers."""
-        self.step("Something to serve: three web servers on port 8080")
-        self.show("kubectl create namespace kube-verify")
-        self.show("kubectl apply -f deployment.yaml")
-        get_pods = "kubectl get pods -n kube-verify -o wide"
-        self.wait_for("three running pods", lambda: self.quietly(get_pods).count("Running") == 3, 40)
-        self.show(f"{get_pods} | cut -c 1-100")
+            send(50)
+            cut = pool.submit(self._power_off, name)
+            deadline = time.monotonic() + LIMIT_SECONDS
+            while not cut.done():
+                send(1)
+            cut.result()
+            send(100)
+            while not all(each.result() for each in sent[-75:-50]):  # These have had the time to finish.
+                assert time.monotonic() < deadline, f"{self.address} did not fail over"
+                send(25)
+        times = sorted(filter(None, (each.result() for each in sent)))
+        gap = max(after - before for before, after in itertools.pairwise(times))
+        heir = wait_for("a new owner", self._owner)
+        say(f"The laptop connects every {PAUSE_SECONDS * 1000:.0f} ms. {name} loses power, and {heir} takes over.")
+        print(f"  Outage: {gap:.2f} s. {len(sent) - len(times)} of {len(sent)} requests failed.", flush=True)
+        self.curl()
 
-    def create_the_service(self) -> str:
-        """The Service, its address and its Events; gives the address."""
-        self.step("A Service of type LoadBalancer")
-        self.show("cat service.yaml")
-        self.show("kubectl apply -f service.yaml")
-        path = "-o jsonpath={.status.loadBalancer.ingress[0].ip}"
-        get_address = f"kubectl get service kube-verify -n kube-verify {path}"
-        address = self.wait_for("an address for the Service", lambda: self.quietly(get_address).strip(), 20)
-        shown = self.show("kubectl get service kube-verify -n kube-verify").splitlines()[1].split()
-        expect(shown[1] == "LoadBalancer" and shown[3] == address, "kubectl does not show the address as EXTERNAL-IP.")
-        expect(ipaddress.ip_address(address) in POOL, f"{address} is not in the pool {POOL}.")
-        expect(re.fullmatch(r"80:3\d{4}/TCP", shown[4]), f"PORT(S) reads {shown[4]}, not like 80:31491/TCP.")
+    def _power_off(self, name: str) -> None:
+        """Disconnects a node without a link event that could warn it, and kills its programs."""
+        self.lan.isolate(name)
+        self.nodes[name].kill()
+        if isinstance(self.data_path, KubeProxies):
+            self.data_path.kill(name)
 
-        describe = "kubectl describe service kube-verify -n kube-verify"
-        self.wait_for("the Event nodeAssigned", lambda: "nodeAssigned" in self.quietly(describe), 15)
-        text = self.show(describe)
-        allocated = rf'Normal\s+IPAllocated\s.*Assigned IP "{re.escape(address)}"'
-        expect(re.search(allocated, text), "The Event IPAllocated is missing.")
-        expect(re.search(rf"LoadBalancer Ingress:\s+{re.escape(address)}\b", text), "LoadBalancer Ingress is missing.")
-        expect(self._announcer(text) in self.nodes, "The Event nodeAssigned does not name a node.")
+    def hold(self) -> None:
+        """Brings the dead node back, says how to look around, and waits for Ctrl-C."""
+        name = self.dead
+        self.lan.rejoin(name)
+        self.data_path.renew()
+        self.nodes[name].start()
+        wait_for(f"{name} to rejoin", lambda: self._is_whole() and self._owner())
+        first = next(iter(self.nodes))
+        port = self._relay_page(self.lan.nodes[first].address)
+        on = f"sudo {shlex.quote(str(self.directory / 'on'))}"
+        heading(f"{name} is back, without its pod. Try these in a browser and in another terminal:")
+        print(f"  http://127.0.0.1:{port}/")
+        for command in ("lbd doctor", "lbd status", "kubectl get services,pods"):
+            print(f"  {on} {first} {command}")
+        print(f"  {on} laptop curl -sS {self.address}")
+        say(f"The demo stays up until you press Ctrl-C, for at most {HOLD_HOURS} hours.")
+        with contextlib.suppress(KeyboardInterrupt):
+            pause(HOLD_HOURS * 3600)
 
-        endpoints = "kubectl get endpoints kube-verify -n kube-verify 2>/dev/null"
-        self.wait_for("three endpoints", lambda: self.quietly(endpoints).count(":8080") == 3, 15)
-        self.show("kubectl get endpoints kube-verify -n kube-verify")
-
-        print("The same by one command, and away with it again:", flush=True)
-        flags = "-n kube-verify --name=again --type=LoadBalancer --target-port=8080 --port=80"
-        self.show(f"kubectl expose deployment kube-verify {flags}")
-        get_second = f"kubectl get service again -n kube-verify {path}"
-        second = self.wait_for("an address for the second Service", lambda: self.quietly(get_second).strip(), 20)
-        self.show("kubectl get service -n kube-verify")
-        expect(second != address, f"Both Services have {address}.")
-        self.show("kubectl delete service again -n kube-verify")
-        return address
-
-    def _announcer(self, description: str) -> str:
-        """The node that the latest Event of a Service names."""
-        found = re.findall(r'announcing from node "([^"]+)"', description)
-        return found[-1] if found else ""
-
-    def reach_it(self, address: str) -> Host:
-        """curl and arping from the laptop; gives the node that answers."""
-        self.step(f"From the laptop on the same network: {address}")
-        owner = self.who_answers(address)
-        text = self.quietly("kubectl describe service kube-verify -n kube-verify")
-        announcer = self._announcer(text)
-        expect(announcer == owner.name, f"{owner.name} answers, but the Event names {announcer}.")
-        curl = f"curl -sS --max-time 2 http://{address}/ 2>&1 || true"
+    def _relay_page(self, address: str) -> int:
+        """Forwards a free loopback port of this machine to a node's page. Returns the port."""
         laptop = self.lan.client.namespace
-        self.wait_for("the way from the node to a Pod", lambda: "hello" in self.quietly(curl, laptop), 10)
-        self.get_the_page(address)
-        return owner
 
-    def who_answers(self, address: str) -> Host:
-        """Asks by ARP; gives the one node that answered."""
-        output = self.show(f"arping -c 2 -I eth0 {address}", self.lan.client.namespace, "laptop ")
-        macs = set(re.findall(r"\b(?:[0-9a-f]{2}:){5}[0-9a-f]{2}\b", output.lower()))
-        macs &= {host.mac for host in self.lan.nodes.values()}
-        expect(len(macs) == 1, f"{len(macs)} nodes answer for {address}; it should be one.")
-        owner = next(host for host in self.lan.nodes.values() if host.mac in macs)
-        print(f"  {owner.mac} is {owner.name}.", flush=True)
-        return owner
+        class Relay(socketserver.BaseRequestHandler):
+            def handle(self) -> None:
+                with contextlib.suppress(OSError):
+                    with laptop.entered():
+                        node = socket.create_connection((address, PAGE_PORT), LIMIT_SECONDS)
+                    other = {node: self.request, self.request: node}
+                    with node:
+                        while ready := select.select(list(other), [], [], LIMIT_SECONDS)[0]:
+                            if not (data := ready[0].recv(65536)):
+                                return
+                            other[ready[0]].sendall(data)
 
-    def get_the_page(self, address: str) -> None:
-        """curl from the laptop."""
-        page = self.show(f"curl -sS --max-time 5 http://{address}/", self.lan.client.namespace, "laptop ")
-        expect(page.startswith("hello from kube-verify-"), "The page is not the one of the web servers.")
+        server = self._open.enter_context(socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay))
+        server.daemon_threads = True
+        self._open.enter_context(in_background(server.serve_forever, server.shutdown))
+        return server.server_address[1]
 
-    def kill_the_owner(self, address: str, owner: Host, sniffer: Sniffer) -> None:
-        """Kills the daemon that announces the address, and waits for another to take over."""
-        self.step(f"The daemon on {owner.name} is killed")
-        sniffer.wait_for_answer(address)
-        node = self.nodes[owner.name]
-        print(f"{owner.name} $ kill -9 {node.process.pid}", flush=True)
-        killed = time.monotonic()
-        with sniffer.move(address):
-            node.kill()
-            say("The other nodes notice that its beats are missing, and one of them takes over.")
-            heir = self._wait_for_heir(address, owner, sniffer, killed)
-        print(f"  {heir.name} answers, {time.monotonic() - killed:.1f} s after the kill.", flush=True)
-        time.sleep(1)
-        try:
-            sniffer.assert_single_answerer(address)
-        except AssertionError as error:
-            raise StepFailed(f"More than one node answered for {address}: {error}") from error
-        sniffer.forget()
-        expect(self.who_answers(address) is heir, "Another node answers than the one that took over.")
-        self.get_the_page(address)
-        describe = "kubectl describe service kube-verify -n kube-verify"
-        told = f'announcing from node "{heir.name}"'
-        self.wait_for("the Event of the new node", lambda: told in self.quietly(describe), 15)
-        self.show(f"{describe} | sed -n '/^Events/,$p'")
-        service = self.show("kubectl get service kube-verify -n kube-verify")
-        expect(address in service.split(), "The Service has another address now.")
 
-    def _wait_for_heir(self, address: str, owner: Host, sniffer: Sniffer, killed: float) -> Host:
-        """The node that answers instead of the killed one, asked for ten times a second."""
-
-        def look() -> Host | None:
-            macs = {packet.sender_mac for packet in sniffer.answers_for(address, killed)} - {owner.mac}
-            return next((host for host in self.lan.nodes.values() if host.mac in macs), None)
-
-        found = self.wait_for(f"an heir of {owner.name}", look, TAKEOVER_SECONDS)
-        assert found is not None
-        return found
-
-    def tails(self) -> str:
-        """The end of each daemon's log, for a person."""
-        return "\n".join(node.tail(15) for node in self.nodes.values())
+def obstacles(kind: str, hold: str) -> list[str]:
+    """Why the demo cannot start."""
+    if os.geteuid() != 0:
+        return ["network namespaces need root: run sudo make demo"]
+    tools = TOOLS + (REAL_TOOLS if kind == "real" else ())
+    found = [f"{tool} is not installed" for tool in tools if shutil.which(tool) is None]
+    if not lbd_binary().exists():
+        found.append(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
+    if kind not in ("", "standin", "real"):
+        found.append(f"KUBE={kind} is unknown: omit it, or use KUBE=real")
+    if hold not in ("", "0", "1"):
+        found.append(f"HOLD={hold} is unknown: omit it, or use HOLD=1")
+    return found
 
 
 def main() -> int:
-    """Runs the demonstration; gives the exit status."""
-    kind = os.environ.get("KUBE", "")
-    problems = [f"{tool} is not installed" for tool in TOOLS if shutil.which(tool) is None]
-    if os.geteuid() != 0:
-        problems.append("network namespaces need root: use sudo")
-    if not lbd_binary().exists():
-        problems.append(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    if kind not in ("", "standin", "real"):
-        problems.append(f"KUBE={kind} means nothing: leave it away, or say KUBE=real")
-    if problems:
-        print("demo: " + "; ".join(problems), file=sys.stderr)
+    """Runs the demo and returns the exit status."""
+    kind, hold = os.environ.get("KUBE", ""), os.environ.get("HOLD", "")
+    # `su` without a dash keeps the user's PATH.
+    os.environ["PATH"] = os.environ.get("PATH", os.defpath) + ":/usr/sbin:/sbin"
+    # The demo's addresses exist only in its namespaces, where no proxy is reachable.
+    os.environ["no_proxy"] = os.environ["NO_PROXY"] = "*"
+    if found := obstacles(kind, hold):
+        print("demo: " + "; ".join(found), file=sys.stderr)
         return 2
-    demo = Demo(kind == "real")
     try:
-        with demo:
+        if kind == "real":
+            programs()  # The first run downloads them, which Ctrl-C must be able to end.
+        # Only `pause` takes Ctrl-C, so it cannot interrupt a half-made namespace or the cleanup. Children inherit this.
+        signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+        with Demo(kind == "real") as demo:
             try:
-                demo.run()
-            except (StepFailed, AssertionError, RuntimeError, subprocess.TimeoutExpired) as error:
-                print(f"\n{demo.tails()}\n\nStep {demo.step_number} did not hold: {error}", file=sys.stderr)
+                demo.build()
+                demo.serve()
+                demo.cut_power()
+                if hold == "1":
+                    demo.hold()
+                else:
+                    heading("Try next:")
+                    print("  sudo make demo HOLD=1    keep the demo up, to open its web page and run lbd doctor")
+                    print("  sudo make install        install lbd on a node of your cluster (docs/install.md)")
+            except (AssertionError, RuntimeError, APIError, subprocess.TimeoutExpired) as error:
+                logs = "".join(f"{node.tail(15)}\n" for node in demo.nodes.values())
+                print(f"\n{logs}The demo failed: {error}", file=sys.stderr)
                 return 1
     except KeyboardInterrupt:
-        print("\nInterrupted; everything is cleaned up.", file=sys.stderr)
+        print("\nThe demo was interrupted and has cleaned up.", file=sys.stderr)
         return 130
+    print("The demo succeeded and has cleaned up.")
     return 0
 
 

@@ -1,0 +1,104 @@
+"""Tests/demo.py as a user runs it."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from lab.waiting import eventually
+
+DEMO = Path(__file__).parents[1] / "demo.py"
+LIMIT_SECONDS = 300
+SUCCESS = "The demo succeeded and has cleaned up."
+
+
+def namespaces(demo: subprocess.Popen[bytes]) -> list[Path]:
+    return list(Path("/run/netns").glob(f"lbd-{demo.pid}-*"))
+
+
+@contextlib.contextmanager
+def running(output: Path, hold: str = "") -> Iterator[subprocess.Popen[bytes]]:
+    """The demo in a process group of its own, as in a terminal. It must leave no file, namespace or process."""
+    # Not below tmp_path, which is too long for the daemons' sockets.
+    with tempfile.TemporaryDirectory() as directory, output.open("w") as file:
+        environment = os.environ | {"TMPDIR": directory, "HOLD": hold, "KUBE": ""}
+        demo = subprocess.Popen([sys.executable, DEMO], env=environment, stdout=file, stderr=file, process_group=0)
+        try:
+            yield demo
+        finally:
+            demo.terminate()
+            demo.wait(LIMIT_SECONDS)
+        assert not os.listdir(directory) and not namespaces(demo)
+        assert subprocess.run(["pgrep", "-af", directory], capture_output=True, text=True).stdout == ""
+
+
+def test_it_shows_a_failover_in_60_lines(tmp_path: Path) -> None:
+    output = tmp_path / "output"
+    with running(output) as demo:
+        assert demo.wait(LIMIT_SECONDS) == 0, output.read_text()
+    text = output.read_text()
+    assert len(text.splitlines()) <= 60 and text.splitlines()[-1] == SUCCESS, text
+    assert re.search(r"Outage: \d+\.\d\d s\. [1-9]\d* of \d+ requests failed", text), text
+    dead = re.findall(r"(\w+) loses power", text)[0]
+    assert f"hello from web-{dead}" not in text.partition("loses power")[2]
+    assert "token" not in text, "lbd enroll printed a kubeconfig"
+
+
+def test_the_commands_that_hold_prints_work(tmp_path: Path) -> None:
+    output = tmp_path / "output"
+    with running(output, hold="1") as demo:
+        eventually("the demo holds", lambda: "Ctrl-C" in output.read_text() or demo.poll() is not None, LIMIT_SECONDS)
+        text = output.read_text()
+        commands = re.findall(r"^  sudo (.+)$", text, re.MULTILINE)
+        assert [shlex.split(each)[2] for each in commands] == ["lbd", "lbd", "kubectl", "curl"], text
+        for command in commands:
+            done = subprocess.run(command, shell=True, capture_output=True, text=True, timeout=LIMIT_SECONDS)
+            assert done.returncode == 0 and done.stdout, f"{command}\n{done.stdout}{done.stderr}"
+
+        (port,) = re.findall(r"http://127\.0\.0\.1:(\d+)/", text)
+        listening = subprocess.check_output(["ss", "-Hltn", f"sport = :{port}"], text=True)
+        assert [line.split()[3] for line in listening.splitlines()] == [f"127.0.0.1:{port}"]
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", int(port), LIMIT_SECONDS)) as browser:
+            browser.request("GET", "/")
+            page = browser.getresponse()
+            assert page.status == 200 and b"gooseberry" in page.read()
+            # A browser's open connection must not delay the end.
+            os.killpg(demo.pid, signal.SIGINT)
+            assert demo.wait(60) == 0, output.read_text()
+    assert len(output.read_text().splitlines()) <= 60, output.read_text()
+
+
+@pytest.mark.parametrize("namespace_count", [1, 7], ids=["network", "pods"])
+def test_ctrl_c_during_the_start_leaves_nothing(tmp_path: Path, namespace_count: int) -> None:
+    output = tmp_path / "output"
+    with running(output) as demo:
+        eventually("the namespaces", lambda: len(namespaces(demo)) >= namespace_count, LIMIT_SECONDS, 0.01)
+
+        def press_ctrl_c() -> bool:
+            os.killpg(demo.pid, signal.SIGINT)
+            return demo.poll() is not None
+
+        eventually("the end", press_ctrl_c, LIMIT_SECONDS)
+    assert demo.returncode == 130 and "Traceback" not in output.read_text(), output.read_text()
+
+
+def test_without_root_it_names_only_that_reason() -> None:
+    # A copy, because the user nobody may be unable to read the repository.
+    with tempfile.TemporaryDirectory() as directory:
+        os.chmod(directory, 0o755)
+        shutil.copytree(DEMO.with_name("lab"), Path(directory, "lab"))
+        argv = [sys.executable, shutil.copy(DEMO, directory)]
+        done = subprocess.run(argv, user="nobody", env={"PATH": "/none"}, capture_output=True, text=True, timeout=60)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert done.stderr == "demo: network namespaces need root: run sudo make demo\n"
