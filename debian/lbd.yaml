@@ -1,32 +1,44 @@
-# Settings of lbd on this node, explained in lbd.yaml(5). Each line that begins with #KEY is commented out and shows the
-# default, or an example where there is none. After a change: sudo lbd check && sudo systemctl restart lbd
+# Reference for /etc/lbd/lbd.yaml: every key with its default, or with an example where the comment says so.
+# lbd.yaml(5) has the details. Copy the lines that you need and remove the leading #. An indented key also needs the
+# line of its section: "probe:" goes under "addresses:".
+#
+# After a change: sudo lbd check && sudo systemctl restart lbd
 
-# This node's name in Kubernetes, as kubectl get nodes shows it; no default but the host's name.
+# This node's name, as "kubectl get nodes" shows it. Example; the default is the hostname.
 #node: raspberrypi
 
-# Whether this node may be the one that gives Services their addresses: auto (unless MetalLB's controller runs), always, never.
+# Whether this node may be the leader, which assigns addresses to Services: always, never, or auto (yes, unless
+# MetalLB's controller is running).
 #allocate: auto
 
+# Whether this node publishes the names of Services in .local (mDNS). Needs Avahi.
+#names: true
+
 #kubernetes:
+# Set to false on hosts without a cluster. lbd then serves only hostAddresses.
+#  enabled: true
 #  kubeconfig: /etc/lbd/kubeconfig
-# The ConfigMap that holds the pools.
+# The namespace of the pools, and the name of their ConfigMap. The default namespace is the one in which "lbd enroll"
+# found MetalLB, otherwise metallb-system.
 #  namespace: metallb-system
 #  configMap: config
-# Where lbd keeps its Leases.
+# The namespace of lbd's Leases. Must be the same on all nodes.
 #  leaseNamespace: lbd-system
-# Serve the Services of this class alone; no default: those without a class.
+# Serve only the Services of this class. Example; by default lbd serves the Services without a class.
 #  loadBalancerClass: example.org/lbd
 
-# The pools: a mirror of the ConfigMap, or the source where there is none.
+# The pools file. It mirrors the cluster's pools. If the cluster has none, lbd reads the pools from this file.
 #pools: /etc/lbd/pools.yaml
 
-# What is kept over a restart, and over a boot.
+# The directories for data that survives a restart of lbd (runtime) and a reboot (state).
 #runtime: /run/lbd
 #state: /var/lib/lbd
 
-# The interfaces to answer on: regular expressions. All are included but those that are excluded.
+# The interfaces on which lbd announces addresses, as regular expressions.
 #interfaces:
+# Use only these. An empty list means all.
 #  include: []
+# Never use these. Your list replaces the default list.
 #  exclude:
 #  - ^docker.*
 #  - ^cbr.*
@@ -42,41 +54,57 @@
 #  - ^cni.*
 #  - ^nodelocaldns.*
 #  - ^lxc.*
+# Treat these as Wi-Fi although the kernel does not report them so, such as a bridge over Wi-Fi.
 #  wireless: []
 
-# How often an address is announced again; 0 for never.
+# How often lbd repeats the gratuitous ARP or NDP advertisement of each address; 0 for never.
 #announcements:
 #  refreshSeconds: 60
 
-# Whether this node itself bears what it answers for: none, interface, dummy. Needs CAP_NET_ADMIN: see the manual.
+# Where the owner of an address configures it: none (kube-proxy handles the traffic), interface (on the announcing
+# interface) or dummy (on the interface lbd0). With the last two the address answers ping.
 #placement: none
 
-# Whether an address is looked for on the network before a Service gets it.
 #addresses:
+# Whether the leader checks that no other host uses an address before it assigns it.
 #  probe: true
-# What becomes of one that another host goes on using: defend it, or withdraw.
+# What to do if another host keeps using a Service's address: defend (keep announcing it) or withdraw.
 #  conflicts: defend
-# Whether pools are refused that hold what no Service can have.
+# Whether to reject pools that contain unusable addresses, such as a node's or the gateway's.
 #  strict: false
 
-# Which of the nodes that could answer for an address does.
+# Which of the eligible nodes announces an address.
 #election:
+# Whether this node takes its addresses back after it has recovered. That may break connections.
 #  failback: false
+# Whether this node ranks before the nodes without this setting.
 #  preferred: false
+# Whether this node ranks after the wired nodes if it has only Wi-Fi.
 #  wiredFirst: true
 
-# How the nodes find each other. No default for secretFile: the secret is in the cluster.
+# Virtual IPs (VIPs) that belong to the hosts and not to a Service, such as one for the API server. The health check is
+# kubernetes, tcp://ADDRESS:PORT, http://ADDRESS[:PORT]/PATH (or https) or none. Example; the default is no VIP.
+#hostAddresses:
+#- address: 192.168.2.10
+#  check: kubernetes
+
+# The protocol by which the nodes detect failures and agree on owners, without the API server.
 #gossip:
 #  bind: 0.0.0.0
+# UDP and TCP. Must be the same on all nodes.
 #  port: 7946
+# More members to contact, as ADDRESS or ADDRESS:PORT. lbd finds the nodes of the cluster by itself.
 #  join: []
 #  encrypted: true
+# A file with the shared secret. Example; by default the secret comes from the cluster.
 #  secretFile: /etc/lbd/gossip-secret
 
-# Where routers may connect to for BGP; no default: nowhere, lbd connects to them.
+# Where lbd accepts BGP connections. Port 179 needs CAP_NET_BIND_SERVICE: see lbd.yaml(5). Example; by default lbd does
+# not listen, and connects to the routers itself.
 #bgp:
 #  listen: 0.0.0.0
 
-# Read and checked, not used yet.
+# Where lbd serves the status page and the Prometheus metrics: ADDRESS:PORT, open to every host that can reach it, or
+# none. Example; the default is port 7472 on all addresses, for clients in the node's networks and for pods only.
 #metrics:
 #  listen: 127.0.0.1:7472

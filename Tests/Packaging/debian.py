@@ -114,14 +114,19 @@ class Package:
         run("dpkg-deb", "--extract", self.path, folder)
         return folder
 
-    def as_version(self, version: str, folder: Path, settings: str | None = None) -> Package:
-        """The same package under another version, in `folder`; with `settings`, its lbd.yaml says that instead."""
+    def as_version(self, version: str, folder: Path, conffile: str | None = None) -> Package:
+        """The same package under another version, in `folder`. With `conffile`, it ships that text as the conffile
+        /etc/lbd/lbd.yaml and has only debhelper's maintainer scripts, like 0.3 and older."""
         tree = folder / f"tree-{version}"
         run("dpkg-deb", "--raw-extract", self.path, tree)
         control = tree / "DEBIAN/control"
         control.write_text(re.sub(r"(?m)^Version: .*$", f"Version: {version}", control.read_text()))
-        if settings is not None:
-            (tree / "etc/lbd/lbd.yaml").write_text(settings)
+        if conffile is not None:
+            (tree / "etc/lbd/lbd.yaml").write_text(conffile)
+            (tree / "DEBIAN/conffiles").write_text("/etc/lbd/lbd.yaml\n")
+            for script in (tree / "DEBIAN/postinst", tree / "DEBIAN/postrm"):
+                text = script.read_text()
+                script.write_text("#!/bin/sh\nset -e\n" + text[text.index("# Automatically added"):])
         path = folder / f"lbd_{version}_{ARCHITECTURE}.deb"
         run("dpkg-deb", "-Znone", "--build", tree, path)
         shutil.rmtree(tree)

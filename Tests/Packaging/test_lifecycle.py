@@ -60,23 +60,21 @@ def test_an_upgrade_leaves_everything_in_place(booted: Booted, package: Package,
     """It restarts the daemon in the way that moves no address, and asks nothing."""
     booted.run(*_INSTALL, _put(package, tmp_path))
     before = booted.property("MainPID")
-    changed = (REPOSITORY / "debian/lbd.yaml").read_text() + "# New in this version.\n"
-    newer = package.as_version("99", tmp_path, changed)
+    newer = package.as_version("99", tmp_path)
     booted.run(*_INSTALL, f"/mnt/{newer.path.name}")
     assert booted.property("ActiveState") == "active"
     assert booted.property("MainPID") != before
-    assert "New in this version" in booted.run("cat", "/etc/lbd/lbd.yaml")
     assert "handing over" not in booted.run("journalctl", "--unit=lbd")
 
-    # A file that a person has changed is theirs: where the new package has the same as the old one, nothing is asked.
+    # A file that a person has changed is theirs.
     booted.run("bash", "-c", "echo 'node: gooseberry' >>/etc/lbd/lbd.yaml")
-    newest = package.as_version("100", tmp_path, changed)
+    newest = package.as_version("100", tmp_path)
     booted.run(*_INSTALL, f"/mnt/{newest.path.name}")
     assert "node: gooseberry" in booted.run("cat", "/etc/lbd/lbd.yaml")
     assert booted.property("ActiveState") == "active"
 
     # And back.
-    booted.run("bash", "-c", f"dpkg --force-confold --install /mnt/{package.path.name}")
+    booted.run("bash", "-c", f"dpkg --install /mnt/{package.path.name}")
     assert booted.property("ActiveState") == "active"
     assert booted.run("dpkg-query", "--show", "--showformat=${Version}", "lbd") == package.field("Version")
 

@@ -13,7 +13,6 @@ _LIBRARIES = {
 """What the program may ask the dynamic linker for, beside that itself."""
 
 _FILES = {
-    "/etc/lbd/lbd.yaml": "-rw-r--r--",
     "/usr/bin/lbd": "-rwxr-xr-x",
     "/usr/lib/systemd/catalog/lbd.catalog": "-rw-r--r--",
     "/usr/lib/systemd/system/lbd-join.socket": "-rw-r--r--",
@@ -27,8 +26,10 @@ _FILES = {
     "/usr/share/doc/lbd/README.md.gz": "-rw-r--r--",
     "/usr/share/doc/lbd/changelog.gz": "-rw-r--r--",
     "/usr/share/doc/lbd/copyright": "-rw-r--r--",
+    "/usr/share/doc/lbd/examples/lbd.yaml": "-rw-r--r--",
     "/usr/share/lbd/alerts.yaml": "-rw-r--r--",
     "/usr/share/lbd/dashboard.json": "-rw-r--r--",
+    "/usr/share/lbd/etc/lbd.yaml": "-rw-r--r--",
     "/usr/share/lbd/lbd.yaml": "-rw-r--r--",
     "/usr/share/man/man5/lbd-pools.yaml.5.gz": "-rw-r--r--",
     "/usr/share/man/man5/lbd.yaml.5.gz": "-rw-r--r--",
@@ -112,8 +113,6 @@ def test_its_files_and_their_modes(package: Package) -> None:
     assert {folder.mode for folder in folders} == {"drwxr-xr-x"}
     files = {entry.path: entry.mode for entry in entries if entry not in folders}
     assert files == _FILES
-    # pools.yaml is no conffile, and not in the package: lbd itself writes it.
-    assert package.control_file("conffiles").split() == ["/etc/lbd/lbd.yaml"]
 
 
 def test_nothing_of_the_build_is_in_the_program(unpacked: Path) -> None:

@@ -4,12 +4,12 @@ import Wire
 
 @testable import lbd
 
-/// `debian/lbd.yaml`, the settings that the package puts into /etc/lbd.
+/// `debian/lbd.yaml`, the reference of the settings, and `debian/etc/lbd.yaml`, which the package puts into /etc/lbd.
 @Suite struct ShippedSettingsTests {
-    private func text() throws -> String {
+    private func text(_ path: String = "debian/lbd.yaml") throws -> String {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
-        return try String(contentsOf: root.appendingPathComponent("debian/lbd.yaml"), encoding: .utf8)
+        return try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
     }
 
     private func read(_ text: String) throws -> Configuration {
@@ -18,6 +18,7 @@ import Wire
 
     @Test func theyChangeNothing() throws {
         #expect(try read(text()) == Configuration(hostname: "raspberrypi"))
+        #expect(try read(text("debian/etc/lbd.yaml")) == Configuration(hostname: "raspberrypi"))
     }
 
     /// What is commented out shows the defaults, and an example of each key that has none.
@@ -32,8 +33,7 @@ import Wire
         expected.kubernetes.loadBalancerClass = "example.org/lbd"
         expected.gossip.secretFile = "/etc/lbd/gossip-secret"
         expected.bgpListen = SocketAddress("0.0.0.0:179")
-        // It was the default before anything listened there. dpkg would ask each user who has changed this file if we
-        // changed it too.
+        expected.hostAddresses = try read("hostAddresses: [{address: 192.168.2.10, check: kubernetes}]").hostAddresses
         expected.metrics = .init(
             address: SocketAddress(.v4(IPv4Address(rawValue: 0x7F00_0001)), port: 7472), isOpen: true)
         #expect(try read(lines.joined(separator: "\n")) == expected)

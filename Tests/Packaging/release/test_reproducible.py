@@ -27,4 +27,4 @@ def test_the_architectures_differ_in_the_program_alone() -> None:
 
 
 def _maintainer_scripts(package: Package) -> list[str]:
-    return [package.control_file(name) for name in ("conffiles", "postinst", "prerm", "postrm")]
+    return [package.control_file(name) for name in ("postinst", "prerm", "postrm")]
