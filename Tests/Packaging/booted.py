@@ -12,6 +12,19 @@ from lab.scope import Scope
 
 _TIMEOUT_SECONDS = 60
 
+_REDIRECT = """
+import http.server, sys
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(301)
+        self.send_header("Location", sys.argv[1] + self.path[1:])
+        self.end_headers()
+        self.wfile.write(b"<html>Moved Permanently</html>")
+server = http.server.HTTPServer(("127.0.0.1", 8001), Handler)
+print("Serving")
+server.serve_forever()
+"""
+
 
 class Booted(Scope):
     """From `with` to the end of it, a Debian system without network, booted from `root`, which stays as it is. It sees
@@ -53,10 +66,19 @@ class Booted(Scope):
 
     def serve(self, folder: Path) -> str:
         """Has this machine serve `folder` to the system, by a web server at its own loopback address; gives that."""
+        self._start_server("-m", "http.server", "--bind", "127.0.0.1", "--directory", str(folder), "8000")
+        return "http://127.0.0.1:8000/"
+
+    def redirect(self, url: str) -> str:
+        """Starts a second web server that redirects every request to `url`, and returns its URL."""
+        self._start_server("-c", _REDIRECT, url)
+        return "http://127.0.0.1:8001/"
+
+    def _start_server(self, *argv: str) -> None:
         server = subprocess.Popen(
             [
                 "setpriv", "--pdeathsig=KILL", "--", "nsenter", f"--target={self._leader}", "--net",
-                sys.executable, "-u", "-m", "http.server", "--bind", "127.0.0.1", "--directory", str(folder), "8000",
+                sys.executable, "-u", *argv,
             ],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
         )
@@ -64,7 +86,6 @@ class Booted(Scope):
         self._open.enter_context(server)
         self._open.callback(server.kill)
         assert server.stdout.readline().startswith("Serving"), "the web server does not start"
-        return "http://127.0.0.1:8000/"
 
     def property(self, name: str, unit: str = "lbd") -> str:
         """A property of a unit, as `systemctl show` tells it."""

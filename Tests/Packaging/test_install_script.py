@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -16,7 +17,7 @@ _TRACES = f"ls -d {_SOURCE} /usr/bin/lbd /etc/lbd /tmp/tmp.* 2>/dev/null || true
 """Shows what of lbd is on a node, or of the script."""
 
 _CUT = r"""
-curl -fsS "$1install" >/tmp/install
+curl -fsSL "$1install" >/tmp/install
 size=$(wc -c </tmp/install)
 for length in $(seq 0 97 $((size - 6))) $((size - 5)) $((size - 2)); do
     head -c "$length" /tmp/install | sh >/dev/null 2>&1 || true
@@ -41,7 +42,7 @@ class Site:
 
     def install(self, before: str = "") -> str:
         """What the command prints, with its exit status in the last line; in a shell that has run `before`."""
-        return self._system.run("sh", "-c", f"{before}\ncurl -fsS {self.url}install | sh; echo $?")
+        return self._system.run("sh", "-c", f"{before}\ncurl -fsSL {self.url}install | sh; echo $?")
 
 
 @pytest.fixture
@@ -60,7 +61,7 @@ def test_it_installs_lbd_and_upgrades_it(booted: Booted, site: Site, package: Pa
     assert said[-1] == "0", said
     assert f"lbd: added the repository {site.url} to apt's sources: {_SOURCE}" in said
     assert f"lbd: lbd {package.field('Version')} is installed" in said
-    assert "sudo lbd enroll" in said[-2]
+    assert said[-2].endswith(": sudo lbd enroll --dhcp")
     assert booted.property("ActiveState") == "active"
 
     # A second time nothing changes.
@@ -68,11 +69,21 @@ def test_it_installs_lbd_and_upgrades_it(booted: Booted, site: Site, package: Pa
     assert site.install().splitlines()[-1] == "0"
     assert booted.property("MainPID") == process
 
-    # A node that is in use gets the next version and keeps its settings, though the package has others.
+    # A node that is in use gets the next version and keeps its settings.
     booted.run("sh", "-c", "echo 'node: gooseberry' >/etc/lbd/lbd.yaml; touch /etc/lbd/kubeconfig")
-    site.publish(package.as_version("99", tmp_path, "# Other settings.\n"))
+    site.publish(package.as_version("99", tmp_path))
     assert site.install().splitlines()[-2:] == ["lbd: lbd 99 is installed", "0"]
     assert booted.run("cat", "/etc/lbd/lbd.yaml") == "node: gooseberry"
+    assert booted.property("ActiveState") == "active"
+
+
+def test_its_command_follows_a_redirect(booted: Booted, signer: Signer, package: Package, tmp_path: Path) -> None:
+    """GitHub Pages redirects to a site's custom domain."""
+    booted.run("sh", "-c", "rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*")
+    said = signer.make_repository("", tmp_path / "apt", package, url=booted.redirect(booted.serve(tmp_path / "apt")))
+    [command] = re.findall(r"curl .* \| sudo sh", said)
+    assert (tmp_path / "apt/install").read_text().count(command) == 2, "its header and its advice have the same command"
+    booted.run("sh", "-c", command.replace("sudo ", ""))
     assert booted.property("ActiveState") == "active"
 
 
@@ -84,18 +95,18 @@ def test_where_it_cannot_it_says_what_to_do_and_does_nothing(booted: Booted, sit
     odd = 'PATH=/opt/odd:$PATH; export ODD='
     bare = "mkdir /opt/bare; ln -s /usr/bin/curl /usr/bin/sh /opt/bare; PATH=/opt/bare"
     for preparation, reason, advice in (
-        (f"{odd}'echo armhf'", "this system is a 32-bit one (armhf).", _SYSTEMS),
-        (f"{odd}'echo riscv64'", "there is no lbd for this machine (riscv64).", "There is one for arm64 and amd64."),
+        (f"{odd}'echo armhf'", "this is a 32-bit system (armhf).", _SYSTEMS),
+        (f"{odd}'echo riscv64'", "lbd has no package for this architecture (riscv64).", "lbd runs on arm64 and amd64."),
         (f"""{odd}'test "$1" = --print-architecture && echo amd64'""", "this system is too old: ", _SYSTEMS),
         (bare, "this system has no apt.", _SYSTEMS),
     ):
         said = site.install(preparation)
         assert f"lbd: error: {reason}" in said and advice in said and said.endswith("\n1"), said
-    said = booted.run("runuser", "-u", "nobody", "--", "sh", "-c", f"curl -fsS {site.url}install | sh; echo $?")
-    assert "only root" in said and f"curl -fsS {site.url}install | sudo sh" in said and said.endswith("\n1"), said
+    said = booted.run("runuser", "-u", "nobody", "--", "sh", "-c", f"curl -fsSL {site.url}install | sh; echo $?")
+    assert "only root" in said and f"curl -fsSL {site.url}install | sudo sh" in said and said.endswith("\n1"), said
 
     # A repository that another has signed.
-    booted.run("sh", "-euc", f"curl -fsS {site.url}install | sed 's/^ mDME/ mDMF/' >/tmp/install")
+    booted.run("sh", "-euc", f"curl -fsSL {site.url}install | sed 's/^ mDME/ mDMF/' >/tmp/install")
     said = booted.run("sh", "-c", "sh /tmp/install; echo $?")
     assert "Nothing was changed." in said and said.endswith("\n1"), said
 

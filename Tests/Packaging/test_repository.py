@@ -73,9 +73,9 @@ def test_without_a_key_it_makes_one_and_keeps_it(package: Package, signer: Signe
 def test_what_cannot_work_is_told_before_a_build(signer: Signer, tmp_path: Path) -> None:
     """That is where no package is named."""
     assert "gpg has no secret key 0123" in signer.make_repository("0123", tmp_path / "apt", check=False)
-    assert "is no address" in signer.make_repository("", tmp_path / "apt", url="apt.example.org", check=False)
+    assert "is not a URL" in signer.make_repository("", tmp_path / "apt", url="apt.example.org", check=False)
     assert signer.keys() == []
-    assert "without URL=" in signer.make_repository("", tmp_path / "apt")
+    assert "URL is not set" in signer.make_repository("", tmp_path / "apt")
 
 
 def test_a_key_is_taken_along(signer: Signer, tmp_path: Path) -> None:
