@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 from typing import Any
@@ -13,7 +14,7 @@ from lab.varlink import call
 from lab.waiting import eventually
 from rig.machine import SUITE
 from rig.pi import Pi
-from rig.shelf import Served, Shelf
+from rig.shelf import SPARE, Served, Shelf
 from rig.user_data import CONTROL_PLANE, EXAMPLE
 
 ALLOCATED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c01"
@@ -22,6 +23,26 @@ TAKEN = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c03"
 
 HAS_VARLINKCTL = SUITE != "bookworm"
 """It came with systemd 255."""
+
+IMAGER = f"""\
+#cloud-config
+manage_resolv_conf: false
+
+hostname: {SPARE}
+manage_etc_hosts: true
+packages:
+- curl
+apt:
+  preserve_sources_list: true
+  conf: |
+    Acquire {{
+      Check-Date "false";
+    }};
+runcmd:
+  - [ touch, /root/ssh-enabled ]
+"""
+"""User-data in the shape of Raspberry Pi Imager's, with a package and a command that work on these machines."""
+INSTALLER = "/var/lib/cloud/scripts/per-boot/lbd-install"
 
 
 def test_the_example_alone_makes_nodes_that_announce(served: Served) -> None:
@@ -71,8 +92,8 @@ def test_the_journal_tells_each_change_with_its_fields(served: Served) -> None:
             assert node.machine.journal("--unit=lbd", f"MESSAGE_ID={TAKEN}", f"LBD_SERVICE={service}") == []
 
     explained = served.owner.machine.run("journalctl", "-x", "--no-pager", f"MESSAGE_ID={TAKEN}").stdout
-    assert f"Subject: This node answers for {served.address}" in explained
-    assert f"░░ The node {served.owner.name} was elected" in explained
+    assert f"Subject: This node announces {served.address}" in explained
+    assert f"░░ Node {served.owner.name} is now the owner" in explained
     assert "@LBD_" not in explained
 
 
@@ -124,6 +145,26 @@ def test_an_image_with_the_package_baked_in(shelf: Shelf, spare: Pi) -> None:
         eventually(f"{node.name} knows of four", lambda node=node: node.status_line.endswith("4 nodes alive"), 15)
     assert spare.machine.journal("--boot", "--unit=lbd", "--priority=err") == []
     assert spare.restarts == 0
+
+
+def test_the_example_below_imagers_lines_retries_until_lbd_is_installed(shelf: Shelf) -> None:
+    """The repository is unavailable for two boots. Imager's commands, which enable SSH, do not wait for it."""
+    user_data = IMAGER + shelf.user_data()
+    with contextlib.ExitStack() as stack:
+        with shelf.repository.unavailable():
+            pi = stack.enter_context(shelf.spare(user_data))
+            machine = pi.machine
+            assert machine.path("/root/ssh-enabled").exists()
+            assert "curl is already the newest version" in machine.path("/var/log/cloud-init-output.log").read_text()
+            machine.halt("poweroff")
+            machine.boot()
+            pi.wait_provisioned()
+            eventually("a retry has failed", lambda: machine.show("lbd-install", "SubState") == "auto-restart", 120)
+            assert machine.show("lbd-install", "StartLimitBurst") == "120"
+            assert not pi.is_running
+        eventually("the retries have ended", lambda: machine.show("lbd-install", "ActiveState") == "inactive", 180)
+        assert pi.is_running
+        assert not machine.path(INSTALLER).exists()
 
 
 @pytest.mark.parametrize("example", [EXAMPLE, CONTROL_PLANE], ids=lambda path: path.name)

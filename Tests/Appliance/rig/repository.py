@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import itertools
 import os
 import re
 import shutil
 import subprocess
+from collections.abc import Iterator
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
@@ -71,6 +73,15 @@ class Repository(Scope):
         run(["dpkg-deb", "--root-owner-group", "--build", str(unpacked), str(higher)])
         self.publish(higher)
         return version
+
+    @contextlib.contextmanager
+    def unavailable(self) -> Iterator[None]:
+        """Meanwhile the web server finds none of the files."""
+        hidden = self._served.rename(self.folder / "hidden")
+        try:
+            yield
+        finally:
+            hidden.rename(self._served)
 
     def _kill_agents(self) -> None:
         subprocess.run(["gpgconf", "--kill", "all"], env=self._environment, capture_output=True, timeout=30)

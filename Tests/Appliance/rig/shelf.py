@@ -95,15 +95,16 @@ class Shelf(Fleet[Pi]):
         self.watch.forget()
 
     @contextlib.contextmanager
-    def spare(self) -> Iterator[Pi]:
+    def spare(self, user_data: str = "") -> Iterator[Pi]:
         """A fourth machine with a fresh card, up, with the repository known to apt and nothing of lbd installed; a node
-        of the cluster like the others."""
+        of the cluster like the others. With `user_data`, it boots with that instead."""
         self._spares += 1
         pi = Pi(self.lan, SPARE, self.control, self.base, self.folder / f"spare-{self._spares}")
         self.nodes[SPARE] = pi
         try:
-            pi.insert_card(f"#cloud-config\nhostname: {SPARE}\n")
-            pi.machine.write("/etc/apt/sources.list.d/lbd.sources", self.repository.sources)
+            pi.insert_card(user_data or f"#cloud-config\nhostname: {SPARE}\n")
+            if not user_data:
+                pi.machine.write("/etc/apt/sources.list.d/lbd.sources", self.repository.sources)
             pi.machine.boot()
             pi.wait_provisioned()
             yield pi
