@@ -288,7 +288,7 @@ class Demo(Scope):
         port = self._relay_page(self.lan.nodes[first].address)
         on = f"sudo {shlex.quote(str(self.directory / 'on'))}"
         heading(f"{name} is back, without its pod. Try these in a browser and in another terminal:")
-        print(f"  http://127.0.0.1:{port}/")
+        print(f"  http://127.0.0.1:{port}/   (its links to 192.168.2.x work only inside the demo)")
         for command in ("lbd doctor", "lbd status", "kubectl get services,pods"):
             print(f"  {on} {first} {command}")
         print(f"  {on} laptop curl -sS {self.address}")

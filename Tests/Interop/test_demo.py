@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import json
 import os
 import re
 import shlex
@@ -65,6 +66,10 @@ def test_the_commands_that_hold_prints_work(tmp_path: Path) -> None:
         for command in commands:
             done = subprocess.run(command, shell=True, capture_output=True, text=True, timeout=LIMIT_SECONDS)
             assert done.returncode == 0 and done.stdout, f"{command}\n{done.stdout}{done.stderr}"
+        report = subprocess.check_output(f"{commands[0]} --json", shell=True, timeout=LIMIT_SECONDS)
+        # The clock is this machine's, so a hint about it is true.
+        findings = [each for each in json.loads(report)["findings"] if each["topic"] != "clock"]
+        assert {each["level"] for each in findings} == {"fine"}, findings
 
         (port,) = re.findall(r"http://127\.0\.0\.1:(\d+)/", text)
         listening = subprocess.check_output(["ss", "-Hltn", f"sport = :{port}"], text=True)

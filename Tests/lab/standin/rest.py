@@ -128,6 +128,9 @@ class Api:
         if request.path == "/openapi/v2" and request.method == "GET":
             # An empty document: kubectl takes it for a server that describes nothing, and validates nothing.
             return Answer(200, b"", "application/com.github.proto-openapi.spec.v2.v1.0+protobuf")
+        if request.path == "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews" and request.method == "POST":
+            # The stand-in has no RBAC, so every request is allowed.
+            return Answer(201, {**request.json(), "status": {"allowed": True}})
         document = self.catalogue.document(request.path)
         if document is not None and request.method == "GET":
             return Answer(200, document)
