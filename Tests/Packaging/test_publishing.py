@@ -34,7 +34,7 @@ def _published(folder: Path, view: int) -> str:
 def test_the_page_of_a_release_says_what_is_new_and_how_to_install(tmp_path: Path) -> None:
     created = _published(tmp_path, view=1)
     assert "release\ncreate\n--verify-tag\n--title\nlbd 1.2\n--notes\n* " in created
-    assert "curl -fsS https://apt.example.org/lbd/install | sudo sh" in created and " -- " not in created
+    assert "curl -fsSL https://apt.example.org/lbd/install | sudo sh" in created and " -- " not in created
     assert created.endswith("v1.2\nlbd_1.2_arm64.deb\n")
     # A second run replaces the packages.
     assert _published(tmp_path, view=0).endswith("release\nupload\n--clobber\nv1.2\nlbd_1.2_arm64.deb\n")
