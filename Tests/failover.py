@@ -2,8 +2,8 @@
 """Measures what a fault costs clients of several kinds and a newcomer, with lbd and with keepalived, and prints two tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of
-each fault, 100 unless told otherwise. With --docs, writes failover.md and failover.svg. Exit status 0: all could be measured;
-no figure is judged.
+each fault, 100 unless told otherwise. With --docs, writes failover.svg, and docs/failover.md with new tables.
+Exit status 0: all could be measured; no figure is judged.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from Bench.failover import run
 from Bench.failover.histogram import histogram
 from Bench.failover.report import page, tables
 from Bench.progress import say
-from lab.node import lbd_binary
+from lab.node import REPOSITORY, lbd_binary
 
 
 def main() -> int:
@@ -56,7 +56,7 @@ def main() -> int:
     if options.json is not None:
         options.json.write_text(json.dumps({"samples": [sample.record() for sample in samples]}, indent=1) + "\n")
     if options.docs is not None:
-        (options.docs / "failover.md").write_text(page(samples))
+        (options.docs / "failover.md").write_text(page((REPOSITORY / "docs/failover.md").read_text(), samples))
         (options.docs / "failover.svg").write_text(histogram(samples))
     print(tables(samples))
     return 0
