@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import re
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 
 import yaml
 from lab.dhcp import Dnsmasq
+from lab.fixtures import running
+from lab.kube import KubeControlPlane
 from lab.lan import NODES
+from lab.manual import commands
 from lab.node import REPOSITORY
 from lab.waiting import eventually
 from rig.pi import Pi
@@ -20,7 +24,7 @@ TEXT = (REPOSITORY / "docs/install.md").read_text()
 def test_the_document_leads_to_a_page(shelf: Shelf, spare: Pi, config_map: Callable[[str], None]) -> None:
     """The package on a node, `lbd enroll` on one, pools, Deployment and Service; then the page from the client."""
     _make_admin(shelf, spare)
-    said = _run(shelf, spare, "curl -fsS https://SERVER/install")
+    said = _run(shelf, spare, "curl -fsSL https://SERVER/install")
     assert "is installed\n" in said
     _run(shelf, spare, "sudo lbd enroll --dhcp", " --dhcp")
     for node in shelf.nodes.values():
@@ -35,9 +39,10 @@ def test_the_document_leads_to_a_page(shelf: Shelf, spare: Pi, config_map: Calla
     assert re.search(rf"web +LoadBalancer +\S+ +{address} ", found)
     page = eventually("the page", lambda: shelf.curl(address), 20)
     assert page.startswith("hello from web-")
-    status = _run(shelf, spare, "sudo lbd status")
+    status = spare.machine.shell("lbd status")
     assert re.search(rf"(?m)^test-install/web +{address} +({'|'.join([*NODES, spare.name])}) ", status), status
-    _run(shelf, spare, "journalctl -x")
+    (journal,) = (each.text for each in commands("troubleshooting.md") if each.text.startswith("journalctl"))
+    spare.machine.shell(journal)
 
 
 def test_the_router_gives_the_addresses(
@@ -69,7 +74,45 @@ def test_a_kubeconfig_of_one_s_own(shelf: Shelf, spare: Pi) -> None:
 
 def test_the_way_into_the_user_data(shelf: Shelf, spare: Pi) -> None:
     """What is to be pasted, moved in as the document says, is what the example holds at that place."""
-    assert f"    content: |\n{_run(shelf, spare, 'curl -fsS https://SERVER/lbd.sources')}" in shelf.user_data()
+    assert f"    content: |\n{_run(shelf, spare, 'curl -fsSL https://SERVER/lbd.sources')}" in shelf.user_data()
+
+
+def test_a_copied_package_installs_and_uninstall_cleans_the_node(shelf: Shelf, spare: Pi, package: Path) -> None:
+    """Only the system user remains, which the page says."""
+    machine = spare.machine
+    spare.join(shelf.kube)
+    machine.write("/etc/apt/apt.conf.d/90yes", 'APT::Get::Assume-Yes "true";\n')
+    shutil.copyfile(package, machine.path(f"/root/{package.name}"))
+    _run(shelf, spare, "sudo apt-get install ./")
+    eventually("the node has joined", lambda: spare.status_line.endswith("4 nodes alive"), 90)
+
+    machine.shell(f"rm /root/{package.name}")
+    for start in ("sudo apt-get purge", "sudo rm"):
+        _run(shelf, spare, start)
+    assert machine.shell("find /etc /usr /var/lib -ignore_readdir_race -name 'lbd*'") == ""
+    assert machine.shell("id --user --name lbd") == "lbd\n"
+    assert "sudo userdel lbd" in _uninstall_commands()
+
+
+def test_uninstall_cleans_the_cluster(tmp_path: Path) -> None:
+    """On a control plane of its own, since the other tests need lbd's account."""
+    with running(lambda namespace: KubeControlPlane(namespace, tmp_path, is_enrolled=False)) as control:
+
+        def objects() -> set[str]:
+            kinds = "namespaces,crds,clusterroles,clusterrolebindings,roles,rolebindings,secrets,configmaps"
+            names = control.kubectl("get", kinds, "--all-namespaces", "--output=name").split()
+            return {name for name in names if re.search("lbd|metallb|/config$", name)}
+
+        control.enroll("--dhcp", "--kubeconfig", str(control.kubeconfig_for("admin")))
+        assert {"namespace/lbd-system", "namespace/metallb-system", "configmap/config"} <= objects()
+        for command in _uninstall_commands():
+            if command.startswith("kubectl "):
+                control.kubectl(*command.split()[1:])
+        eventually("nothing of lbd is left", lambda: not objects(), 60, 1)
+
+
+def _uninstall_commands() -> list[str]:
+    return [each.text for each in commands("install.md") if each.section == "Uninstall"]
 
 
 def _make_admin(shelf: Shelf, node: Pi) -> None:

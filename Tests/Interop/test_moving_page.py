@@ -96,7 +96,7 @@ class Reader(Scope):
             case ["systemctl", "disable", "--now", "lbd"]:
                 assert self.nodes[node].stop() == 0
                 return ""
-            case ["apt", "install", "lbd"]:
+            case ["apt-get", "install", "./lbd_*.deb"]:
                 self.nodes[node].start()
                 return ""
         environment = {
@@ -117,7 +117,7 @@ class Reader(Scope):
 
     def open(self, section: str, installation: Installation = CHART) -> None:
         """Turns to a section of the page, and reads what it has for such an installation."""
-        others = {CHART: "its manifests", MANIFESTS: "its chart"}[installation]
+        others = {CHART: "manifests", MANIFESTS: "Helm"}[installation]
         self._next = [each for each in self.page if each.section == section and each.remark != others]
 
     def take(self, start: str) -> str:
@@ -147,7 +147,7 @@ class Reader(Scope):
 
     def remove_metallb(self, installation: Installation) -> None:
         """Follows the third step."""
-        self.open("3. Stop MetalLB", installation)
+        self.open("3. Remove MetalLB", installation)
         told = self.follow("sudo lbd enroll > ")
         removal = self.take("kubectl -n metallb-system delete deployment/")
         assert f": {removal}\n" in told
@@ -160,7 +160,7 @@ class Reader(Scope):
 
     def go_back(self, installation: Installation) -> None:
         """Follows the section about the way back, to such an installation."""
-        self.open("Back to MetalLB", installation)
+        self.open("Roll back to MetalLB", installation)
         since = time.monotonic()
         self.follow("helm install" if installation is CHART else "kubectl apply")
         self.follow("sudo systemctl disable", *NODES)
@@ -238,7 +238,7 @@ def try_one_node(reader: Reader) -> None:
     since = time.monotonic()
     reader.follow("kubectl -n metallb-system patch")
     reader.follow("kubectl label node", node)
-    reader.follow("sudo apt install lbd", node)
+    reader.follow("sudo apt-get install", node)
     reader.wait_for_members(reader.take("sudo lbd status"), node)
     reader.check(since, SILENCE_SECONDS)
     since = time.monotonic()
@@ -250,7 +250,7 @@ def try_one_node(reader: Reader) -> None:
 
 def start_beside_metallb(reader: Reader) -> None:
     """Each lbd waits for the speakers to end."""
-    reader.open("2. Install lbd beside MetalLB")
+    reader.open("2. Install lbd alongside MetalLB")
     since = time.monotonic()
     for node in reader.nodes.values():
         node.start()
@@ -267,7 +267,7 @@ def go_node_by_node(reader: Reader) -> None:
     reader.open("Node by node", MANIFESTS)
     since = time.monotonic()
     reader.follow("kubectl -n metallb-system patch")
-    label, install, status = map(reader.take, ("kubectl label node", "sudo apt install lbd", "sudo lbd status"))
+    label, install, status = map(reader.take, ("kubectl label node", "sudo apt-get install", "sudo lbd status"))
     for node in NODES:
         reader.run(label.replace("NODE", node))
         reader.run(install, node)

@@ -36,7 +36,7 @@ def test_one_command_for_each_node_and_one_more(package: Path, tmp_path: Path) -
         cluster = ends.enter_context(RealCluster(lan, tmp_path))
         server, worker = cluster.machines["gooseberry"], cluster.join("blackberry")
 
-        install = _command("curl -fsS https://SERVER/install").replace("https://SERVER/", repository.url)
+        install = _command("curl -fsSL https://SERVER/install").replace("https://SERVER/", repository.url)
         for machine in (server, worker):
             machine.shell(install, timeout=180)
         server.shell(_command("sudo lbd enroll --dhcp"), timeout=180)

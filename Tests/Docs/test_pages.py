@@ -1,0 +1,92 @@
+"""The Markdown pages: their links resolve, their YAML is valid, and what they quote matches its source. No root."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+from Bench.failover import report
+from Bench.failover.faults import POWER_CUT
+from Bench.failover.recording import Figures
+from Bench.failover.trials import Sample
+from lab.node import REPOSITORY, lbd_binary
+from lab.routers import example
+
+DOCS = REPOSITORY / "docs"
+PAGES = [REPOSITORY / "README.md", *sorted(DOCS.glob("*.md"))]
+_FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
+
+
+def _prose(page: Path) -> str:
+    return _FENCE.sub("", page.read_text())
+
+
+def _anchors(page: Path) -> set[str]:
+    """The anchors that GitHub makes of the headings."""
+    headings = re.findall(r"(?m)^#+ (.*)$", _prose(page))
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def _resolves(page: Path, link: str) -> bool:
+    path, _, anchor = link.partition("#")
+    target = page.parent / path if path else page
+    return target.exists() and (not anchor or anchor in _anchors(target))
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
+def test_relative_links_and_anchors_resolve(page: Path) -> None:
+    links = re.findall(r"\]\((?!https?:)([^)\s]+)\)", _prose(page))
+    assert [link for link in links if not _resolves(page, link)] == []
+
+
+@pytest.mark.parametrize("text", [
+    pytest.param(text, id=page.name)
+    for page in PAGES for language, text in _FENCE.findall(page.read_text()) if language == "yaml"
+])
+def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) -> None:
+    first, *_ = yaml.safe_load_all(text)
+    if first.get("kind") in ("Service", "HelmChartConfig") or "scrape_configs" in first:
+        return
+    block, pools = tmp_path / "block.yaml", tmp_path / "pools.yaml"
+    block.write_text(text)
+    # Named, so that the check does not read this machine's own pools.
+    pools.write_text("address-pools: []\n")
+    is_pools = "kind" in first or "address-pools" in first
+    arguments = [block] if is_pools else ["--config", block, pools]
+    done = subprocess.run([lbd_binary(), "check", *arguments], text=True, capture_output=True, timeout=60)
+    assert (done.returncode, done.stderr) == (0, "")
+    assert not is_pools or "ok: 0 pools" not in done.stdout
+
+
+def test_the_bgp_recipe_has_the_frr_configuration_that_the_interop_tests_run() -> None:
+    assert example("FRR") in (DOCS / "recipes.md").read_text()
+
+
+def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> None:
+    source = (REPOSITORY / "Sources/Balancer/ServiceLB.swift").read_text()
+    path, command = (re.findall(rf'let {name} =\s+"(.*)"', source)[0] for name in ("dropIn", "disableCommand"))
+    text = " ".join((DOCS / "install.md").read_text().split())
+    assert command.replace(r"\(dropIn)", path) in text
+    assert path in text.partition("## Uninstall")[2]
+
+
+def test_the_reasons_for_a_move_are_those_that_lbd_prints() -> None:
+    source = (REPOSITORY / "Sources/Balancer/Ownership/Move.swift").read_text()
+    printed = re.findall(r'case \.\w+: "(.*)"', source)
+    assert re.findall(r"(?m)^\| `([a-z][\w -]+)` \|", (DOCS / "troubleshooting.md").read_text()) == printed
+
+
+def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(report, "machine", lambda: "another machine")
+    samples = [Sample("lbd", POWER_CUT, True, Figures({"Linux": ms}, [], ms, 0, False)) for ms in (1, 2, 777)]
+    old = (DOCS / "failover.md").read_text()
+    new = report.page(old, samples)
+    generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
+    assert generated.sub("", new) == generated.sub("", old)
+    machine, clients, faults = (" ".join(part.split()) for part in generated.findall(new))
+    assert "another machine" in machine
+    assert "| lbd | 3 | 777 |" in clients
+    assert "| lbd | 3 | 2 | 777 | 2 | 777 | 0 | 0 |" in faults
