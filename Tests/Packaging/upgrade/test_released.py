@@ -10,7 +10,8 @@ from pathlib import Path
 from booted import Booted
 from debian import SCRIPTS, Package
 
-_INSTALL = ("dpkg", "--force-confold", "--install")
+_INSTALL = ("dpkg", "--install")
+"""Without a terminal dpkg fails if it has a question about a configuration file."""
 
 _FILES = {
     "/etc/lbd/lbd.yaml": ("root:root 644", "node: gooseberry\n"),
@@ -82,3 +83,14 @@ def test_an_upgrade_and_a_downgrade_keep_everything(booted: Booted, package: Pac
     _is_whole(booted, instance)
     assert _owners(booted) == before
     assert booted.run("systemctl", "is-system-running") == "running"
+
+
+def test_unedited_settings_follow_the_package(booted: Booted, package: Package, tmp_path: Path) -> None:
+    old = Package(Path(shutil.copy(_released().path, tmp_path / "old.deb")))
+    new = Package(Path(shutil.copy(package.path, tmp_path / "new.deb")))
+    shipped = (old.unpack(tmp_path / "old") / "etc/lbd/lbd.yaml").read_text()
+    present = (SCRIPTS.parent / "debian/etc/lbd.yaml").read_text()
+    for each, text in ((old, shipped), (new, present), (old, shipped)):
+        booted.run(*_INSTALL, f"/mnt/{each.path.name}")
+        assert booted.run("cat", "/etc/lbd/lbd.yaml") == text.strip()
+        assert "dpkg-" not in booted.run("ls", "/etc/lbd")
