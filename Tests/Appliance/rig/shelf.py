@@ -68,7 +68,7 @@ class Shelf(Fleet[Pi]):
 
     def user_data(self) -> str:
         """The example with its value."""
-        return edited(EXAMPLE.read_text(), {"/etc/apt/sources.list.d/lbd.sources": self.repository.sources})
+        return edited(EXAMPLE.read_text(), {"/etc/apt/sources.list.d/lbd.sources.disabled": self.repository.sources})
 
     def start(self) -> Shelf:
         """Switches the three on for the first time, and waits until cloud-init is done with them."""
