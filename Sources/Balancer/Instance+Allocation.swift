@@ -12,6 +12,8 @@ extension Instance {
         if service.annotations != told.annotations { allocator.noteLostOrigin(of: key, at: turn.now) }
         if old?.ingress != service.ingress { followLeases(in: &turn) }
         allocator.changed(service, from: old, in: &turn)
+        let isWaiting = service.ingress.isEmpty && (settings.serves(service) || settings.mayTakeOver(service))
+        announcer.unserved.note(key, isWaiting: isWaiting, at: turn.now)
         let wish = settings.serves(service) ? service.annotations[Service.shareAnnotation] : nil
         if announcer.shares.note(wish, of: key) { markAddresses(of: key, in: &turn) }
         if old?.ingress != service.ingress { api.resourceStatuses.look(at: key, now: turn.now) }
@@ -22,6 +24,7 @@ extension Instance {
         guard let old = cluster.removeService(key) else { return }
         if !old.externalIPs.isEmpty { noteObstacles(in: &turn) }
         allocator.removed(old, in: &turn)
+        announcer.unserved.note(key, isWaiting: false, at: turn.now)
         if announcer.shares.note(nil, of: key) { turn.mark(old.ingressAddresses) }
         if !old.ingress.isEmpty { followLeases(in: &turn) }
         api.resourceStatuses.look(at: key, now: turn.now)

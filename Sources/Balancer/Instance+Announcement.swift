@@ -46,6 +46,7 @@ extension Instance {
                 }
             announce(new, sharing: address, in: &turn)
             advertise(address, in: &turn)
+            announcer.unserved.note(claimants?.unserved ?? [], at: address, now: turn.now)
         }
     }
 
@@ -95,6 +96,8 @@ extension Instance {
         var interfaces: [UInt32]
         /// The nodes that can answer; nil where no Service needs it.
         var candidates: Candidates?
+        /// The Services that have it and for which no node announces it, ascending.
+        var unserved: [ObjectKey]
     }
 
     /// Reads for all `addresses` at once, since each read between two decisions would copy the whole Instance.
@@ -108,10 +111,23 @@ extension Instance {
         let holders = holders(of: address)
         let services = holders.map(\.key).sorted()
         let nodes = advertisedNodes(for: address, of: services)
+        let candidates = candidates(for: address, heldBy: holders, advertisedBy: nodes)
+        let isAnnounced = candidates?.voters.isEmpty == false || !advertisers(of: address).isEmpty
         return Claimants(
             services: services, remembered: isToRemember(holders, at: address, advertisedBy: nodes) ? services : [],
-            interfaces: interfaces(for: address, of: services),
-            candidates: candidates(for: address, heldBy: holders, advertisedBy: nodes))
+            interfaces: interfaces(for: address, of: services), candidates: candidates,
+            unserved: occupants(of: address, besides: isAnnounced ? services : []))
+    }
+
+    /// lbd's Services that have `address`, except the `served` ones, ascending.
+    private func occupants(of address: IPAddress, besides served: [ObjectKey]) -> [ObjectKey] {
+        let all = allocator.book.occupants(of: address)
+        guard all.count > served.count else { return [] }
+        var keys: [ObjectKey] = []
+        for key in all.subtracting(served) {
+            if let service = cluster.services[key], settings.serves(service) { keys.append(key) }
+        }
+        return keys.sorted()
     }
 
     /// The Services that have `address` and endpoints to serve it, in no order, each with the nodes that may carry its

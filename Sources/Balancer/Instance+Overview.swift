@@ -9,9 +9,9 @@ extension Instance {
         Overview(
             leader: allocator.leadership.holder, hostAddresses: hostAddressOverviews(at: now),
             services: knowledge.isOffline ? rememberedOverviews(at: now) : serviceOverviews(loads, at: now),
-            others: otherOverviews,
+            others: otherOverviews(at: now),
             pools: poolOverviews, members: nodes.overview(of: cluster), gossip: nodes.gossip.overview(at: now),
-            problems: problems, notes: names.notes)
+            problems: problems, notes: names.notes, isCurrent: isViewCurrent)
     }
 
     /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
@@ -49,9 +49,10 @@ extension Instance {
         // it could be another one.
         let open = knowledge.isCurrent || allocator.isLeader ? cases.filter { !isSettled($0) }.map(\.service) : []
         let reasons = allocator.reasons(for: open, at: now)
+        let down = downNodes
         return cases.map { one in
             let addresses = one.service.ingressAddresses.map { overview(of: $0, loads: loads[$0] ?? [:], at: now) }
-            return overview(of: one, reasons[one.service.metadata.key], at: addresses)
+            return overview(of: one, reasons[one.service.metadata.key], at: addresses, down: down, now: now)
         }
     }
 
@@ -65,27 +66,36 @@ extension Instance {
         }
     }
 
-    private func overview(of one: Case, _ reason: AllocationFailure?, at addresses: [Overview.Address])
-        -> Overview.Service
-    {
+    private func overview(
+        of one: Case, _ reason: AllocationFailure?, at addresses: [Overview.Address], down: Set<String>, now: Instant
+    ) -> Overview.Service {
         let service = one.service
         let key = service.metadata.key
         let held = service.ingressAddresses
         let endpoints = cluster.readyEndpointCount(of: key)
         let (names, links) = names.overview(of: service)
+        let unmet = bearerProblem(of: held) ?? allocationProblem(of: one, reason)
+        let unannounced = announcementOutage(of: one, at: addresses, down: down)
+        var outage = unannounced
+        if !one.standing.addresses.isEmpty {
+            if outage == nil { outage = suspectedOutage(of: service, down: down) }
+        } else if let unmet {
+            outage = allocationOutage(of: service, reason, problem: unmet, at: now)
+        }
         return Overview.Service(
             namespace: key.namespace, name: key.name, addresses: addresses, readyEndpoints: endpoints,
-            problem: bearerProblem(of: held) ?? allocationProblem(of: one, reason)
-                ?? announcementProblem(of: one, at: addresses) ?? one.request?.unheeded.first?.description,
-            names: names, links: links)
+            problem: unmet ?? unannounced?.cause ?? announcementProblem(of: one, at: addresses)
+                ?? one.request?.unheeded.first?.description,
+            names: names, links: links, outage: knowledge.isCurrent && !service.isBeingDeleted ? outage : nil)
     }
 
-    private var otherOverviews: [Overview.Other] {
+    private func otherOverviews(at now: Instant) -> [Overview.Other] {
         cluster.services.values.filter { $0.isLoadBalancer && !settings.serves($0) }
             .sorted { $0.metadata.key < $1.metadata.key }.map { service in
                 Overview.Other(
                     namespace: service.metadata.key.namespace, name: service.metadata.key.name,
-                    addresses: service.ingressAddresses.map(\.description), reason: whyLeft(service))
+                    addresses: service.ingressAddresses.map(\.description), reason: whyLeft(service),
+                    outage: outage(ofOther: service, at: now))
             }
     }
 
@@ -147,6 +157,20 @@ extension Instance {
         return "the node \"\(leader)\", which leads, has not given it an address yet: `lbd status` there may say why"
     }
 
+    /// The first address of the Service that clients cannot reach, as an outage.
+    private func announcementOutage(of one: Case, at addresses: [Overview.Address], down: Set<String>)
+        -> Overview.Outage?
+    {
+        let holdings = one.standing.holdings
+        let needed = (holdings.current.isEmpty ? holdings.former : holdings.current).map(\.description)
+        for shown in addresses where needed.contains(shown.address) {
+            guard let hindrance = hindrance(of: one.service, at: shown, down: down) else { continue }
+            let prefix = holdings.addresses.count > 1 ? "\(shown.address): " : ""
+            return outage(of: one.service, hindrance, cause: prefix + hindrance.description)
+        }
+        return nil
+    }
+
     /// The first problem with the announcement of one of these addresses. A lazy search would copy this whole value for
     /// each Service.
     private func announcementProblem(of one: Case, at addresses: [Overview.Address]) -> String? {
@@ -156,40 +180,18 @@ extension Instance {
         return nil
     }
 
-    /// Why no node answers for `shown`, an address of the Service, or what is wrong with the node that does.
+    /// What is wrong with the node that answers for `shown`, an address of the Service, or with its share.
     private func announcementProblem(of one: Case, at shown: Overview.Address) -> String? {
         let held = one.standing.addresses
         guard let address = held.first(where: { $0.description == shown.address }) else { return nil }
-        var problem: String?
-        if let owner = shown.owner {
-            // A node whose kube-proxy is silent is a candidate only if no other node is better off.
-            if nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
-                candidates(for: address)?.voters.contains(where: { $0.name == owner }) == true
-            {
-                problem = "\"\(owner)\" answers though its kube-proxy does not: no node that could answer is better off"
-            }
-        } else if shown.advertisers.isEmpty {
-            problem = hindrance(of: one.service, at: address)?.description
+        var problem = announcer.shares.refusals[address]?.description
+        // A node whose kube-proxy is silent is a candidate only if no other node is better off.
+        if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
+            candidates(for: address)?.voters.contains(where: { $0.name == owner }) == true
+        {
+            problem = "\"\(owner)\" answers though its kube-proxy does not: no node that could answer is better off"
         }
-        problem = problem ?? announcer.shares.refusals[address]?.description
         return held.count > 1 ? problem.map { "\(address): \($0)" } : problem
-    }
-
-    /// Why no node answers for `address` of `service`, by the rules of the election; nil if one could.
-    private func hindrance(of service: Service, at address: IPAddress) -> Hindrance? {
-        guard knowledge.isCurrent else { return .unheard }
-        guard !ownership.isWithdrawn(address) else { return .contested }
-        do throws(Hindrance) {
-            let own = try cluster.backends(of: service.metadata.key).trafficNodes(for: service)
-            guard isAdvertised(address) else { return candidates(for: address)?.hindrance }
-            let holders = holders(of: address)
-            _ = try speakers(
-                for: address, of: holders.map(\.key) + [service.metadata.key],
-                among: TrafficNodes.shared(by: holders.map(\.nodes)) ?? own)
-            return nil
-        } catch {
-            return error
-        }
     }
 
     // MARK: The rest

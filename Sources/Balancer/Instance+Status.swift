@@ -8,6 +8,9 @@ extension Instance {
         line.upCount = speaker.upCount
         line.serviceCount =
             knowledge.isOffline ? Set(announcer.saved.remembered.values.joined()).count : allocator.serviceCount
+        if knowledge.isCurrent, announcer.serviceCount + speaker.table.serviceCount == 0 {
+            line.standbyCount = max(0, line.serviceCount - announcer.unserved.count)
+        }
         line.interfaces = announcer.countByInterface.keys.compactMap(localNetworks.label).sorted()
         let (used, capacities) = (allocator.book.usedCounts, allocator.book.capacities)
         line.pools = allocator.pools.pools.prefix(StatusLine.poolLimit).enumerated().map { index, pool in

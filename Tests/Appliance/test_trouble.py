@@ -57,7 +57,7 @@ def test_a_fresh_install_runs_and_says_what_is_missing(shelf: Shelf, spare: Pi) 
     _put_kubeconfig(spare, _kubeconfig(shelf))
     _is_joined(shelf)
     machine.path("/etc/lbd/pools.yaml").write_text(POOL)
-    good = "announcing 0 of 0 services; pool address-pool-1 0/128 used; 4 nodes alive"
+    good = "announcing no services yet; pool address-pool-1 0/128 used; 4 nodes alive"
     eventually("the pools are taken up", lambda: spare.status_line == good)
     assert spare.pid == pid and spare.restarts == 0
 

@@ -236,7 +236,7 @@ import Wire
         line.otherPoolCount = 1
         #expect(
             line.text
-                == "announcing 0 of 0 services; pool a 0/8 used, pool b 0/8 used, pool c 0/8 used and 1 more pool; 0 nodes alive"
+                == "announcing no services yet; pool a 0/8 used, pool b 0/8 used, pool c 0/8 used and 1 more pool; 0 nodes alive"
         )
     }
 }

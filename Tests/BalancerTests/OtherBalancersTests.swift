@@ -18,12 +18,12 @@ import Wire
         var rig = Rig.leader(services: [Self.service("web", class: other)])
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(28))
-        #expect(rig.address(of: "web") == nil && rig.status?.contains("0 of 0 services") == true)
+        #expect(rig.address(of: "web") == nil && rig.status?.contains("no services yet") == true)
         rig.pass(.seconds(4))
         #expect(rig.address(of: "web") == "192.168.1.240")
         #expect(rig.status?.contains("1 of 1 service on") == true)
         rig.delete("web")
-        #expect(rig.status?.contains("0 of 0 services") == true)
+        #expect(rig.status?.contains("no services yet") == true)
     }
 
     @Test func aServiceThatIsServedIsLeftAlone() {
@@ -41,7 +41,7 @@ import Wire
         var rig = Rig.leader(services: [service])
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(28))
-        #expect(rig.status?.contains("0 of 0 services") == true)
+        #expect(rig.status?.contains("no services yet") == true)
         rig.pass(.seconds(4))
         #expect(rig.address(of: "web") == "192.168.1.245" && rig.answered.contains(IPAddress("192.168.1.245")!))
     }

@@ -37,7 +37,11 @@ import Wire
                 Overview.Service(
                     namespace: "default", name: "b",
                     addresses: [Overview.Address(address: "192.168.1.240", interfaces: [])], readyEndpoints: 0,
-                    problem: "it has no ready endpoint"),
+                    problem: "it has no ready endpoint",
+                    outage: Overview.Outage(
+                        .noEndpoints, cause: "it has no ready endpoint",
+                        advice: "The Service has no selector. Create its EndpointSlice, or add a selector:",
+                        command: "kubectl -n default edit service b")),
             ])
         #expect(
             overview.pools == [
@@ -175,14 +179,14 @@ import Wire
     @Test func whyNobodyAnswersIsTold() {
         var rig = two()
         rig.send(.links([Rig.link(2, "eth0", "10.0.0.1/8")]))
-        #expect(service("a", in: rig)?.problem == "no live node is in the address's network")
+        #expect(service("a", in: rig)?.problem == "no live node is in the address's subnet")
         rig.change("a") { $0.isTrafficLocal = true }
         #expect(
             service("a", in: rig)?.problem
-                == "its externalTrafficPolicy is Local, and lbd runs on no node in the address's network that has an "
-                + "endpoint: they are on \"pi1\", \"pi3\"")
+                == "its externalTrafficPolicy is Local, but no live node in the address's subnet has an endpoint: "
+                + "they are on nodes \"pi1\", \"pi3\"")
         rig.putEndpoints("a", on: [nil])
-        #expect(service("a", in: rig)?.problem == "none of its endpoints names the node that it is on")
+        #expect(service("a", in: rig)?.problem?.hasSuffix("none of its endpoints has a nodeName") == true)
     }
 
     /// Another node is without the label and elsewhere, so that the label has its say.
@@ -194,7 +198,7 @@ import Wire
         rig.send(.change(.upserted(.node(node))))
         #expect(
             service("a", in: rig)?.problem
-                == "no node may answer: \"pi1\" could, but its label "
+                == "node \"pi1\" may not announce it: its label "
                 + "node.kubernetes.io/exclude-from-external-load-balancers excludes it")
     }
 

@@ -253,7 +253,7 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
             f"^no kubeconfig at {kubeconfig}: put there what `lbd enroll` prints where kubectl works; "
             "waiting for the API server; no usable interface: plug in a cable, or see `interfaces` in lbd.yaml; "
             "no pools: make an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`; "
-            "announcing 0 of 0 services"
+            "announcing no services yet"
         )
         assert node.status()["problems"] == status.split("; ")[:4]
         manager.wait_for("WATCHDOG=1")
@@ -265,7 +265,7 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
         node.wait_for_line(f"^solved: {kubeconfig}:1:1: error: ")
         for interface in ("eth0", "mgmt0"):
             lan.set_link("gooseberry", True, interface)
-        good = "^announcing 0 of 0 services; pool address-pool-1 0/128 used; 1 node alive$"
+        good = "^announcing no services yet; pool address-pool-1 0/128 used; 1 node alive$"
         manager.wait_for_status(good, timeout=40)
 
         # A server that is away is no lack of progress.
@@ -290,7 +290,7 @@ def test_a_daemon_without_its_socket_says_so_and_works(nodes: dict[str, LbdNode]
     with ServiceManager(node.process, tmp_path) as manager:
         node.start()
         manager.wait_for_status("`lbd status` cannot reach the daemon: see the key `runtime` in lbd.yaml; ")
-        manager.wait_for_status("; announcing 0 of 0 services; pool address-pool-1 0/128 used; 1 node alive$")
+        manager.wait_for_status("; announcing no services yet; pool address-pool-1 0/128 used; 1 node alive$")
 
 
 def test_a_daemon_that_cannot_start_says_why(nodes: dict[str, LbdNode], tmp_path: Path) -> None:

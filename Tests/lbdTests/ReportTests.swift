@@ -31,7 +31,23 @@ import Testing
         report.record(Record(.info, .addressTaken, "answering"))
         #expect(report.lastError == NodeStatus.LastError(message: "no address", secondsAgo: 0))
         report.problem(.pools, "no pools")
-        report.problem(.pools, nil)
         #expect(report.lastError?.message == "no pools")
+        report.problem(.pools, nil)
+        #expect(report.lastError == nil)
+    }
+
+    @Test func anErrorIsForgottenOnceItsCauseIsGone() throws {
+        let report = Report(loop: try Loop())
+        report.record(Record(.error, .readRefused, "cannot read Services"))
+        report.status("cannot read Services; 1 node alive")
+        report.status("cannot read Services; 2 nodes alive")
+        #expect(report.lastError != nil)
+        report.status("2 nodes alive")
+        #expect(report.lastError == nil)
+        report.record(Record(.warning, .allocationFailed, "no address", service: "default/a"))
+        report.record(Record(.info, .addressAllocated, "assigned", service: "default/b"))
+        #expect(report.lastError?.message == "no address")
+        report.record(Record(.info, .addressAllocated, "assigned", service: "default/a"))
+        #expect(report.lastError == nil)
     }
 }

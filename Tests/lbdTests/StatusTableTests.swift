@@ -106,7 +106,7 @@ import Varlink
 
                 Problem: no pools
 
-                No Service of type LoadBalancer is known.
+                No LoadBalancer Services.
                 """)
     }
 
@@ -163,8 +163,8 @@ import Varlink
             types.keys.sorted() == [
                 "Address", "Carrier", "Check", "Conflict", "Entry", "GetHistory", "GetStatus", "GossipMember",
                 "GossipTraffic",
-                "HostAddress", "LastError", "Link", "Member", "Other", "Peer", "Placement", "Pool", "Reserved",
-                "Service",
+                "HostAddress", "LastError", "Link", "Member", "Other", "Outage", "Peer", "Placement", "Pool",
+                "Reserved", "Service",
             ])
         let status = try Self.status(Self.busy)
         guard

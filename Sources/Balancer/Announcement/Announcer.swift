@@ -17,6 +17,7 @@ struct Announcer {
     private(set) var current: [IPAddress: Announcement] = [:]
     var backlog = Backlog()
     var shares = Shares()
+    var unserved = Unserved()
     /// How many addresses this node answers for, and for how many it carries clients.
     var servedCount: Int { current.count + shares.carrying.count }
     private var tally = ServiceTally()

@@ -8,8 +8,18 @@ enum Hindrance: Error, Hashable, CustomStringConvertible {
     case noEndpoint
     /// Only the endpoints' nodes may answer, and no endpoint names its node.
     case noEndpointNode
+    /// Endpoints are on these nodes, which are down, and no other node can serve instead.
+    case nodesDown(Set<String>)
+    /// Only the endpoints' nodes may announce the address, and lbd runs on none of them.
+    case noDaemon(Set<String>)
+    /// The Service's traffic is local, and this node announces the shared address for another Service.
+    case ownerWithoutEndpoint(String)
     /// The address is to be announced to routers, and no peer is configured.
     case noPeers
+    /// Only this node can announce the address to routers, and none of its sessions is up.
+    case noSession(String)
+    /// No advertisement of either kind selects this pool.
+    case noAdvertisement(pool: String)
     /// The L2Advertisements of its pool are for other Services, or for no live node that could answer.
     case notAdvertised
     /// No live node of these is in the address's network. Where the Service's traffic is local, they are the nodes with
@@ -26,33 +36,40 @@ enum Hindrance: Error, Hashable, CustomStringConvertible {
         var reason: Bar
     }
 
+    private static let local = "its externalTrafficPolicy is Local"
+
     /// The reason, as messages give it after the Service's name.
     var description: String {
         switch self {
-        case .unheard: "the API server has not sent everything yet"
-        case .contested: "another host uses it too, and no node answers for it until that ends"
+        case .unheard: "lbd is still loading the cluster's state from the API server"
+        case .contested: "another host also uses the address, so no node announces it until the conflict ends"
         case .noEndpoint: "it has no ready endpoint"
-        case .noEndpointNode: "none of its endpoints names the node that it is on"
-        case .noPeers: "it is announced to no router: there are no peers"
+        case .noEndpointNode: "\(Self.local), but none of its endpoints has a nodeName"
+        case .nodesDown(let nodes):
+            "\(Self.named(nodes)) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its endpoints"
+        case .noDaemon(let nodes): "\(Self.local), but lbd is not running where its endpoints are: \(Self.named(nodes))"
+        case .ownerWithoutEndpoint(let node):
+            "\(Self.local), but it has no endpoint on node \"\(node)\", which announces the shared address"
+        case .noPeers: "its pool uses BGP, but no BGP peer is configured"
+        case .noSession(let node): "only node \"\(node)\" can announce it by BGP, and no BGP session is up there"
+        case .noAdvertisement(let pool): "no L2Advertisement or BGPAdvertisement selects its pool \"\(pool)\""
         case .notAdvertised:
-            "no L2Advertisement of its pool is for this Service and a live node that could answer: see nodeSelectors, "
+            "no L2Advertisement of its pool selects both this Service and an eligible node: check nodeSelectors, "
                 + "interfaces and serviceSelectors"
-        case .noNeighbour(among: .everywhere): "no live node is in the address's network"
+        case .noNeighbour(among: .everywhere): "no live node is in the address's subnet"
         case .noNeighbour(among: .only(let nodes)):
-            "its externalTrafficPolicy is Local, and lbd runs on no node in the address's network that has an endpoint: "
-                + Self.list(nodes)
-        case .noSpeaker(among: .everywhere): "no live node has a peer"
+            "\(Self.local), but no live node in the address's subnet has an endpoint: they are on \(Self.named(nodes))"
+        case .noSpeaker(among: .everywhere): "no live node has a BGP peer"
         case .noSpeaker(among: .only(let nodes)):
-            "its externalTrafficPolicy is Local, and lbd runs on no node with a peer that has an endpoint: "
-                + Self.list(nodes)
+            "\(Self.local), but no live node with a BGP peer has an endpoint: they are on \(Self.named(nodes))"
         case .barred(let nodes):
-            "no node may answer: "
-                + nodes.prefix(3).map { "\"\($0.node)\" could, but \($0.reason)" }.joined(separator: "; ")
+            nodes.prefix(3).map { "node \"\($0.node)\" may not announce it: \($0.reason)" }.joined(separator: "; ")
         }
     }
 
-    private static func list(_ nodes: Set<String>) -> String {
+    /// `node "a"`, or `nodes "a", "b", "c" and 2 more`.
+    static func named(_ nodes: Set<String>) -> String {
         let names = nodes.sorted().prefix(3).map { "\"\($0)\"" }.joined(separator: ", ")
-        return "they are on \(names)\(nodes.count > 3 ? " and others" : "")"
+        return "\(nodes.count == 1 ? "node" : "nodes") \(names)\(nodes.count > 3 ? " and \(nodes.count - 3) more" : "")"
     }
 }

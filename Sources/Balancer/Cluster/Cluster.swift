@@ -129,6 +129,11 @@ struct Cluster {
         return backends
     }
 
+    /// The nodes on which the Service `key` has endpoints, ready or not.
+    func endpointNodes(of key: ObjectKey) -> Set<String> {
+        Set((slicesByService[key] ?? []).flatMap { slices[$0]?.endpoints.compactMap(\.nodeName) ?? [] })
+    }
+
     /// How many endpoints of the Service `key` serve: of the family that has more, since with both each has its own
     /// slice.
     func readyEndpointCount(of key: ObjectKey) -> Int {

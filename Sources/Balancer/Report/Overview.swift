@@ -16,6 +16,8 @@ public struct Overview: Hashable, Sendable {
         public var names: [String]?
         /// What a browser can open there; nil if it speaks no HTTP.
         public var links: [Link]?
+        /// Why clients cannot reach it; nil if they can, or from an older daemon.
+        public var outage: Outage?
     }
 
     /// A page of a Service.
@@ -36,6 +38,8 @@ public struct Overview: Hashable, Sendable {
         public var addresses: [String]
         /// Why lbd leaves it alone, and what has lbd serve it.
         public var reason: String
+        /// Set if no load balancer has given it an address.
+        public var outage: Outage?
     }
 
     /// An address that a Service has.
@@ -170,4 +174,6 @@ public struct Overview: Hashable, Sendable {
     public var problems: [String]
     /// What is worth knowing, and does no harm.
     public var notes: [String] = []
+    /// Whether the Services and their owners are up to date: this node reaches the API server and its network.
+    public var isCurrent = true
 }

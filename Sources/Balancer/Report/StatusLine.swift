@@ -21,6 +21,8 @@ struct StatusLine: Hashable {
     var problems: [String] = []
     var announcedCount = 0
     var serviceCount = 0
+    /// How many Services other nodes announce, while this one announces none.
+    var standbyCount = 0
     /// The interfaces that addresses are answered on, ascending: `eth0`, or `wlan0 (WiFi)`.
     var interfaces: [String] = []
     /// The first ones in the order of the configuration.
@@ -37,14 +39,21 @@ struct StatusLine: Hashable {
     /// How many of them are up.
     var upCount = 0
 
+    private var services: String {
+        let all = "\(serviceCount) service\(serviceCount == 1 ? "" : "s")"
+        guard standbyCount > 0 else {
+            return serviceCount + announcedCount == 0
+                ? "announcing no services yet" : "announcing \(announcedCount) of \(all)"
+        }
+        let some = standbyCount < serviceCount ? "\(standbyCount) of " : ""
+        return "standby for \(some)\(all) announced by \(standbyCount == 1 ? "another node" : "other nodes")"
+    }
+
     /// `announcing 2 of 3 services on eth0; pool address-pool-1 3/128 used; 3 nodes alive`.
     var text: String {
         var parts = problems
         let place = interfaces.isEmpty ? "" : " on \(interfaces.joined(separator: ", "))"
-        if hasCluster {
-            parts.append(
-                "announcing \(announcedCount) of \(serviceCount) service\(serviceCount == 1 ? "" : "s")\(place)")
-        }
+        if hasCluster { parts.append(services + place) }
         parts += hostAddresses.map { "\($0.address) on \($0.owner ?? "no node")" }
         if hasCluster {
             let named = pools.map { pool in

@@ -1,7 +1,7 @@
 internal import Glibc
 
 /// The wall clock (CLOCK_REALTIME), for people who read Leases and Events. The code never compares these times.
-enum WallTime {
+package enum WallTime {
     /// Now as RFC 3339 in UTC with microseconds, such as `2026-11-24T00:00:00.123456Z`.
     static func now() -> String {
         var time = timespec()
@@ -10,7 +10,7 @@ enum WallTime {
     }
 
     /// The text of an instant, `seconds` after 1970 began.
-    static func text(seconds: Int, microseconds: Int) -> String {
+    package static func text(seconds: Int, microseconds: Int) -> String {
         var seconds = seconds
         var parts = tm()
         gmtime_r(&seconds, &parts)

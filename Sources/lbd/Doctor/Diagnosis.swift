@@ -52,7 +52,9 @@ struct Diagnosis: Codable, Hashable {
             }
         let what = TextTable.wrapped(printable(finding.what), firstIndent: 5, otherIndent: 5)
         let first = mark + (what.first?.dropFirst(mark.count) ?? "")
-        let advice = finding.advice.map { TextTable.wrapped(printable($0), firstIndent: 9, otherIndent: 9) } ?? []
-        return [first] + what.dropFirst() + advice
+        let parts = (finding.advice ?? "").split(separator: "\n").map { printable(String($0)) }
+        let advice = parts.prefix(1).flatMap { TextTable.wrapped($0, firstIndent: 9, otherIndent: 9) }
+        let commands = parts.dropFirst().map { String(repeating: " ", count: 11) + $0 }
+        return [first] + what.dropFirst() + advice + commands
     }
 }

@@ -59,7 +59,16 @@ final class Examination {
         let inquiry = try Inquiry(loop: loop)
         inquiry.start(addresses.questions, from: addresses.stations)
         let begun = loop.now
-        let visit = ClusterVisit(configuration, loop: loop, deadline: begun.advanced(by: Self.clusterLimit))
+        // A daemon that has just started without the API server knows no Services.
+        let informed = status.flatMap { $0.servicesCurrent == false && $0.services.isEmpty ? nil : $0 }
+        let visit = ClusterVisit(
+            configuration, loop: loop, deadline: begun.advanced(by: Self.clusterLimit), listsServices: informed == nil)
+        // A node does not hear its own answers, so silence means something only if no daemon runs here.
+        var orphans: [ScopedAddress] = []
+        if case .absent = daemon {
+            orphans = Addresses.questions(for: layer2Addresses(of: visit.listed ?? [], in: source.pools), on: usable)
+            inquiry.start(orphans, from: addresses.stations)
+        }
         try wait(until: begun.advanced(by: Self.limit)) { offers != nil && contacts.isDone && inquiry.isDone }
 
         let nodeServices = nodeServices(visit, status, links)
@@ -67,6 +76,22 @@ final class Examination {
             source.pools.flatMap(\.ranges).flatMap { surroundings.interfaces(for: $0) }.map(\.interface.index))
         let hasCluster = configuration.kubernetes.isEnabled
         let hostAddresses = configuration.hostAddresses.flatMap(\.addresses)
+        let offered = offers ?? SurveyTransport.Result(offers: [], unasked: usable.map(\.interface.index))
+        let names = Dictionary(uniqueKeysWithValues: usable.map { ($0.interface.index, $0.interface.name) })
+        let leasing = leasing(source.pools, status, visit)
+        let (answers, peers) = (addresses.evidence(inquiry), group.evidence(contacts))
+        let unanswered =
+            answers.answers.filter { $0.owner != configuration.node && $0.stations == [] }.map(\.address)
+            + orphans.filter { inquiry.answers[$0] == [] }.map(\.address)
+        let seen = ServicesCheck.Observations(
+            reachableNodes: Set(answers.nodes.values)
+                .union(peers.filter { $0.outcome == .connected || $0.outcome == .refused }.map(\.name)),
+            unanswered: Set(unanswered.map(\.description)),
+            lacksDHCPServer: leasing?.hasLeases == false && DHCPCheck.isSilent(offered, names: names))
+        var first: [Finding] = DaemonCheck.findings(daemon) + firewall(usable, isAlone: status != nil && peers.isEmpty)
+        if hasCluster {
+            first += informed.map { ServicesCheck.findings($0, seen) } ?? ServicesCheck.findings(visit.listed, seen)
+        }
         let ofCluster =
             !hasCluster
             ? []
@@ -78,23 +103,53 @@ final class Examination {
                 + ServiceLBCheck.findings(.init(role: K3s.role(), nodeServices: nodeServices))
         return Diagnosis(
             node: configuration.node,
-            findings: DaemonCheck.findings(daemon) + ofCluster
+            findings: first + ofCluster
                 + DHCPCheck.findings(
-                    offers ?? SurveyTransport.Result(offers: [], unasked: usable.map(\.interface.index)),
-                    names: Dictionary(uniqueKeysWithValues: usable.map { ($0.interface.index, $0.interface.name) }),
-                    pooled: pooled, pools: source.pools, naming: vendors.describe)
-                + AnswersCheck.findings(status.map { _ in addresses.evidence(inquiry) }, naming: vendors.describe)
+                    offered, names: names, pooled: pooled, pools: source.pools, leasing: leasing,
+                    naming: vendors.describe)
+                + AnswersCheck.findings(status == nil ? nil : answers, naming: vendors.describe)
                 + HostAddressCheck.findings(hostAddresses, rivals: Rivals.find(hostAddresses))
                 + KernelCheck.findings(
                     KernelFacts.gather(usable, all: interfaces ?? [], pools: source.pools, hasCluster: hasCluster))
                 + WirelessCheck.findings(radios(usable, status))
                 + GossipCheck.findings(
-                    group.evidence(contacts), port: configuration.gossip.port, from: gossiper(status, visit),
+                    peers, port: configuration.gossip.port, from: gossiper(status, visit),
                     hasCluster: visit.way.isOpen || !hasCluster,
                     strangers: status?.gossipTraffic?.strangers ?? [],
                     unreached: status?.gossipTraffic?.unreached ?? [])
                 + ClockCheck.findings(
                     isSynchronized: WallClock.isSynchronized, differenceSeconds: visit.clockDifferenceSeconds))
+    }
+
+    /// Checks the firewall alone. That needs no daemon and sends nothing.
+    ///
+    /// - Throws: `Errno` if the kernel gives no netlink socket.
+    func firewall() throws(Errno) -> [Finding] {
+        let links = configuration.interfaces.look(at: try listInterfaces())
+        return firewall(Surroundings(node: configuration.node, links: links, others: [:], gateways: []).usable)
+    }
+
+    private func firewall(_ links: [Link], isAlone: Bool = false) -> [Finding] {
+        let web = configuration.metrics.map(\.address).flatMap { $0.address.isLoopback ? nil : $0.port }
+        return FirewallCheck.findings(
+            Firewall.read(for: links), gossipPort: configuration.gossip.port, webPort: web, isAlone: isAlone)
+    }
+
+    /// The addresses of `services` that no pool announces by BGP, nor another class of load balancer in its own way.
+    private func layer2Addresses(of services: [ServicesCheck.Listed], in pools: [Pool]) -> [IPAddress] {
+        services.filter { $0.loadBalancerClass == configuration.kubernetes.loadBalancerClass }
+            .flatMap(\.ingress).compactMap { IPAddress($0) }
+            .filter { address in !pools.contains { $0.announcementProtocol == .bgp && $0.contains(address) } }
+    }
+
+    /// The pool that needs a DHCP server, if there is one.
+    private func leasing(_ pools: [Pool], _ status: NodeStatus?, _ visit: ClusterVisit) -> DHCPCheck.Leasing? {
+        guard configuration.kubernetes.isEnabled else { return nil }
+        if let pool = status?.pools.first(where: { $0.addresses.first == "dhcp" }) {
+            return DHCPCheck.Leasing(pool: pool.name, hasLeases: pool.used > 0)
+        }
+        let hasAddresses = visit.ingresses?.values.contains { !$0.isEmpty } ?? true
+        return pools.first(where: \.isLeased).map { DHCPCheck.Leasing(pool: $0.name, hasLeases: hasAddresses) }
     }
 
     private func gossiper(_ status: NodeStatus?, _ visit: ClusterVisit) -> GossipCheck.Node {

@@ -19,6 +19,7 @@ struct Finding: Codable, Hashable {
 
     /// The topics, in the order in which they are printed.
     enum Topic: String, Codable, CaseIterable {
+        case services
         case daemon
         case pools
         case dhcp
@@ -30,12 +31,14 @@ struct Finding: Codable, Hashable {
         case cluster
         case permissions
         case serviceLB
+        case firewall
         case gossip
         case clock
 
         /// The heading for people.
         var title: String {
             switch self {
+            case .services: "LoadBalancer Services"
             case .daemon: "The daemon on this node"
             case .pools: "Pools and interfaces"
             case .dhcp: "The network's DHCP server"
@@ -47,6 +50,7 @@ struct Finding: Codable, Hashable {
             case .cluster: "The API server"
             case .permissions: "What lbd may do in the cluster"
             case .serviceLB: "k3s's own load balancer"
+            case .firewall: "Firewall"
             case .gossip: "The other nodes"
             case .clock: "The clock"
             }
@@ -57,7 +61,7 @@ struct Finding: Codable, Hashable {
     let level: Level
     /// What was found, a sentence without a full stop.
     let what: String
-    /// What to do; nil only for `fine`.
+    /// What to do; nil only for `fine`. Lines after the first are commands, which are printed without wrapping.
     let advice: String?
 
     private init(_ topic: Topic, _ level: Level, _ what: String, _ advice: String?) {

@@ -12,6 +12,8 @@ final class Report {
     /// The present problems, in words.
     private(set) var problems: [Problem: String] = [:]
     private var last: (message: String, at: Instant)?
+    /// The record that `last` came from; nil if it came from the Shell.
+    private var lastRecord: Record?
     /// The URL of this node's page; nil while there is none.
     var page: String? { didSet { show() } }
     /// Keeps the lines that people may want to read later.
@@ -76,6 +78,11 @@ final class Report {
         send(
             record.priority, record.message, record.id.rawValue,
             fields: fields.compactMap { name, value in value.map { (name, $0) } })
+        if record.priority.rawValue <= Record.Priority.warning.rawValue {
+            lastRecord = record
+        } else if let lastRecord, lastRecord.message == last?.message, record.resolves(lastRecord) {
+            last = nil
+        }
     }
 
     /// Sets the Balancer's part of the status line.
@@ -112,7 +119,7 @@ final class Report {
     /// The problems as they are now, the worst first.
     var problemTexts: [String] { problems.sorted { $0.key < $1.key }.map(\.value) }
 
-    /// The last warning or error; nil if there was none.
+    /// The last warning or error; nil if there was none, or it is solved.
     var lastError: NodeStatus.LastError? {
         last.map { last in
             NodeStatus.LastError(
@@ -132,6 +139,10 @@ final class Report {
         let text = printable(
             (problemTexts + [balancerStatus] + (page.map { ["see \($0)"] } ?? [])).joined(separator: "; "))
         guard text != shown else { return }
+        // An error that has left the status line is solved.
+        if let message = last.map({ printable($0.message) }), shown.contains(message), !text.contains(message) {
+            last = nil
+        }
         shown = text
         ServiceManager.status(text)
     }

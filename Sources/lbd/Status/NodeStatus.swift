@@ -2,7 +2,7 @@ import Balancer
 
 /// A daemon's report on itself: the reply to `io.lbd.GetStatus`, and what `lbd status` shows.
 struct NodeStatus: Codable, Hashable {
-    /// The last line of the journal that was a warning or an error.
+    /// The last line of the journal that was a warning or an error, unless its cause is gone.
     struct LastError: Codable, Hashable {
         /// The line.
         var message: String
@@ -81,6 +81,8 @@ struct NodeStatus: Codable, Hashable {
     var hostAddresses: [Overview.HostAddress]?
     /// Ascending by namespace and name.
     var services: [Overview.Service]
+    /// Whether `services` and `others` are complete and up to date; nil from an older daemon.
+    var servicesCurrent: Bool?
     /// The Services that lbd leaves to others; nil if there are none, or from an older daemon.
     var others: [Overview.Other]?
     /// In the order of the configuration.
@@ -112,6 +114,7 @@ struct NodeStatus: Codable, Hashable {
         cluster = hasCluster ? nil : false
         hostAddresses = overview.hostAddresses.isEmpty ? nil : overview.hostAddresses
         services = overview.services
+        servicesCurrent = overview.isCurrent
         others = overview.others.isEmpty ? nil : overview.others
         pools = overview.pools
         members = overview.members

@@ -75,7 +75,21 @@ enum StatusInterface {
           readyEndpoints: int,
           problem: ?string,
           names: ?[]string,
-          links: ?[]Link
+          links: ?[]Link,
+          outage: ?Outage
+        )
+
+        # Why clients cannot reach a Service. kind: no-address, no-lease, other-class, foreign-status, no-endpoints,
+        # node-down or not-announced. state: down; pending while a new Service waits for its address; suspected if all
+        # its endpoints are on nodes where lbd has failed, though the pods may still run. advice, command: how to fix
+        # it. nodes: those that are down.
+        type Outage (
+          kind: string,
+          state: string,
+          cause: string,
+          advice: string,
+          command: ?string,
+          nodes: ?[]string
         )
 
         # A page of a Service. title: what people call it.
@@ -89,7 +103,8 @@ enum StatusInterface {
           namespace: string,
           name: string,
           addresses: []string,
-          reason: string
+          reason: string,
+          outage: ?Outage
         )
 
         # A pool in force. protocol: layer2 or bgp. addresses: FIRST-LAST, in order; the first is
@@ -179,7 +194,7 @@ enum StatusInterface {
           lastError: ?string
         )
 
-        # The last line of the journal that was a warning or an error.
+        # The last line of the journal that was a warning or an error, unless its cause is gone.
         type LastError (
           message: string,
           secondsAgo: int
@@ -189,6 +204,7 @@ enum StatusInterface {
         # problems: what is wrong and what to do about it, the worst first. placement: unset where lbd.yaml has none.
         # cluster: false if lbd.yaml says that there is none. hostAddresses: unset where lbd.yaml has none.
         # others: unset where there are none. gossipTraffic: unset while this node does not gossip.
+        # servicesCurrent: false while this node cannot reach the API server or its network.
         method GetStatus() -> (
           node: string,
           version: string,
@@ -200,6 +216,7 @@ enum StatusInterface {
           cluster: ?bool,
           hostAddresses: ?[]HostAddress,
           services: []Service,
+          servicesCurrent: ?bool,
           others: ?[]Other,
           pools: []Pool,
           members: []Member,

@@ -58,7 +58,12 @@ enum StatusTable {
 
     private static func services(_ status: NodeStatus) -> [String] {
         guard status.cluster ?? true else { return [] }
-        guard !status.services.isEmpty else { return ["No Service of type LoadBalancer is known."] }
+        guard !status.services.isEmpty else {
+            if status.others != nil { return ["lbd serves no Service: it leaves those below to other load balancers."] }
+            return [
+                status.servicesCurrent == false ? "No LoadBalancer Service is known yet." : "No LoadBalancer Services."
+            ]
+        }
         var table = TextTable(columns: [
             .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"), .init(title: "ON"),
             .init(title: "FOR", isRightAligned: true), .init(title: "READY", isRightAligned: true),

@@ -7,11 +7,25 @@ enum DHCPCheck {
     /// Describes the station that has an Ethernet address.
     typealias Naming = (MACAddress) -> String
 
+    /// A pool whose addresses come from a DHCP server.
+    struct Leasing {
+        var pool: String
+        /// Whether a Service has an address from it.
+        var hasLeases: Bool
+    }
+
+    /// Whether requests went out on all the interfaces `names`, and no server answered.
+    static func isSilent(_ result: SurveyTransport.Result, names: [UInt32: String]) -> Bool {
+        !names.isEmpty && result.offers.isEmpty && result.unasked.isEmpty
+    }
+
     /// `names` are the names of the interfaces on which servers were asked, by index. `pooled` are the interfaces on
-    /// which this node answers for addresses of the pools.
+    /// which this node answers for addresses of the pools. `leasing` is the pool that needs a DHCP server.
     static func findings(
-        _ result: SurveyTransport.Result, names: [UInt32: String], pooled: Set<UInt32>, pools: [Pool], naming: Naming
+        _ result: SurveyTransport.Result, names: [UInt32: String], pooled: Set<UInt32>, pools: [Pool],
+        leasing: Leasing? = nil, naming: Naming
     ) -> [Finding] {
+        if let leasing, isSilent(result, names: names) { return [silence(on: names.values.sorted(), leasing)] }
         var findings: [Finding] = []
         for index in names.keys.sorted() {
             let name = names[index] ?? ""
@@ -38,6 +52,20 @@ enum DHCPCheck {
             }
         }
         return findings
+    }
+
+    /// Some access points drop the test requests, which carry made-up MAC addresses, so leases count for more.
+    private static func silence(on names: [String], _ leasing: Leasing) -> Finding {
+        let what = "no DHCP server answered on \(names.joined(separator: ", "))"
+        guard leasing.hasLeases else {
+            return .error(
+                .dhcp, "\(what), but the pool \"\(leasing.pool)\" gets its addresses by DHCP",
+                advice: "Turn on the router's DHCP server, or use a pool of fixed addresses: see man lbd-pools.yaml.")
+        }
+        return .unknown(
+            .dhcp, "\(what), although Services have leases from one in the pool \"\(leasing.pool)\"",
+            advice: "Check that the router's DHCP server is on and has a free address. Some switches and access points "
+                + "drop lbd doctor's test requests.")
     }
 
     /// Silence does not show that there is no server.

@@ -40,6 +40,15 @@ struct Addresses {
         unasked = left.sorted()
     }
 
+    /// The questions for `addresses` that are in a subnet of `links` and are not this node's own.
+    static func questions(for addresses: [IPAddress], on links: [Link]) -> [ScopedAddress] {
+        let own = Set(links.flatMap(\.interface.addresses).map(\.address))
+        return addresses.filter { !own.contains($0) }.compactMap { address in
+            let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
+            return near.map { ScopedAddress(address, on: $0.interface.index) }
+        }
+    }
+
     /// All questions; those for the nodes come first.
     var questions: [ScopedAddress] { nodes.keys.sorted() + owners.keys.sorted() }
 

@@ -10,7 +10,7 @@ struct ClusterVisit {
     /// How long to wait for a single answer.
     private static let patience = Duration.seconds(4)
     /// How many Services are looked at.
-    private static let serviceLimit = 500
+    static let serviceLimit = 500
 
     /// How far the API server could be reached.
     private(set) var way: ClusterCheck.Way
@@ -25,17 +25,22 @@ struct ClusterVisit {
     /// The addresses in the status of each Service of type LoadBalancer, by `NAMESPACE/NAME`; nil if it is not known.
     private(set) var ingresses: [String: [IPAddress]]?
 
+    /// The LoadBalancer Services among the first `serviceLimit`; nil if they were not asked for, or not listed.
+    private(set) var listed: [ServicesCheck.Listed]?
+
     /// Whether the cluster has IPAddressPools.
     private(set) var hasPools = false
     /// Whether MetalLB runs.
     private(set) var hasMetalLB = false
 
     private let deadline: Instant
+    private let listsServices: Bool
 
     /// Asks the API server, with the kubeconfig that `configuration` names. No question begins after `deadline`. Other
-    /// sources of `loop` run in the meantime.
-    init(_ configuration: Configuration, loop: Loop, deadline: Instant) {
+    /// sources of `loop` run in the meantime. `listsServices` says whether `listed` is needed.
+    init(_ configuration: Configuration, loop: Loop, deadline: Instant, listsServices: Bool = false) {
         self.deadline = deadline
+        self.listsServices = listsServices
         let path = configuration.kubernetes.kubeconfig
         way = .noKubeconfig(path: path)
         reason = "the API server was not asked"
@@ -123,6 +128,10 @@ struct ClusterVisit {
         guard loop.now < deadline, let reply = try? exchange.send(.get, "/api/v1/services?limit=\(Self.serviceLimit)"),
             reply.status == 200, let services = JSONValue(parsing: reply.body)?["items"]?.elements
         else { return }
+        if listsServices {
+            listed = ServiceList.read(
+                services, slices: slices(exchange), nowSeconds: reply.dateSeconds ?? WallClock.now)
+        }
         ingresses = [:]
         for service in services where service["spec"]?["type"]?.string == "LoadBalancer" {
             guard let metadata = service["metadata"], let namespace = metadata["namespace"]?.string,
@@ -131,6 +140,16 @@ struct ClusterVisit {
             let ingress = service["status"]?["loadBalancer"]?["ingress"]?.elements ?? []
             ingresses?["\(namespace)/\(name)"] = ingress.compactMap { $0["ip"]?.string.flatMap { IPAddress($0) } }
         }
+    }
+
+    /// All EndpointSlices; nil if there are too many, or the server does not list them.
+    private func slices(_ exchange: Exchange) -> [JSONValue]? {
+        let path = "/apis/discovery.k8s.io/v1/endpointslices?limit=\(2 * Self.serviceLimit)"
+        guard let reply = try? exchange.send(.get, path), reply.status == 200,
+            let list = JSONValue(parsing: reply.body),
+            (list["metadata"]?["continue"]?.string ?? "").isEmpty
+        else { return nil }
+        return list["items"]?.elements
     }
 
     private static func secondsLeft(of identity: Credentials.Identity) -> Int? {

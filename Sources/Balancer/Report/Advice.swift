@@ -1,0 +1,118 @@
+import KubeWatch
+
+/// How to fix an outage.
+struct Advice: CustomStringConvertible {
+    /// Whole sentences. The last one ends with a colon if a command follows.
+    var text: String
+    var command: String?
+
+    init(_ text: String, _ command: String? = nil) {
+        self.text = text
+        self.command = command
+    }
+
+    var description: String { command.map { "\(text) \($0)" } ?? text }
+}
+
+extension ObjectKey {
+    /// The command that applies `verb` to the Service with this key.
+    func kubectl(_ verb: String) -> String { "kubectl -n \(namespace) \(verb) service \(name)" }
+}
+
+extension Hindrance {
+    /// What to do so that a node announces `service`.
+    func advice(for service: Service) -> Advice {
+        let key = service.metadata.key
+        let anyNode = key.kubectl("patch") + #" -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'"#
+        let selector = service.selector.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: ",")
+        return switch self {
+        case .unheard:
+            Advice("Check the connection to the API server.")
+        case .contested:
+            Advice("Give the other host another address. The history has its MAC address:", "sudo lbd status --history")
+        case .noEndpoint where selector.isEmpty:
+            Advice("The Service has no selector. Create its EndpointSlice, or add a selector:", key.kubectl("edit"))
+        case .noEndpoint:
+            Advice("Check that its pods exist and are ready:", "kubectl -n \(key.namespace) get pods -l \(selector)")
+        case .noEndpointNode:
+            Advice("Set nodeName in its EndpointSlice, or let any node announce the Service:", anyNode)
+        case .nodesDown(let nodes):
+            Advice(
+                "Check the power and network of \(Self.named(nodes)), and that lbd runs there. With a replica on a "
+                    + "second node, the Service would fail over.")
+        case .noDaemon(let nodes):
+            Advice(
+                "Install and start lbd on \(Self.named(nodes)), move the pod, or let any node announce the Service:",
+                anyNode)
+        case .noPeers:
+            Advice("Add a BGP peer, or announce the pool in layer 2 mode: see man lbd-pools.yaml.")
+        case .noSession:
+            Advice("Check the router's BGP configuration. lbd status shows the last error of each session.")
+        case .noAdvertisement:
+            Advice("Create an L2Advertisement or a BGPAdvertisement for the pool: see man lbd-pools.yaml.")
+        case .notAdvertised:
+            Advice("Correct the advertisement. To list them:", "kubectl get l2advertisements -A -o yaml")
+        case .noNeighbour(among: .everywhere):
+            Advice("Use a pool in the nodes' subnet, or name an interface under interfaces.include in lbd.yaml.")
+        case .noSpeaker(among: .everywhere):
+            Advice("Check the selectors of the BGP peers and advertisements: see man lbd-pools.yaml.")
+        case .noNeighbour, .noSpeaker, .ownerWithoutEndpoint:
+            Advice("Run a pod on a node that can announce the address, or let any node announce the Service:", anyNode)
+        case .barred(let nodes):
+            nodes.first.map { $0.reason.advice(for: $0.node) } ?? Advice("Check the nodes:", "kubectl get nodes")
+        }
+    }
+}
+
+extension Bar {
+    /// What to do so that `node` may announce addresses.
+    fileprivate func advice(for node: String) -> Advice {
+        switch self {
+        case .unknown:
+            Advice("Set `node` in lbd.yaml on \(node) to its name in Kubernetes:", "kubectl get nodes")
+        case .networkUnavailable:
+            Advice("Check the network plugin (CNI) on that node:", "kubectl describe node \(node)")
+        case .excluded:
+            Advice(
+                "Move the pod to another node, or remove the label:",
+                "kubectl label node \(node) node.kubernetes.io/exclude-from-external-load-balancers-")
+        }
+    }
+}
+
+extension AllocationFailure {
+    /// What to do so that the Service `key` gets an address.
+    func advice(for key: ObjectKey) -> Advice {
+        let edit = key.kubectl("edit")
+        return switch self {
+        case .invalid:
+            Advice("Correct the requested address:", edit)
+        case .inNoPool, .notInPool, .otherNetwork:
+            Advice("Add the address to a pool, or request one from the pools that lbd status lists:", edit)
+        case .inUse, .barred, .duplicate:
+            Advice("Request another address, or remove the request:", edit)
+        case .usedElsewhere:
+            Advice("Give that host another address, or request another one for the Service:", edit)
+        case .unproven:
+            Advice("Check the leader's network link, and its journal:", "journalctl -u lbd")
+        case .unleased:
+            Advice(
+                "Turn on the router's DHCP server and check that it has a free address, or use a pool of fixed "
+                    + "addresses: see man lbd-pools.yaml.")
+        case .unknownPool, .notForService:
+            Advice("Request another of the pools that lbd status lists:", edit)
+        case .noPool:
+            Advice("Add a pool for this address family, or request a pool by name: see man lbd-pools.yaml.")
+        case .noNetwork:
+            Advice("Turn on IPv6 router advertisements in the router, or give the pool a fixed range.")
+        case .outOfReach:
+            Advice("Use a pool in the nodes' subnet: see man lbd-pools.yaml.")
+        case .exhausted:
+            Advice("Add addresses to the pool (see man lbd-pools.yaml), or delete a Service that you no longer need.")
+        case .answeredByOne:
+            Advice("Turn off proxy ARP on that host.")
+        case .foreignStatus:
+            Advice("Stop the other load balancer, such as k3s's ServiceLB. See the Events:", key.kubectl("describe"))
+        }
+    }
+}

@@ -1,0 +1,49 @@
+/// Whether this node's firewall lets other hosts reach lbd's ports.
+enum FirewallCheck {
+    /// The findings about `firewall`, which is nil if its rules could not be read. `webPort` is nil if the status page
+    /// is not served to other hosts. A node that `isAlone` does not need the gossip yet.
+    static func findings(_ firewall: Firewall?, gossipPort: UInt16, webPort: UInt16?, isAlone: Bool) -> [Finding] {
+        let ports = "port \(gossipPort) (gossip)" + (webPort.map { " or port \($0) (status page, metrics)" } ?? "")
+        guard let firewall else {
+            return [
+                .unknown(
+                    .firewall,
+                    "not checked whether a firewall blocks \(ports): neither iptables nor nft listed its rules",
+                    advice: "Run lbd doctor as root. A node without these programs most likely has no firewall.")
+            ]
+        }
+        var findings: [Finding] = []
+        let blocked = ["udp", "tcp"].compactMap { name in firewall.blocker(of: name, gossipPort).map { (name, $0) } }
+        if let blocker = blocked.first?.1 {
+            let names = blocked.map(\.0)
+            let what =
+                "the firewall blocks port \(gossipPort) (\(names.joined(separator: " and ").uppercased())), which the "
+                + "nodes need for gossip and heartbeats"
+            let advice = "Open it to the other nodes" + opening(gossipPort, names, in: blocker)
+            findings.append(
+                isAlone ? .hint(.firewall, what, advice: advice) : .warning(.firewall, what, advice: advice))
+        }
+        if let webPort, let blocker = firewall.blocker(of: "tcp", webPort) {
+            findings.append(
+                .hint(
+                    .firewall,
+                    "the firewall blocks port \(webPort) (TCP): other hosts cannot open the status page or the metrics",
+                    advice: "Services are not affected. To open it" + opening(webPort, ["tcp"], in: blocker)))
+        }
+        return findings.isEmpty ? [.fine(.firewall, "found no rule that blocks \(ports)")] : findings
+    }
+
+    /// The end of a sentence, and the command that opens `port`.
+    private static func opening(_ port: UInt16, _ protocols: [String], in blocker: Firewall.Blocker) -> String {
+        let save = ", run this and add the rule to the firewall's saved configuration:\n"
+        func each(_ command: (String) -> String) -> String { protocols.map(command).joined(separator: "; ") }
+        return switch blocker {
+        case .ufw: ":\n" + each { "sudo ufw allow \(port)/\($0)" }
+        case .firewalld:
+            ":\nsudo firewall-cmd --permanent" + protocols.map { " --add-port=\(port)/\($0)" }.joined()
+                + "; sudo firewall-cmd --reload"
+        case .iptables: save + each { "sudo iptables -I INPUT -p \($0) --dport \(port) -j ACCEPT" }
+        case .nftables(let chain): save + each { "sudo nft insert rule \(chain) \($0) dport \(port) accept" }
+        }
+    }
+}
