@@ -103,17 +103,17 @@ extension Instance {
     private func whyLeft(_ service: Service) -> String {
         guard let other = service.loadBalancerClass else {
             let served = settings.loadBalancerClass ?? ""
-            return "lbd.yaml has lbd serve the loadBalancerClass \(served) alone, and it has none"
+            return "it has no loadBalancerClass, and lbd.yaml limits lbd to the class \(served)"
         }
         guard settings.mayTakeOver(service) else {
             return
-                "its loadBalancerClass is \(other): `kubernetes: {loadBalancerClass: \(other)}` in lbd.yaml has lbd serve "
-                + "it"
+                "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
+                + "\(other) in lbd.yaml"
         }
         return service.ingressAddresses.allSatisfy(allocator.pools.isOurs)
-            ? "its loadBalancerClass is \(other): lbd serves it once that load balancer does not"
-            : "its loadBalancerClass is \(other), and its address is in no pool: lbd serves it once a pool has the "
-                + "address"
+            ? "its loadBalancerClass is \(other): lbd takes it over if that load balancer does not serve it"
+            : "its loadBalancerClass is \(other), and its address is in no pool: lbd takes it over once a pool "
+                + "contains the address"
     }
 
     func overview(of address: IPAddress, loads: [MACAddress: Int] = [:], at now: Instant) -> Overview.Address {
@@ -147,14 +147,16 @@ extension Instance {
         if standing.holdings.gone.contains(where: allocator.isReached) { return nil }
         if standing == .vacant, service.isBeingDeleted { return "it is being deleted" }
         if let reason { return reason.description }
-        if standing == .foreign { return "its status is not lbd's: another controller wrote it, or its pool is gone" }
+        if standing == .foreign {
+            return "lbd did not assign its address: another controller did, or its pool was removed"
+        }
         if let request = one.request, request.isMet(by: standing.holdings.current, in: allocator.pools) { return nil }
         if allocator.isYielding, let controller = allocator.metalLB.controller {
-            return "MetalLB's controller (pod \(controller)) gives the addresses, and has not given it one"
+            return "MetalLB's controller (pod \(controller)) assigns the addresses, and has not assigned it one"
         }
-        guard let leader = allocator.leadership.holder else { return "there is no leader yet to give it an address" }
+        guard let leader = allocator.leadership.holder else { return "there is no leader yet to assign it an address" }
         guard leader != settings.nodeName else { return "it is about to get an address" }
-        return "the node \"\(leader)\", which leads, has not given it an address yet: `lbd status` there may say why"
+        return "the leader, node \"\(leader)\", has not assigned it an address yet: `lbd status` there may show why"
     }
 
     /// The first address of the Service that clients cannot reach, as an outage.
@@ -189,7 +191,8 @@ extension Instance {
         if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
             candidates(for: address)?.voters.contains(where: { $0.name == owner }) == true
         {
-            problem = "\"\(owner)\" answers though its kube-proxy does not: no node that could answer is better off"
+            problem =
+                "kube-proxy is unhealthy on \"\(owner)\", which keeps the address: no eligible node has a healthy one"
         }
         return held.count > 1 ? problem.map { "\(address): \($0)" } : problem
     }

@@ -32,7 +32,7 @@ extension Instance {
         if knowledge.isLeaving { problems.append("stopping") }
         if settings.hasCluster, let problem = api.silence(isWaiting: !cluster.isComplete) { problems.append(problem) }
         if knowledge.isOffline {
-            problems.append("serving what was known last: the API server has not been heard from since the start")
+            problems.append("serving the last known state: the API server has been unreachable since lbd started")
         }
         if localNetworks.isKnown, let problem = localNetworks.problem { problems.append(problem) }
         if let problem = namesakeProblem { problems.append(problem) }
@@ -41,7 +41,7 @@ extension Instance {
         if let problem = detour ?? nodes.dataPathProblem { problems.append(problem) }
         if !hostAddresses.isEmpty { problems += hostAddressProblems }
         if let address = ownership.reputation.unheard {
-            problems.append("other nodes could not hear this node answer for \(address): see the journal")
+            problems.append("this node's ARP or NDP replies for \(address) did not reach other nodes: see the journal")
         }
         if let (address, station) = conflicts.contested { problems.append(second(station, at: address)) }
         guard settings.hasCluster else { return problems }
@@ -54,11 +54,11 @@ extension Instance {
         problems += pools.unadvertised.problems
         if pools.isHolding || leavesToSpeakers, let strangeSpeaker {
             problems.append(
-                "MetalLB's speaker on the node \"\(strangeSpeaker)\" answers for its IPAddressPools and is not in lbd's "
-                    + "gossip group: lbd begins when it is gone")
+                "MetalLB's speaker on node \"\(strangeSpeaker)\" announces its IPAddressPools and is not in lbd's "
+                    + "gossip group: lbd takes over when it is gone")
         } else if allocator.pools.pools.isEmpty {
             problems.append(
-                "no pools: make an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`")
+                "no pools: create an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`")
         }
         problems += allocator.problems
         if nodes.isUnknown {

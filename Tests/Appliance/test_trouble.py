@@ -47,7 +47,7 @@ def test_a_fresh_install_runs_and_says_what_is_missing(shelf: Shelf, spare: Pi) 
     advice = "no kubeconfig at /etc/lbd/kubeconfig: this host is in no cluster yet"
     eventually("the status says that there is no cluster", lambda: advice in spare.status_line)
     line = spare.status_line
-    assert "no pools: make an IPAddressPool and an L2Advertisement" in line
+    assert "no pools: create an IPAddressPool and an L2Advertisement" in line
     assert "no usable interface: plug in a cable" in line
 
     pid = spare.pid

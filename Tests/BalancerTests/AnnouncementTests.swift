@@ -224,7 +224,7 @@ import Wire
         var link = Rig.link()
         link.isWireless = true
         rig.send(.links([link]))
-        #expect(rig.status == "announcing 1 of 1 service on eth0 (WiFi); pool home 1/11 used; 1 node alive")
+        #expect(rig.status == "announcing 1 of 1 service on eth0 (Wi-Fi); pool home 1/11 used; 1 node alive")
     }
 
     @Test func theStatusLineNamesThreePoolsAndLeavesOutBuggyAddresses() throws {
@@ -236,7 +236,8 @@ import Wire
         line.otherPoolCount = 1
         #expect(
             line.text
-                == "announcing no services yet; pool a 0/8 used, pool b 0/8 used, pool c 0/8 used and 1 more pool; 0 nodes alive"
+                == "announcing no services yet; pool a 0/8 used, pool b 0/8 used, pool c 0/8 used and 1 more pool; "
+                + "0 nodes alive"
         )
     }
 }

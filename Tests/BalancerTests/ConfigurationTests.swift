@@ -221,7 +221,7 @@ import Wire
 
     @Test func withoutPoolsTheStatusSaysWhatToDo() {
         let rig = Rig.leader(pools: nil)
-        let hint = "no pools: make an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`;"
+        let hint = "no pools: create an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`;"
         #expect(rig.status?.hasPrefix(hint) == true)
     }
 }

@@ -147,7 +147,7 @@ import Wire
         #expect(overview.members.map(\.kubeProxy) == ["silent", "healthy"])
         #expect(
             overview.services.first?.problem
-                == "\"pi1\" answers though its kube-proxy does not: no node that could answer is better off")
+                == "kube-proxy is unhealthy on \"pi1\", which keeps the address: no eligible node has a healthy one")
     }
 
     /// While people upgrade one by one: a daemon of the first release reads words that are prefixes, and those below.

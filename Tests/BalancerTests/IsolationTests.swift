@@ -291,7 +291,7 @@ import Wire
         rig.send(found([], by: "pi3"))
         #expect(!rig.answered.contains(address) && rig.records.contains(.unheard))
         #expect(rig.registersTold(to: .group)[address] == Register(epoch: epoch + 1, owner: "pi2"))
-        #expect(rig.status?.contains("other nodes could not hear this node answer for 192.168.1.100") == true)
+        #expect(rig.status?.contains("replies for 192.168.1.100 did not reach other nodes") == true)
         rig.pass(.seconds(61))
         #expect(!rig.answered.contains(address), "the next one in the order has it now")
     }

@@ -110,7 +110,7 @@ import Wire
         #expect(rig.registersTold(to: .group)[Self.address] == Register(epoch: 1, owner: "pi1"))
         let told = rig.node.nodes.gossip.told
         #expect(told?.takesPart == true && told?.presence.isReturning == true, "it comes last")
-        #expect(rig.status?.contains("serving what was known last") == true)
+        #expect(rig.status?.contains("serving the last known state") == true)
         #expect(rig.status?.contains("announcing 1 of 1 service on eth0") == true)
         let service = rig.node.overview(at: rig.now).services.first
         #expect(service?.name == "a" && service?.addresses.first?.owner == "pi1")

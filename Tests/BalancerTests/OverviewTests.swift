@@ -110,7 +110,7 @@ import Wire
         ),
         (
             .named("x", ingress: ["192.168.9.9"]),
-            "its status is not lbd's: another controller wrote it, or its pool is gone"
+            "lbd did not assign its address: another controller did, or its pool was removed"
         ),
     ])
     func everyNodeSeesWhyAServiceHasNoAddress(wanted: Service, problem: String) {
@@ -129,9 +129,9 @@ import Wire
         rig.put(.named("x"))
         #expect(
             service("x", in: rig)?.problem
-                == "the node \"pi2\", which leads, has not given it an address yet: `lbd status` there may say why")
+                == "the leader, node \"pi2\", has not assigned it an address yet: `lbd status` there may show why")
         rig.putLease("lbd-controller") { $0.holderIdentity = "" }
-        #expect(service("x", in: rig)?.problem == "there is no leader yet to give it an address")
+        #expect(service("x", in: rig)?.problem == "there is no leader yet to assign it an address")
     }
 
     @Test func anAddressThatWasGivenAlthoughAnotherIsWantedIsExplained() {
@@ -150,7 +150,7 @@ import Wire
         let overview = rig.node.overview(at: rig.now)
         #expect(overview.services.map(\.name) == ["a", "b"])
         #expect(overview.others.map(\.name) == ["old"] && overview.others[0].addresses == ["192.168.9.9"])
-        #expect(overview.others[0].reason.contains("`kubernetes: {loadBalancerClass: metallb.io/here}` in lbd.yaml"))
+        #expect(overview.others[0].reason.contains("`kubernetes.loadBalancerClass` to metallb.io/here in lbd.yaml"))
     }
 
     /// A Pi that was replaced must not be red for ever.
@@ -215,7 +215,7 @@ import Wire
         #expect(members.map(\.name) == ["ghost", "pi1", "pi2", "pi3"])
         #expect(
             members.map(\.problem) == [
-                "there is no Node of this name", nil,
+                "there is no Node object with its name", nil,
                 "its label node.kubernetes.io/exclude-from-external-load-balancers excludes it",
                 "Kubernetes reports its network as unavailable",
             ])
@@ -259,10 +259,11 @@ import Wire
         var rig = Rig.leader()
         #expect(rig.status?.hasPrefix("announcing") == true)
         rig.send(.links([Rig.link(isUp: false)]))
-        #expect(rig.status?.hasPrefix("no usable interface: plug in a cable, or see `interfaces` in lbd.yaml;") == true)
+        #expect(
+            rig.status?.hasPrefix("no usable interface: plug in a cable, or check `interfaces` in lbd.yaml;") == true)
         rig.send(.links([Rig.link(2, "eth0", "fe80::1/64"), Rig.link(3, "wlan0", "")]))
         #expect(
-            rig.status?.hasPrefix("no address on eth0, wlan0: see whether the router's DHCP server answers;") == true)
+            rig.status?.hasPrefix("no address on eth0, wlan0: check the router's DHCP server;") == true)
         rig.send(.links([Rig.link()]))
         #expect(rig.status?.hasPrefix("announcing") == true)
     }

@@ -124,11 +124,11 @@ def test_a_second_announcer(single: LbdNode) -> None:
     squatter.namespace.ip("address", "add", f"{address}/24", "dev", "eth0")
     found = findings(single, status=1)
     assert of(found, "answers", "error") == [
-        f"{squatter.mac}, which is no node, answers for {address}, whose owner is gooseberry"
+        f"{squatter.mac}, which is not a node, replies for {address}, whose owner is gooseberry"
     ]
     squatter.namespace.ip("address", "delete", f"{address}/24", "dev", "eth0")
     found = findings(single, status=of_daemon(single))
-    assert of(found, "answers", "fine") == ["no other host answers for the 1 address that this node has"]
+    assert of(found, "answers", "fine") == ["no other host replies for the 1 address of this node"]
 
 
 def of_daemon(node: LbdNode) -> int:
@@ -161,11 +161,11 @@ def test_a_pool_that_suits_no_network(single: LbdNode) -> None:
     start(single)
     found = findings(single, status=0)
     assert of(found, "pools", "fine") == [
-        'this node can answer for 192.168.2.128-192.168.2.254 of the pool "home" on mgmt0'
+        'this node can announce 192.168.2.128-192.168.2.254 of the pool "home" on mgmt0'
     ]
     single.write_settings(interfaces={"exclude": ["eth0"]})
     (what,) = of(findings(single, status=1), "pools", "error")
-    assert what.endswith("of eth0, where this node cannot answer: it is excluded by `interfaces` in lbd.yaml")
+    assert what.endswith("of eth0, which lbd cannot use: it is excluded by `interfaces` in lbd.yaml")
 
 
 def test_a_radio_is_explained(single: LbdNode) -> None:
@@ -194,8 +194,8 @@ def test_without_a_daemon_and_without_an_api_server(single: LbdNode) -> None:
     began = time.monotonic()
     found = findings(single, status=1)
     assert time.monotonic() - began < 15
-    assert "no daemon runs on this node" in of(found, "daemon", "warning")[0]
-    assert "does not answer" in of(found, "cluster", "warning")[0]
+    assert "lbd is not running on this node" in of(found, "daemon", "warning")[0]
+    assert "is unreachable" in of(found, "cluster", "warning")[0]
     for topic in ("answers", "permissions", "gossip", "clock"):
         assert of(found, topic, "unknown"), topic
     assert of(found, "pools", "fine") and of(found, "dhcp", "fine") and of(found, "kernel", "fine")
@@ -205,7 +205,7 @@ def test_without_kubeconfig_and_pools(single: LbdNode) -> None:
     single.write_settings(kubernetes={"kubeconfig": str(single.folder / "nothing")})
     found = findings(single, status=1)
     assert of(found, "cluster", "warning") == [
-        f"there is no kubeconfig at {single.folder}/nothing: lbd does not hear of Services"
+        f"there is no kubeconfig at {single.folder}/nothing: lbd cannot watch Services"
     ]
     assert of(found, "pools", "warning") == [f"there are no pools: {single.pools} is missing"]
     single.pools.write_text("address-pools:\n- name: home\n")
@@ -241,7 +241,7 @@ def test_a_verb_that_is_missing(lone: Lone) -> None:
         if rule["resources"] != ["ingresses"]
     )
     found = findings(lone.node, status=0)
-    assert of(found, "permissions", "fine") == [f"it has all {needed} of the permissions in the manifest that it needs"]
+    assert of(found, "permissions", "fine") == [f"lbd has all {needed} of the permissions that it needs"]
     (leases,) = [
         each for each in yaml.safe_load_all(MANIFEST.read_text())
         if each["kind"] == "Role" and each["metadata"]["namespace"] == "lbd-system"
@@ -296,11 +296,11 @@ def pair(tmp_path: Path) -> Iterator[tuple[LbdNode, LbdNode]]:
 def test_a_firewall_before_the_gossip(pair: tuple[LbdNode, LbdNode]) -> None:
     """TCP alone, then both: the other node is named with what is shut."""
     here, other = pair
-    assert of(findings(here, status=0), "gossip", "fine") == ["heard, and reached on its TCP port: blackberry"]
+    assert of(findings(here, status=0), "gossip", "fine") == ["reachable by UDP and TCP: blackberry"]
     rules = "table inet wall {{\nchain input {{\ntype filter hook input priority 0\n{} dport 7946 drop\n}}\n}}\n"
     other.host.namespace.run("nft", "-f", "-", stdin=rules.format("tcp"))
     (what,) = of(findings(here, status=1), "gossip", "warning")
-    assert "blackberry (" in what and "not reached by TCP" in what
+    assert "blackberry (" in what and "not by TCP" in what
     for node in pair:
         node.host.namespace.run("nft", "-f", "-", stdin=rules.format("meta l4proto { tcp, udp } th"))
     eventually("the end of the gossip", lambda: here.group().get("blackberry") != "alive", 30)

@@ -127,7 +127,7 @@ def test_all_daemons_start_without_the_api_server(cluster: Cluster) -> None:
             owners = {a: cluster.node_with(cluster.sniffer.wait_for_answer(a, 30, since=started).sender_mac) for a in kept}
             cluster.wait_for_lines("serving what was known last, 6 addresses", marks)
             for node in cluster.nodes.values():
-                assert any("serving what was known last" in problem for problem in node.status()["problems"])
+                assert any("serving the last known state" in problem for problem in node.status()["problems"])
             # For longer than it takes to be sure of an owner.
             time.sleep(12)
             for address, owner in owners.items():
@@ -154,6 +154,6 @@ def test_all_daemons_start_without_the_api_server(cluster: Cluster) -> None:
             nodes = {node.host.mac for node in cluster.nodes.values()}
             assert not cluster.sniffer.macs_between(taken, started, time.monotonic()) & nodes, "another host has it"
             for node in cluster.nodes.values():
-                assert not any("serving what was known last" in problem for problem in node.status()["problems"])
+                assert not any("serving the last known state" in problem for problem in node.status()["problems"])
         finally:
             client.ip("address", "delete", f"{taken}/24", "dev", "eth0")

@@ -130,7 +130,7 @@ def test_both_nodes_tell_the_same_story(
     shown = lbd("status", "--config", str(node.config))
     assert shown.returncode == 0 and shown.stderr == ""
     assert max(map(len, shown.stdout.splitlines())) <= 100
-    assert shown.stdout.splitlines()[0].endswith(f"on {owner}; {leader} leads; 2 of 2 nodes alive")
+    assert shown.stdout.splitlines()[0].endswith(f"on {owner}; leader {leader}; 2 of 2 nodes alive")
     assert re.search(rf"^kube-verify/web +{re.escape(address)} +{owner} +eth0 +\d+ s +2$", shown.stdout, re.MULTILINE)
     assert "\n  10.0.0.1 is in no pool\n" in shown.stdout
     machine = lbd("status", "--json", "--config", str(node.config))
@@ -220,7 +220,7 @@ def test_without_a_daemon_the_status_says_so(nodes: dict[str, LbdNode]) -> None:
     """69 and one clear line; 2 for a wrong command line, 78 for settings that cannot be read."""
     node = nodes["gooseberry"]
     done = lbd("status", "--config", str(node.config))
-    expected = f"lbd: no daemon answers at {socket_of(node)}: see systemctl status lbd\n"
+    expected = f"lbd: the daemon is not running (nothing listens at {socket_of(node)}): see systemctl status lbd\n"
     assert (done.returncode, done.stdout, done.stderr) == (69, "", expected)
     node.start()
     eventually("the socket", lambda: socket_of(node).exists())
@@ -252,7 +252,7 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
         status = manager.wait_for_status(
             f"^no kubeconfig at {kubeconfig}: put there what `lbd enroll` prints where kubectl works; "
             "waiting for the API server; no usable interface: plug in a cable, or see `interfaces` in lbd.yaml; "
-            "no pools: make an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`; "
+            "no pools: create an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`; "
             "announcing no services yet"
         )
         assert node.status()["problems"] == status.split("; ")[:4]

@@ -45,20 +45,20 @@ import Varlink
     @Test func everythingHasItsPlace() throws {
         #expect(
             StatusTable.text(of: try Self.status(Self.busy)) == """
-                lbd 1.2 on gooseberry; blackberry leads; 1 of 2 nodes alive; 1 address placed (dummy)
+                lbd 1.2 on gooseberry; leader blackberry; 1 of 2 nodes alive; 1 address placed (dummy)
 
                 Problem: new pools refused: ConfigMap metallb-system/config:4:5: error: the range
                   192.168.2.128-192.168.2.255 overlaps with another one
 
-                HOST ADDRESS  OWNER       ON       FOR  CHECK
-                192.168.2.10  gooseberry  eth0  12 min  blackberry: fails
-                                                        gooseberry: passes
+                HOST ADDRESS  OWNER       INTERFACE     AGE  CHECK
+                192.168.2.10  gooseberry  eth0       12 min  blackberry: fails
+                                                             gooseberry: passes
 
-                SERVICE          ADDRESS        OWNER       ON         FOR  READY
-                default/db       192.168.2.129  blackberry                      1
-                default/new      none                                          12
+                SERVICE          ADDRESS        OWNER       INTERFACE  AGE  ENDPOINTS
+                default/db       192.168.2.129  blackberry                          1
+                default/new      none                                              12
                   no free IPv4 address in any pool with auto-assign
-                kube-verify/web  192.168.2.128  gooseberry  eth0,eth1  2 h      3
+                kube-verify/web  192.168.2.128  gooseberry  eth0,eth1  2 h          3
                                  fd00::128      2 nodes
 
                 POOL  PROTOCOL  USED    FREE  ADDRESSES
@@ -66,7 +66,7 @@ import Varlink
                   other hosts use 192.168.2.131 (b8:27:eb:12:34:56)
                 six   bgp          0  > 10^9  fd00::1-fd00::ffff
                                               fd01::1-fd02::1
-                  only for Services that ask for it
+                  only for Services that request it
 
                 NODE        LBD    KUBE-PROXY  ADDRESSES
                 blackberry  alive  healthy     10.77.0.12/24
@@ -74,15 +74,15 @@ import Varlink
                 raspberry   dead
                   there is no Node of this name
 
-                ROUTER               AS  BGP          BFD  FOR  ROUTES
+                ROUTER               AS  BGP          BFD  AGE  ROUTES
                 192.168.2.1       64513  Established  Up   2 h     3/4
                   IPv4 unicast, route refresh
                 fd00::1      4200000000  Active            5 s     0/4
                   cannot connect: Connection refused
 
-                MEMBER      GOSSIP  FOR  AT
+                MEMBER      GOSSIP  AGE  ADDRESS
                 blackberry  alive   2 h  192.168.2.12:7946
-                  slow, or its link loses packets: it is given 3 times the usual time
+                  slow, or its link loses packets: its timeout is 3 times the default
                 raspberry   dead    4 s  [fd00::13]:7946
 
                 Last error, 2 min ago: node "raspberry" is dead: its Lease was not renewed for 40 s
@@ -148,9 +148,9 @@ import Varlink
         let carriers = #""carriers": [{"node": "pi1", "clients": 12}, {"node": "pi2", "clients": 7}], "advertisers""#
         let json = Self.busy.replacing(#""advertisers""#, with: carriers)
         let table = """
-            SHARED ADDRESS  CARRIER  CLIENTS
-            192.168.2.129   pi1           12
-                            pi2            7
+            SHARED ADDRESS  NODE  CLIENTS
+            192.168.2.129   pi1        12
+                            pi2         7
             """
         #expect(StatusTable.text(of: try Self.status(json)).contains(table))
     }

@@ -160,7 +160,7 @@ struct LocalNetworks: Hashable {
 
     /// The interface `index` as messages name it, while it is usable: its name, and whether it is wireless.
     func label(of index: UInt32) -> String? {
-        ports.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (WiFi)" : $0.name }
+        ports.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (Wi-Fi)" : $0.name }
     }
 
     /// Whether only wireless interfaces connect this node to the networks of `ranges`, those of the pools. The
@@ -184,10 +184,10 @@ struct LocalNetworks: Hashable {
 
     /// Why this node can answer for no address, and what to do about it; nil if it can.
     var problem: String? {
-        if ports.isEmpty { return "no usable interface: plug in a cable, or see `interfaces` in lbd.yaml" }
+        if ports.isEmpty { return "no usable interface: plug in a cable, or check `interfaces` in lbd.yaml" }
         guard presence.prefixes.isEmpty, !presence.hasNamedInterface else { return nil }
         let names = ports.map(\.name).sorted().joined(separator: ", ")
-        return "no address on \(names): see whether the router's DHCP server answers"
+        return "no address on \(names): check the router's DHCP server"
     }
 }
 

@@ -22,7 +22,7 @@ enum Bar: Hashable, CustomStringConvertible {
     /// The reason, as messages give it.
     var description: String {
         switch self {
-        case .unknown: "there is no Node of this name"
+        case .unknown: "there is no Node object with its name"
         case .networkUnavailable: "Kubernetes reports its network as unavailable"
         case .excluded: "its label node.kubernetes.io/exclude-from-external-load-balancers excludes it"
         }

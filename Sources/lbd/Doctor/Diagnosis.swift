@@ -23,16 +23,16 @@ struct Diagnosis: Codable, Hashable {
             let lines = findings.filter { $0.topic == topic }.flatMap(Self.lines)
             return lines.isEmpty ? nil : [topic.title] + lines
         }
-        return ([["lbd \(version) looks at \(printable(node)): \(summary)"]] + topics)
+        return ([["lbd \(version) on \(printable(node)): \(summary)"]] + topics)
             .map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }
 
     private var summary: String {
         let parts = [
             count(.error, "error"), count(.warning, "warning"), count(.hint, "hint"),
-            count(.unknown, "thing", "that could not be looked at"),
+            count(.unknown, "check", "inconclusive"),
         ].compactMap { $0 }
-        return parts.isEmpty ? "nothing is wrong" : parts.joined(separator: ", ")
+        return parts.isEmpty ? "no problems found" : parts.joined(separator: ", ")
     }
 
     private func count(_ level: Finding.Level, _ noun: String, _ rest: String? = nil) -> String? {

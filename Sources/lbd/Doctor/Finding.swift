@@ -39,20 +39,20 @@ struct Finding: Codable, Hashable {
         var title: String {
             switch self {
             case .services: "LoadBalancer Services"
-            case .daemon: "The daemon on this node"
+            case .daemon: "Daemon"
             case .pools: "Pools and interfaces"
-            case .dhcp: "The network's DHCP server"
-            case .answers: "Who answers for the addresses"
-            case .hostAddresses: "The hosts' own addresses"
-            case .bgp: "The routers that speak BGP"
-            case .kernel: "The kernel's settings"
-            case .wireless: "WiFi"
-            case .cluster: "The API server"
-            case .permissions: "What lbd may do in the cluster"
-            case .serviceLB: "k3s's own load balancer"
+            case .dhcp: "DHCP server"
+            case .answers: "ARP and NDP replies"
+            case .hostAddresses: "Host addresses"
+            case .bgp: "BGP peers"
+            case .kernel: "Kernel settings"
+            case .wireless: "Wi-Fi"
+            case .cluster: "API server"
+            case .permissions: "RBAC permissions"
+            case .serviceLB: "k3s ServiceLB"
             case .firewall: "Firewall"
-            case .gossip: "The other nodes"
-            case .clock: "The clock"
+            case .gossip: "Other nodes"
+            case .clock: "Clock"
             }
         }
     }

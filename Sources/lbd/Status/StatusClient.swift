@@ -47,7 +47,7 @@ enum StatusClient {
         do throws(VarlinkError) {
             return try Reply.parameters(Parameters.self, in: message)
         } catch {
-            throw Failure(message: "the daemon at \(path) is of another version: \(error)", isAbsent: false)
+            throw Failure(message: "the daemon at \(path) has an incompatible version: \(error)", isAbsent: false)
         }
     }
 
@@ -64,9 +64,9 @@ enum StatusClient {
 
     private static func explanation(of error: Errno, _ path: String, _ timeoutSeconds: Int) -> String {
         switch error.code {
-        case ENOENT, ECONNREFUSED: "no daemon answers at \(path): see systemctl status lbd"
-        case EACCES, EPERM: "you may not ask the daemon at \(path): use sudo, or become a member of the group adm"
-        case ETIMEDOUT, EAGAIN: "the daemon at \(path) has not answered within \(timeoutSeconds) s"
+        case ENOENT, ECONNREFUSED: "the daemon is not running (nothing listens at \(path)): see systemctl status lbd"
+        case EACCES, EPERM: "permission denied for \(path): use sudo, or join the group adm"
+        case ETIMEDOUT, EAGAIN: "the daemon at \(path) did not respond within \(timeoutSeconds) s"
         case ECONNRESET, EPIPE: "the daemon at \(path) closed the connection: it just stopped, or has too many clients"
         default: "\(error)"
         }

@@ -30,13 +30,12 @@ enum StatusInterface {
 
     /// Describes the same fields as `NodeStatus`.
     private static let description = """
-        # How things stand, as one node's lbd sees them.
+        # The state of the cluster, as seen by lbd on one node.
         interface io.lbd
 
-        # An address that a Service has. owner: the node that answers for it, if one can. advertisers: the nodes that
-        # announce it to routers. interfaces: those that this node answers on. announcedSeconds: how long this node has
-        # answered for it or announced it to routers; unset where it does neither. carriers: set where the clients are
-        # shared out among nodes.
+        # An address that a Service has. owner: the node that announces it by ARP or NDP. advertisers: the nodes that
+        # announce it by BGP. interfaces: where this node announces it. announcedSeconds: how long this node has
+        # announced it; unset if it does not. carriers: set if its clients are spread over several nodes.
         type Address (
           address: string,
           owner: ?string,
@@ -65,8 +64,8 @@ enum StatusInterface {
           reason: ?string
         )
 
-        # A Service of type LoadBalancer that is lbd's to serve. problem: why it has no address, not the one it asks
-        # for, or no node that answers for it. names: those in .local that this node answers for. links: what a browser
+        # A Service of type LoadBalancer that lbd serves. problem: why it has no address, lacks the requested one,
+        # or is not announced. names: the .local names that this node publishes. links: what a browser
         # can open there.
         type Service (
           namespace: string,
@@ -98,7 +97,7 @@ enum StatusInterface {
           url: string
         )
 
-        # A Service of type LoadBalancer that lbd leaves to another load balancer. reason: why, and what has lbd serve it.
+        # A Service of type LoadBalancer that lbd leaves to another load balancer. reason: why.
         type Other (
           namespace: string,
           name: string,
@@ -107,8 +106,8 @@ enum StatusInterface {
           outage: ?Outage
         )
 
-        # A pool in force. protocol: layer2 or bgp. addresses: FIRST-LAST, in order; the first is
-        # dhcp where a DHCP server gives them. free: how many it can still give away.
+        # An active pool. protocol: layer2 or bgp. addresses: FIRST-LAST, in order; the first is
+        # dhcp if a DHCP server assigns them. free: how many are left.
         # reserved: its addresses that no Service gets; unset where there are none.
         type Pool (
           name: string,
@@ -127,7 +126,7 @@ enum StatusInterface {
           reason: string
         )
 
-        # An address that a host uses which is no node. station: its Ethernet address.
+        # An address in use by a host that is not a node. station: its MAC address.
         type Conflict (
           address: string,
           station: string
@@ -135,7 +134,7 @@ enum StatusInterface {
 
         # A node with a daemon. addresses: those of its interfaces, with prefix lengths. kubeProxy: healthy or silent;
         # lbd prefers nodes where it is healthy. Unset where that is not known, or the cluster has none. problem: why
-        # the node answers for nothing.
+        # the node may not announce addresses.
         type Member (
           name: string,
           alive: bool,
@@ -155,7 +154,7 @@ enum StatusInterface {
           stretch: ?int
         )
 
-        # The addresses that the node has placed on an interface of its own, since it answers for them. mode: interface
+        # The addresses that the node has placed on an interface of its own, because it announces them. mode: interface
         # or dummy, as in lbd.yaml.
         type Placement (
           mode: string,
@@ -165,7 +164,7 @@ enum StatusInterface {
         # What has been counted of the gossip since the start, in packets. undecryptable: not encrypted, or with another
         # secret. malformed: what cannot be read. strangers: the hosts that are no nodes of this cluster, and gossip
         # with another secret. unreached: the members that this node's multicast does not reach, so that it sends its
-        # beats to each of them separately.
+        # heartbeats to them by unicast.
         type GossipTraffic (
           received: int,
           sent: int,
@@ -200,7 +199,7 @@ enum StatusInterface {
           secondsAgo: int
         )
 
-        # Everything at once. node: the one that answers. leader: the one that gives Services their addresses, if known.
+        # Everything at once. node: the one that replies. leader: the one that assigns addresses, if known.
         # problems: what is wrong and what to do about it, the worst first. placement: unset where lbd.yaml has none.
         # cluster: false if lbd.yaml says that there is none. hostAddresses: unset where lbd.yaml has none.
         # others: unset where there are none. gossipTraffic: unset while this node does not gossip.

@@ -6,7 +6,7 @@ enum StatusTable {
     /// The whole text. `describing` describes the station that has an Ethernet address.
     static func text(of status: NodeStatus, describing: (MACAddress) -> String = { $0.description }) -> String {
         let parts = [
-            head(status) + (status.page.map { ["Its page: \(printable($0))"] } ?? []), problems(status),
+            head(status) + (status.page.map { ["Status page: \(printable($0))"] } ?? []), problems(status),
             hostAddresses(status), services(status), shares(status), names(status), others(status),
             pools(status, describing),
             members(status), peers(status),
@@ -20,7 +20,7 @@ enum StatusTable {
             return ["lbd \(printable(status.version)) on \(printable(status.node)); without Kubernetes"]
         }
         let alive = status.members.count { $0.isAlive }
-        let leader = status.leader.map { "\(printable($0)) leads" } ?? "no leader"
+        let leader = status.leader.map { "leader \(printable($0))" } ?? "no leader"
         return [
             "lbd \(printable(status.version)) on \(printable(status.node)); \(leader); "
                 + "\(alive) of \(count(status.members.count, "node")) alive" + placement(status.placement)
@@ -40,8 +40,8 @@ enum StatusTable {
     private static func hostAddresses(_ status: NodeStatus) -> [String] {
         guard let hosts = status.hostAddresses else { return [] }
         var table = TextTable(columns: [
-            .init(title: "HOST ADDRESS"), .init(title: "OWNER"), .init(title: "ON"),
-            .init(title: "FOR", isRightAligned: true), .init(title: "CHECK"),
+            .init(title: "HOST ADDRESS"), .init(title: "OWNER"), .init(title: "INTERFACE"),
+            .init(title: "AGE", isRightAligned: true), .init(title: "CHECK"),
         ])
         for host in hosts {
             let cells = [
@@ -65,8 +65,8 @@ enum StatusTable {
             ]
         }
         var table = TextTable(columns: [
-            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"), .init(title: "ON"),
-            .init(title: "FOR", isRightAligned: true), .init(title: "READY", isRightAligned: true),
+            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"), .init(title: "INTERFACE"),
+            .init(title: "AGE", isRightAligned: true), .init(title: "ENDPOINTS", isRightAligned: true),
         ])
         for service in status.services {
             let addresses = service.addresses
@@ -85,7 +85,7 @@ enum StatusTable {
 
     private static func shares(_ status: NodeStatus) -> [String] {
         var table = TextTable(columns: [
-            .init(title: "SHARED ADDRESS"), .init(title: "CARRIER"), .init(title: "CLIENTS", isRightAligned: true),
+            .init(title: "SHARED ADDRESS"), .init(title: "NODE"), .init(title: "CLIENTS", isRightAligned: true),
         ])
         var listed: Set<String> = []
         for address in status.services.lazy.flatMap(\.addresses) {
@@ -108,7 +108,7 @@ enum StatusTable {
 
     private static func others(_ status: NodeStatus) -> [String] {
         guard let others = status.others else { return [] }
-        var table = TextTable(columns: [.init(title: "LEFT TO OTHERS"), .init(title: "ADDRESS")])
+        var table = TextTable(columns: [.init(title: "NOT SERVED BY LBD"), .init(title: "ADDRESS")])
         for service in others {
             let cells = [
                 [printable("\(service.namespace)/\(service.name)")],
@@ -137,7 +137,7 @@ enum StatusTable {
                 return "\(printable(conflict.address)) (\(printable(station)))"
             }
             let remarks =
-                (pool.autoAssign ? [] : ["only for Services that ask for it"])
+                (pool.autoAssign ? [] : ["only for Services that request it"])
                 + (conflicts.isEmpty ? [] : ["other hosts use \(conflicts.joined(separator: ", "))"])
             let remark = remarks.isEmpty ? nil : remarks.joined(separator: "; ")
             // Only the router knows how many are free, and the Services' own are listed above.
@@ -171,7 +171,7 @@ enum StatusTable {
         guard !status.peers.isEmpty else { return [] }
         var table = TextTable(columns: [
             .init(title: "ROUTER"), .init(title: "AS", isRightAligned: true), .init(title: "BGP"), .init(title: "BFD"),
-            .init(title: "FOR", isRightAligned: true), .init(title: "ROUTES", isRightAligned: true),
+            .init(title: "AGE", isRightAligned: true), .init(title: "ROUTES", isRightAligned: true),
         ])
         for peer in status.peers {
             // Without capabilities there is no session, and the last error says why.
@@ -189,14 +189,14 @@ enum StatusTable {
     private static func gossip(_ status: NodeStatus) -> [String] {
         guard !status.gossip.isEmpty else { return [] }
         var table = TextTable(columns: [
-            .init(title: "MEMBER"), .init(title: "GOSSIP"), .init(title: "FOR", isRightAligned: true),
-            .init(title: "AT"),
+            .init(title: "MEMBER"), .init(title: "GOSSIP"), .init(title: "AGE", isRightAligned: true),
+            .init(title: "ADDRESS"),
         ])
         for member in status.gossip {
             let cells = [member.name, member.status, age(member.seconds), member.address]
             let isUnreached = status.gossipTraffic?.unreached?.contains(member.name) ?? false
             let remarks = [
-                member.stretch.map { "slow, or its link loses packets: it is given \($0) times the usual time" },
+                member.stretch.map { "slow, or its link loses packets: its timeout is \($0) times the default" },
                 isUnreached ? "this node's multicast does not reach it: see lbd doctor" : nil,
             ].compactMap { $0 }
             let remark = remarks.isEmpty ? nil : remarks.joined(separator: "; ")

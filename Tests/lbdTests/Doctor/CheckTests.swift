@@ -88,7 +88,7 @@ import Wire
     @Test func thePoolOfANetworkIsAnsweredForThere() throws {
         let home = try pool("home", "192.168.2.128", "192.168.2.254")
         let findings = pools([home], [link(2, "eth0", "192.168.2.11/24"), link(3, "eth1", "10.0.0.1/8")])
-        let what = "this node can answer for 192.168.2.128-192.168.2.254 of the pool \"home\" on eth0"
+        let what = "this node can announce 192.168.2.128-192.168.2.254 of the pool \"home\" on eth0"
         #expect(findings == [.fine(.pools, what)])
     }
 
@@ -101,7 +101,7 @@ import Wire
         #expect(findings.dropFirst().map(\.level) == [.fine, .warning, .warning, .warning, .fine])
         #expect(
             findings[2].what
-                == "the pool \"home\" holds 192.168.2.1, which is the default gateway's address: no Service gets it")
+                == "the pool \"home\" contains 192.168.2.1, which is the default gateway's address: no Service gets it")
         #expect(findings[3].what.contains("192.168.2.11, which is the node \"gooseberry\"'s own address"))
         #expect(findings[4].what.contains("192.168.2.12, which is the node \"blackberry\"'s own address"))
     }
@@ -219,7 +219,7 @@ import Wire
     @Test func theOwnerAloneIsFine() throws {
         #expect(
             try answers("gooseberry", []) == [
-                .fine(.answers, "no other host answers for the 1 address that this node has")
+                .fine(.answers, "no other host replies for the 1 address of this node")
             ])
         #expect(try answers("blackberry", [Self.black]).map(\.level) == [.fine])
         #expect(try answers("blackberry", nil).map(\.level) == [.unknown])
@@ -231,7 +231,7 @@ import Wire
             let findings = try answers(owner, stations)
             #expect(findings.map(\.level) == [.error])
             #expect(
-                findings[0].what == "02:00:c0:a8:02:42, Maker, which is no node, answers for 192.168.2.129, whose "
+                findings[0].what == "02:00:c0:a8:02:42, Maker, which is not a node, replies for 192.168.2.129, whose "
                     + "owner is "
                     + owner)
         }
@@ -239,10 +239,9 @@ import Wire
         #expect(
             findings.map(\.level) == [.error]
                 && findings[0].what.hasPrefix(
-                    "blackberry answers for "
-                        + "192.168.2.129 too")
+                    "blackberry also replies for 192.168.2.129")
         )
-        #expect(try answers("blackberry", [])[0].what == "no host answers for 192.168.2.129, whose owner is blackberry")
+        #expect(try answers("blackberry", [])[0].what == "no host replies for 192.168.2.129, whose owner is blackberry")
     }
 
     @Test func whatWasNotAskedIsSaid() {

@@ -39,7 +39,7 @@ import Testing
         }
         #expect(last(31 * 86_400)?.level == .fine)
         #expect(last(5 * 86_400)?.what == "the client certificate in the kubeconfig expires in 5 d")
-        #expect(last(-7_300)?.what == "the client certificate in the kubeconfig has expired, 2 h ago")
+        #expect(last(-7_300)?.what == "the client certificate in the kubeconfig expired 2 h ago")
         #expect(last(-7_300)?.level == .error)
     }
 
@@ -61,7 +61,7 @@ import Testing
     @Test func whatWasNotAskedIsSaid() {
         #expect(PermissionCheck.findings([], reason: "no answer").map(\.level) == [.unknown])
         let all = PermissionCheck.findings([.init(permission: permission("list"), isAllowed: true)], reason: nil)
-        #expect(all == [.fine(.permissions, "it has all 1 of the permissions in the manifest that it needs")])
+        #expect(all == [.fine(.permissions, "lbd has all 1 of the permissions that it needs")])
     }
 
     /// The list comes from the manifest that the program carries.
@@ -217,7 +217,7 @@ import Testing
             let findings = GossipCheck.findings(
                 [peer], port: 7946, from: .silent(hasSpeaker: hasSpeaker), hasCluster: true)
             #expect(findings.map(\.level) == [.hint])
-            #expect(findings[0].advice?.contains("speaker of MetalLB") == hasSpeaker)
+            #expect(findings[0].advice?.contains("MetalLB speaker") == hasSpeaker)
         }
     }
 
@@ -257,7 +257,7 @@ import Testing
         #expect(levels(nil, nil) == [.unknown, .unknown])
         #expect(levels(true, -61) == [.fine, .warning])
         let ahead = ClockCheck.findings(isSynchronized: true, differenceSeconds: 7_300)
-        #expect(ahead[1].what.hasPrefix("it is 2 h ahead of the API server's"))
+        #expect(ahead[1].what.hasPrefix("the clock is 2 h ahead of the API server's"))
     }
 
     @Test func radiosAreExplained() {

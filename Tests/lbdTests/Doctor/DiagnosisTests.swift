@@ -21,24 +21,24 @@ import Testing
     @Test func peopleReadTopicAfterTopic() {
         #expect(
             Self.mixed.text == """
-                lbd \(lbd.version) looks at gooseberry: 1 error, 1 warning, 1 hint, 1 thing that could not be looked at
+                lbd \(lbd.version) on gooseberry: 1 error, 1 warning, 1 hint, 1 check inconclusive
 
-                The daemon on this node
+                Daemon
                 ok   lbd 1 runs; nobody leads
 
-                The network's DHCP server
+                DHCP server
                 !!   the DHCP server 192.168.2.1 on eth0 would hand out 192.168.2.130, which is in the pool "home"
                          Shrink the range that the server hands out, or the pool, so that they share no address.
 
-                Who answers for the addresses
+                ARP and NDP replies
                 ??   nobody was asked
                          Start the daemon.
 
-                The kernel's settings
+                Kernel settings
                 !    proxy_arp is on
                          Set it to 0.
 
-                The clock
+                Clock
                 hint it is not synchronized with a time server
                          Let one.
                 """)
@@ -48,7 +48,7 @@ import Testing
         #expect(Self.mixed.isWrong)
         let small = Self.mixed.findings.filter { !$0.level.isWrong }
         #expect(!Diagnosis(node: "pi", findings: small).isWrong)
-        #expect(Diagnosis(node: "pi", findings: []).text.hasSuffix("looks at pi: nothing is wrong"))
+        #expect(Diagnosis(node: "pi", findings: []).text.hasSuffix("on pi: no problems found"))
     }
 
     /// No finding without an advice.

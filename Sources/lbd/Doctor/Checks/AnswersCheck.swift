@@ -29,7 +29,7 @@ enum AnswersCheck {
         guard let evidence else {
             return [
                 .unknown(
-                    .answers, "not checked: without the daemon it is not known which addresses Services have",
+                    .answers, "not checked: only the daemon knows the owner of each address",
                     advice: "Run lbd doctor again while the daemon runs.")
             ]
         }
@@ -41,13 +41,13 @@ enum AnswersCheck {
         if own > 0 {
             findings.insert(
                 .fine(
-                    .answers, "no other host answers for the \(own) address\(own == 1 ? "" : "es") that this node has"),
+                    .answers, "no other host replies for the \(own) address\(own == 1 ? "" : "es") of this node"),
                 at: 0)
         }
         let others = right.count - own
         if others > 0 {
             findings.insert(
-                .fine(.answers, "only the owner answers for \(others) address\(others == 1 ? "" : "es")"),
+                .fine(.answers, "only the owner replies for \(others) address\(others == 1 ? "" : "es")"),
                 at: 0)
         }
         let unsent = evidence.answers.count { $0.stations == nil }
@@ -61,10 +61,10 @@ enum AnswersCheck {
             findings.append(
                 .unknown(
                     .answers,
-                    "not checked, since this node is not in their network: " + listed(evidence.unasked),
-                    advice: "Run lbd doctor on a node in that network."))
+                    "not checked, because this node is not in their subnet: " + listed(evidence.unasked),
+                    advice: "Run lbd doctor on a node in that subnet."))
         }
-        if findings.isEmpty { findings.append(.fine(.answers, "no Service has an address that a node answers for")) }
+        if findings.isEmpty { findings.append(.fine(.answers, "no address is announced in layer 2 mode")) }
         return findings
     }
 
@@ -81,9 +81,10 @@ enum AnswersCheck {
         guard !stations.isEmpty else {
             return [
                 .error(
-                    .answers, "no host answers for \(answer.address), whose owner is \(answer.owner)",
+                    .answers, "no host replies for \(answer.address), whose owner is \(answer.owner)",
                     advice:
-                        "See lbd doctor on \(answer.owner), and whether a switch or an access point filters ARP or multicast."
+                        "Run lbd doctor on \(answer.owner), and check whether a switch or access point filters ARP "
+                        + "or multicast."
                 )
             ]
         }
@@ -91,15 +92,16 @@ enum AnswersCheck {
             if let node = evidence.nodes[station] {
                 return .error(
                     .answers,
-                    "\(node) answers for \(answer.address) too, whose owner is \(answer.owner)",
-                    advice: "See lbd doctor on \(node): kube-proxy in IPVS mode without strictARP does that, and so do "
-                        + "MetalLB's speaker and kube-vip.")
+                    "\(node) also replies for \(answer.address), whose owner is \(answer.owner)",
+                    advice: "Run lbd doctor on \(node). The usual causes are kube-proxy in IPVS mode without "
+                        + "strictARP, a MetalLB speaker and kube-vip.")
             }
             return .error(
                 .answers,
-                "\(naming(station)), which is no node, answers for \(answer.address), whose owner is \(answer.owner)",
-                advice: "Find that host and give it another address, or take the address out of the pool. If it is "
-                    + "a node after all, MetalLB's speaker or kube-vip may run on it: stop that.")
+                "\(naming(station)), which is not a node, replies for \(answer.address), "
+                    + "whose owner is \(answer.owner)",
+                advice: "Give that host another address, or remove the address from the pool. If it is a node, "
+                    + "stop the MetalLB speaker or kube-vip on it.")
         }
     }
 

@@ -7,9 +7,9 @@ enum BGPCheck {
             guard peer.announced > 0 else { return .fine(.bgp, "\(subject); there is no route to announce") }
             let routes = "\(peer.announced) route\(peer.announced == 1 ? "" : "s")"
             return .unknown(
-                .bgp, "\(subject), with \(routes) announced; BGP does not say whether the router uses them",
-                advice: "Look for the Services' addresses among the router's routes. FRR takes none from another AS "
-                    + "without a policy (RFC 8212): see THE ROUTER'S SIDE in man lbd-pools.yaml.")
+                .bgp, "\(subject), with \(routes) announced; lbd cannot see whether the router accepts them",
+                advice: "Look for the Services' addresses in the router's routing table. FRR rejects eBGP routes "
+                    + "unless it has a policy (RFC 8212): see man lbd-pools.yaml.")
         }
     }
 }

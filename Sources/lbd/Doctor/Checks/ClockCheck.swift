@@ -6,40 +6,39 @@ enum ClockCheck {
 
     /// `differenceSeconds` is how far this node's clock is ahead of the API server's; nil if that did not answer.
     static func findings(isSynchronized: Bool?, differenceSeconds: Int?) -> [Finding] {
-        let advice = "Let a time server set the clock: timedatectl set-ntp true; timedatectl shows whether it does."
+        let advice = "Turn on time synchronization:\nsudo timedatectl set-ntp true"
         let synchronized: Finding =
             switch isSynchronized {
-            case true?: .fine(.clock, "it is synchronized with a time server")
+            case true?: .fine(.clock, "the clock is synchronized")
             case false?:
                 .hint(
                     .clock,
-                    "it is not synchronized with a time server: certificates and tokens can seem expired, or not valid "
-                        + "yet",
+                    "the clock is not synchronized: certificates and tokens may appear expired or not yet valid",
                     advice: advice)
             case nil:
                 .unknown(
-                    .clock, "the kernel does not say whether it is synchronized with a time server",
-                    advice: "Run timedatectl to see.")
+                    .clock, "the kernel does not report whether the clock is synchronized",
+                    advice: "Check it with timedatectl.")
             }
         guard let differenceSeconds else {
             return [
                 synchronized,
                 .unknown(
-                    .clock, "it was not compared with the API server's, which did not answer",
-                    advice: "See what is said about the API server."),
+                    .clock, "not compared with the API server's clock: the server did not answer",
+                    advice: "See the API server section."),
             ]
         }
         let size = abs(differenceSeconds)
         guard size > toleranceSeconds else {
-            return [synchronized, .fine(.clock, "it shows the same time as the API server's, within a minute")]
+            return [synchronized, .fine(.clock, "the clock is within a minute of the API server's")]
         }
         let side = differenceSeconds > 0 ? "ahead of" : "behind"
         return [
             synchronized,
             .warning(
                 .clock,
-                "it is \(StatusTable.age(size)) \(side) the API server's: the times in Leases mislead people and other "
-                    + "programs, and certificates can seem expired or not valid yet",
+                "the clock is \(StatusTable.age(size)) \(side) the API server's: timestamps in Leases are wrong, and "
+                    + "certificates may appear expired or not yet valid",
                 advice: advice),
         ]
     }

@@ -30,11 +30,11 @@ enum ClusterCheck {
     static func findings(_ way: Way, certificateSecondsLeft: Int?) -> [Finding] {
         var findings = [finding(way)]
         guard let left = certificateSecondsLeft, left < noticeSeconds else { return findings }
-        let renew = "Make a new kubeconfig: sudo lbd enroll where kubectl works; its token does not expire."
+        let renew = "Run sudo lbd enroll where kubectl works. It creates a kubeconfig whose token does not expire."
         findings.append(
             left < 0
                 ? .error(
-                    .cluster, "the client certificate in the kubeconfig has expired, \(StatusTable.age(-left)) ago",
+                    .cluster, "the client certificate in the kubeconfig expired \(StatusTable.age(-left)) ago",
                     advice: renew)
                 : .warning(
                     .cluster, "the client certificate in the kubeconfig expires in \(StatusTable.age(left))",
@@ -43,31 +43,31 @@ enum ClusterCheck {
     }
 
     private static func finding(_ way: Way) -> Finding {
-        let join = "Run sudo lbd enroll on a node of the control plane: this one then fetches its kubeconfig by itself."
+        let join = "Run sudo lbd enroll on a control plane node. This node then fetches its kubeconfig itself."
         switch way {
         case .noKubeconfig(let path):
             return .warning(
-                .cluster, "there is no kubeconfig at \(path): lbd does not hear of Services",
+                .cluster, "there is no kubeconfig at \(path): lbd cannot watch Services",
                 advice: join)
         case .unusable(let problem):
             return .warning(.cluster, problem, advice: "Correct the file, or delete it. \(join)")
         case .unreachable(let server, let reason):
             return .warning(
-                .cluster, "the API server \(server) does not answer: \(reason)",
+                .cluster, "the API server \(server) is unreachable: \(reason)",
                 advice: (Remedy.against(reason).map { "\($0.prefix(1).uppercased())\($0.dropFirst())." }
-                    ?? "See whether it runs and whether `server` in the kubeconfig is right.")
-                    + " Until then everything stays as it is, and lbd sees no changes.")
+                    ?? "Check that it is running and that `server` in the kubeconfig is correct.")
+                    + " Meanwhile lbd keeps announcing its addresses, but sees no changes.")
         case .unauthorized(let server, let problem):
             return .error(
                 .cluster, "the API server \(server) does not accept the kubeconfig's credentials: \(problem)",
-                advice: "The token or certificate is not of this cluster any more, or has expired: delete the "
+                advice: "The token or certificate has expired or belongs to another cluster. Delete the "
                     + "kubeconfig. \(join)")
         case .refused(let server, let problem):
             return .warning(
-                .cluster, "the API server \(server) answers, but not as it should: \(problem)",
-                advice: "See whether `server` in the kubeconfig is the API server, and its log.")
+                .cluster, "the API server \(server) returned an unexpected response: \(problem)",
+                advice: "Check that `server` in the kubeconfig is the API server, and read its log.")
         case .reached(let server):
-            return .fine(.cluster, "the API server \(server) answers")
+            return .fine(.cluster, "the API server \(server) is reachable")
         }
     }
 }

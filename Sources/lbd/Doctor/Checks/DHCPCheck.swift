@@ -48,7 +48,7 @@ enum DHCPCheck {
                 findings.append(
                     .hint(
                         .dhcp, "\(servers.count) DHCP servers answer on \(name)",
-                        advice: "Make sure that they do not hand out the same addresses; a home network needs one."))
+                        advice: "Check that their ranges do not overlap. A home network needs only one."))
             }
         }
         return findings
@@ -72,9 +72,9 @@ enum DHCPCheck {
     private static func silence(on name: String, isPooled: Bool) -> Finding {
         guard isPooled else { return .fine(.dhcp, "no DHCP server answered on \(name), which has no pool") }
         return .unknown(
-            .dhcp, "no DHCP server answered on \(name): it is not known whether one hands out addresses of the pools",
-            advice: "Look in the router's settings, under DHCP, whether its range leaves out the pools. A server that "
-                + "answers known clients only is not heard here, nor one in another network whose relay is off.")
+            .dhcp, "no DHCP server answered on \(name): cannot check that its range excludes the pools",
+            advice: "Check in the router's settings that its DHCP range excludes the pools. A server that serves "
+                + "only known clients does not answer this test.")
     }
 
     private static func findings(
@@ -89,8 +89,8 @@ enum DHCPCheck {
             guard !taken.isEmpty else { return nil }
             return .error(
                 .dhcp, "\(who) would hand out \(listed(taken)) in the pool \"\(pool.name)\"",
-                advice: "Shrink the range that the server hands out, or the pool, so that they share no address. "
-                    + "The range is in the router's settings, under DHCP; leases in the pool must run out first.")
+                advice: "Shrink the range in the router's DHCP settings, or the pool, so that they do not overlap. "
+                    + "Existing leases in the pool have to expire first.")
         }
         guard inside.isEmpty else { return inside }
         let between = pools.filter { pool in
@@ -100,7 +100,7 @@ enum DHCPCheck {
             return between.map { pool in
                 .warning(
                     .dhcp, "\(who) would hand out \(listed(addresses)) on both sides of the pool \"\(pool.name)\"",
-                    advice: "Make sure in the router's settings that the range that it hands out leaves out the pool.")
+                    advice: "Check in the router's settings that its DHCP range excludes the pool.")
             }
         }
         return [.fine(.dhcp, "\(who) would hand out \(listed(addresses)) in no pool")]

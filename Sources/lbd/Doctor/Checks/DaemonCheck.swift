@@ -15,13 +15,15 @@ enum DaemonCheck {
         case .absent(let socket):
             [
                 .warning(
-                    .daemon, "no daemon runs on this node, so it answers for no address: nothing listens at \(socket)",
-                    advice: "Start it: systemctl start lbd. If it does not stay up, systemctl status lbd says why.")
+                    .daemon,
+                    "lbd is not running on this node, so it announces no address: "
+                        + "nothing listens at \(socket)",
+                    advice: "Start it. If it stops again, systemctl status lbd shows why.\nsudo systemctl start lbd")
             ]
         case .silent(let reason):
             [
                 .unknown(
-                    .daemon, "the daemon was not asked: \(reason)",
+                    .daemon, "could not query the daemon: \(reason)",
                     advice: "Run lbd doctor as root. If that does not help, run systemctl restart lbd.")
             ]
         case .status(let status): findings(status)
@@ -29,24 +31,24 @@ enum DaemonCheck {
     }
 
     private static func findings(_ status: NodeStatus) -> [Finding] {
-        let leader = status.leader.map { "; \($0) leads" } ?? ""
-        var findings: [Finding] = [.fine(.daemon, "lbd \(status.version) runs\(leader)")]
+        let leader = status.leader.map { "; the leader is \($0)" } ?? ""
+        var findings: [Finding] = [.fine(.daemon, "lbd \(status.version) is running\(leader)")]
         if status.leader == nil, status.cluster ?? true {
             findings.append(
                 .hint(
-                    .daemon, "no leader is known: no Service gets an address from lbd",
-                    advice: "That is right while MetalLB's controller gives them. Otherwise see what is said about the "
-                        + "API server, on each node."))
+                    .daemon, "there is no leader, so lbd assigns no addresses",
+                    advice: "This is expected while MetalLB's controller assigns them. Otherwise see the API server "
+                        + "section on each node."))
         }
         if status.version != lbd.version {
             findings.append(
                 .hint(
-                    .daemon, "the daemon is lbd \(status.version), and this program lbd \(lbd.version)",
-                    advice: "Start the new one: systemctl restart lbd. No address moves."))
+                    .daemon, "the daemon is lbd \(status.version), but this program is lbd \(lbd.version)",
+                    advice: "Restart the daemon, which causes no failover:\nsudo systemctl restart lbd"))
         }
         return findings
             + status.problems.map {
-                .warning(.daemon, $0, advice: "The journal says more, and explains it: journalctl -x -u lbd.")
+                .warning(.daemon, $0, advice: "The journal has details and explanations:\njournalctl -x -u lbd")
             }
     }
 }

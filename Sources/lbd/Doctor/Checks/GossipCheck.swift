@@ -48,10 +48,10 @@ enum GossipCheck {
             // All that it does not hear has this one cause.
             return [
                 .hint(
-                    .gossip, "this node does not gossip, and hears none of the others",
+                    .gossip, "gossip is not running on this node, so it sees no other node",
                     advice: hasSpeaker
-                        ? "A speaker of MetalLB here has the port \(port): that is right until you stop it."
-                        : "See what is said about the daemon.")
+                        ? "A MetalLB speaker uses port \(port) here. This is expected until you stop it."
+                        : "See the daemon section.")
             ]
         }
         let hasDaemon = node == .gossiping
@@ -59,58 +59,57 @@ enum GossipCheck {
         findings += strangers.map { host in
             Finding.fine(
                 .gossip,
-                "\(host) gossips with another secret and is no node of this cluster: it most likely belongs to another")
+                "\(host) gossips with a different secret: it probably belongs to another cluster")
         }
         if !unreached.isEmpty {
             findings.append(
                 .hint(
                     .gossip,
                     "this node's multicast does not reach \(unreached.joined(separator: ", ")): a switch or an "
-                        + "access point drops it, so this node tells each of them separately that it is there",
+                        + "access point drops it, so heartbeats are sent by unicast",
                     advice:
-                        "Switch IGMP snooping off, or an IGMP querier on, in the settings of the switch, the access "
-                        + "point or the router. IPv6 needs multicast as well."))
+                        "Turn off IGMP snooping, or turn on an IGMP querier, in the switch, access point or "
+                        + "router. IPv6 needs multicast as well."))
         }
         let well = peers.filter { $0.isHeard && $0.outcome == .connected }.map(\.name)
         if !well.isEmpty {
             findings.insert(
-                .fine(.gossip, "heard, and reached on its TCP port: \(well.joined(separator: ", "))"), at: 0)
+                .fine(.gossip, "reachable by UDP and TCP: \(well.joined(separator: ", "))"), at: 0)
         }
         if !hasDaemon {
             findings.append(
                 .unknown(
-                    .gossip, "without the daemon it is not known which other nodes there are, nor if they are heard",
+                    .gossip, "not checked: only the daemon knows the other nodes",
                     advice: "Run lbd doctor again while the daemon runs."))
         } else if peers.isEmpty {
             findings.append(
                 hasCluster
                     ? .fine(.gossip, "there are no other nodes with lbd")
                     : .unknown(
-                        .gossip, "no other node is heard; only the API server knows whether there are any",
-                        advice: "See what is said about the API server."))
+                        .gossip, "no other node is reachable, and only the API server knows whether there are any",
+                        advice: "See the API server section."))
         }
         return findings
     }
 
     private static func findings(_ peer: Peer, _ port: UInt16, _ hasDaemon: Bool) -> [Finding] {
         let allow =
-            "Allow port \(port) between the nodes, UDP and TCP, in the firewall of both; "
-            + "nft list ruleset, iptables -S or ufw status show it."
+            "Allow UDP and TCP port \(port) in the firewall of both nodes. "
+            + "The firewall section of lbd doctor on each node has the command."
         let subject = "\(peer.name) (\(peer.address))"
         switch (peer.isHeard, peer.outcome) {
         case (true, .connected): return strangers(peer)
         case (true, .refused):
             return [
                 .warning(
-                    .gossip, "\(subject) is heard, but refuses TCP: messages too long for a packet do not reach it",
+                    .gossip, "\(subject) is reachable by UDP but refuses TCP, so large messages are lost",
                     advice: allow)
             ] + strangers(peer)
         case (true, .silent(let reason)):
             return [
                 .warning(
                     .gossip,
-                    "\(subject) is heard, but not reached by TCP (\(reason)): messages too long for a packet do not "
-                        + "reach it",
+                    "\(subject) is reachable by UDP but not by TCP (\(reason)), so large messages are lost",
                     advice: allow)
             ] + strangers(peer)
         case (false, let outcome): return [unheard(peer, subject, outcome, allow, hasDaemon)]
@@ -122,25 +121,25 @@ enum GossipCheck {
     ) -> Finding {
         if !hasDaemon {
             return outcome == .connected
-                ? .fine(.gossip, "\(subject) is reached by TCP")
+                ? .fine(.gossip, "\(subject) is reachable by TCP")
                 : .warning(
-                    .gossip, "\(subject), which the settings name, is not reached by TCP: \(words(outcome))",
+                    .gossip, "\(subject) from lbd.yaml is unreachable by TCP: \(words(outcome))",
                     advice: allow)
         }
         guard peer.isAlive == true else {
             return .hint(
-                .gossip, "no daemon is alive on \(subject)",
-                advice: "If that is not intended, see systemctl status lbd there.")
+                .gossip, "lbd is not running on \(subject), or the node is down",
+                advice: "If that is not intended, check the node and run systemctl status lbd there.")
         }
         if outcome == .connected {
             return .error(
                 .gossip,
-                "\(subject) renews its Lease and is reached by TCP, but the gossip does not hear it: UDP is dropped in "
-                    + "one of the two directions, or it has another secret",
-                advice: "\(allow) gossipTraffic in lbd status --json counts the packets that cannot be read.")
+                "\(subject) renews its Lease and is reachable by TCP, but its gossip does not arrive: UDP is dropped "
+                    + "in one direction, or it has a different secret",
+                advice: "\(allow) gossipTraffic in lbd status --json counts unreadable packets.")
         }
         return .error(
-            .gossip, "\(subject) renews its Lease, but is neither reached by TCP (\(words(outcome))) nor heard",
+            .gossip, "\(subject) renews its Lease, but is unreachable by UDP and by TCP (\(words(outcome)))",
             advice: allow)
     }
 
@@ -150,17 +149,16 @@ enum GossipCheck {
         return [
             .hint(
                 .gossip,
-                "\(peer.name) gossips and has no Lease of lbd's: MetalLB's speaker runs there, or an lbd that does not "
-                    + "reach the API server",
-                advice: "A speaker may stay: lbd and it agree on which node answers. If it is an lbd, run lbd doctor "
-                    + "there.")
+                "\(peer.name) gossips but has no lbd Lease: it runs a MetalLB speaker, or an lbd that cannot reach "
+                    + "the API server",
+                advice: "A speaker can stay: it elects the same owners as lbd. If it is lbd, run lbd doctor there.")
         ]
     }
 
     private static func words(_ outcome: Outcome) -> String {
         switch outcome {
         case .connected: "connected"
-        case .refused: "nothing listens"
+        case .refused: "connection refused"
         case .silent(let reason): reason
         }
     }

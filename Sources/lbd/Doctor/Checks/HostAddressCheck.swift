@@ -15,16 +15,16 @@ enum HostAddressCheck {
     static func findings(_ addresses: [IPAddress], rivals: [Rival]) -> [Finding] {
         guard !addresses.isEmpty else { return [] }
         guard !rivals.isEmpty else {
-            return [.fine(.hostAddresses, "neither keepalived nor kube-vip is set up for them on this node")]
+            return [.fine(.hostAddresses, "neither keepalived nor kube-vip is configured for them on this node")]
         }
         return rivals.map { rival in
             .error(
                 .hostAddresses,
-                "\(rival.path) has \(rival.program) answer for \(rival.address) as well, which hostAddresses names: "
-                    + "clients reach now one host and now another",
+                "\(rival.path) makes \(rival.program) announce \(rival.address), which is also in hostAddresses: "
+                    + "clients alternate between two hosts",
                 advice:
-                    "Remove the address from \(rival.path), and restart \(rival.program), on each node. lbd takes the "
-                    + "address over within some ten seconds.")
+                    "On each node, remove the address from \(rival.path) and restart \(rival.program). lbd takes it "
+                    + "over in about ten seconds.")
         }
     }
 }

@@ -55,7 +55,7 @@ enum KernelCheck {
         }
         guard findings.isEmpty, !evidence.interfaces.isEmpty else { return findings + unread }
         let names = evidence.interfaces.map(\.name).joined(separator: ", ")
-        return [.fine(.kernel, "arp_ignore, arp_announce, rp_filter and proxy_arp of \(names) are as lbd needs them")]
+        return [.fine(.kernel, "arp_ignore, arp_announce, rp_filter and proxy_arp of \(names) are correct")]
             + unread
     }
 
@@ -69,8 +69,8 @@ enum KernelCheck {
             return [
                 .error(
                     .kernel,
-                    "kube-proxy is in IPVS mode without strictARP: on \(names) this node itself answers ARP for the "
-                        + "address of every Service, also for those that other nodes own",
+                    "kube-proxy is in IPVS mode without strictARP: on \(names) the kernel answers ARP for the "
+                        + "address of every Service, even those that other nodes own",
                     advice: strictARP)
             ]
         }
@@ -78,7 +78,7 @@ enum KernelCheck {
         return [
             .hint(
                 .kernel, "IPVS is in use, and on \(names) the kernel answers ARP for any address that this node has",
-                advice: "Where the addresses of Services are on an interface of this node, set arp_ignore=1 and "
+                advice: "If Service addresses are configured on an interface of this node, set arp_ignore=1 and "
                     + "arp_announce=2 under net.ipv4.conf.all.")
         ]
     }
@@ -91,32 +91,32 @@ enum KernelCheck {
                 .error(
                     .kernel,
                     "arp_ignore is \(settings.ignoresARP) on \(name): this node answers ARP for none of its own "
-                        + "addresses, so that others cannot reach it",
-                    advice: "Set net.ipv4.conf.\(name).arp_ignore and that of all to 0, 1 or 2."))
+                        + "addresses, so other hosts cannot reach it",
+                    advice: "Set net.ipv4.conf.\(name).arp_ignore and net.ipv4.conf.all.arp_ignore to 0, 1 or 2."))
         }
         if settings.isProxy {
             findings.append(
                 .warning(
                     .kernel,
-                    "proxy_arp is on for \(name): this node answers ARP for addresses that it reaches by another "
-                        + "interface, and another node may own them",
-                    advice: "Set net.ipv4.conf.\(name).proxy_arp and that of all to 0, unless something needs it."))
+                    "proxy_arp is on for \(name): this node answers ARP for addresses that it routes through another "
+                        + "interface, even if another node owns them",
+                    advice: "Set net.ipv4.conf.\(name).proxy_arp and net.ipv4.conf.all.proxy_arp to 0, unless "
+                        + "something needs proxy ARP."))
         }
         // In strict mode a packet must arrive on the interface by which the answer would leave.
         if settings.filtersReversePath == 1, evidence.interfaces.count > 1 || evidence.answersAnywhere {
             findings.append(
                 .hint(
                     .kernel,
-                    "rp_filter is strict (1) on \(name): what clients of other networks send to a Service is dropped "
-                        + "unless the route back leads through \(name) too",
-                    advice: "If such clients get no answer, set net.ipv4.conf.\(name).rp_filter and that of "
-                        + "all to 2."))
+                    "rp_filter is strict (1) on \(name): packets from clients in other subnets are dropped "
+                        + "unless the return route also uses \(name)",
+                    advice: "If such clients get no answer, set net.ipv4.conf.\(name).rp_filter to 2."))
         }
         if evidence.needsIPv6, !settings.hasIPv6 {
             findings.append(
                 .error(
-                    .kernel, "IPv6 is switched off on \(name), but a pool has IPv6 addresses",
-                    advice: "Set net.ipv6.conf.\(name).disable_ipv6 to 0, or take those addresses out of the pools."))
+                    .kernel, "IPv6 is disabled on \(name), but a pool has IPv6 addresses",
+                    advice: "Set net.ipv6.conf.\(name).disable_ipv6 to 0, or remove them from the pools."))
         }
         return findings
     }
@@ -126,11 +126,11 @@ enum KernelCheck {
         return [
             .warning(
                 .kernel,
-                "the chain FORWARD of iptables drops what no rule lets through, and none is for Pods: clients do not "
+                "the iptables FORWARD chain has policy DROP and no rule for pods: clients cannot "
                     + "reach Services with externalTrafficPolicy: Local on this node",
-                advice: "Run iptables -P FORWARD ACCEPT. So that it lasts: Docker closes the chain where it finds "
-                    + "forwarding switched off, so set net.ipv4.ip_forward=1 in a file of /etc/sysctl.d; with ufw, run "
-                    + "ufw default allow routed.")
+                advice: "Docker sets this policy if it finds forwarding disabled: set net.ipv4.ip_forward=1 in "
+                    + "/etc/sysctl.d. With ufw, run ufw default allow routed. Until the next reboot:\n"
+                    + "sudo iptables -P FORWARD ACCEPT")
         ]
     }
 
@@ -139,15 +139,15 @@ enum KernelCheck {
             return [
                 .unknown(
                     .kernel,
-                    "net.ipv4.ip_forward could not be read: it is not known whether this node forwards traffic to Pods",
+                    "net.ipv4.ip_forward could not be read, so forwarding to pods was not checked",
                     advice: "Run lbd doctor as root, on the node itself.")
             ]
         }
         guard !forwards else { return [] }
         return [
             .warning(
-                .kernel, "net.ipv4.ip_forward is 0: this node does not forward a Service's traffic to its Pods",
-                advice: "Set net.ipv4.ip_forward=1 in a file of /etc/sysctl.d; Kubernetes wants it too.")
+                .kernel, "net.ipv4.ip_forward is 0: this node does not forward a Service's traffic to its pods",
+                advice: "Set net.ipv4.ip_forward=1 in a file in /etc/sysctl.d. Kubernetes requires it too.")
         ]
     }
 }

@@ -14,21 +14,21 @@ enum PermissionCheck {
             .error(
                 .permissions, "lbd may not \(verdict.permission)",
                 advice:
-                    "As an admin of the cluster: sudo lbd enroll, on a node that has the same lbd.yaml. If it sets no "
-                    + "namespace and no ConfigMap, kubectl apply -f /usr/share/lbd/lbd.yaml does the same.")
+                    "Run sudo lbd enroll on a control plane node with the same lbd.yaml. With the default namespace "
+                    + "and ConfigMap, kubectl apply -f /usr/share/lbd/lbd.yaml does the same.")
         }
         let allowed = verdicts.count { $0.isAllowed == true }
         if allowed > 0 {
             let all = findings.isEmpty && reason == nil ? "all " : ""
             findings.insert(
-                .fine(.permissions, "it has \(all)\(allowed) of the permissions in the manifest that it needs"), at: 0)
+                .fine(.permissions, "lbd has \(all)\(allowed) of the permissions that it needs"), at: 0)
         }
         if let reason {
             findings.append(
                 .unknown(
-                    .permissions, "not every permission was asked for: \(reason)",
-                    advice: "See what is said about the API server; kubectl auth can-i --list --as "
-                        + "system:serviceaccount:lbd-system:lbd tells an admin the same."))
+                    .permissions, "not all permissions were checked: \(reason)",
+                    advice: "See the API server section. A cluster admin can list them:\n"
+                        + "kubectl auth can-i --list --as system:serviceaccount:lbd-system:lbd"))
         }
         return findings
     }

@@ -25,7 +25,7 @@ enum PoolsCheck {
         case .pools(let pools) where !pools.pools.isEmpty: break
         case .pools:
             findings.append(
-                .warning(.pools, "there are no pools", advice: "Write at least one: see man lbd-pools.yaml."))
+                .warning(.pools, "there are no pools", advice: "Define at least one: see man lbd-pools.yaml."))
         case .missing where isInCluster:
             findings.append(
                 .fine(.pools, "the pools are IPAddressPools in the cluster, and the daemon has no copy yet"))
@@ -33,17 +33,17 @@ enum PoolsCheck {
             findings.append(
                 .warning(
                     .pools, "there are no pools: \(path) is missing",
-                    advice: "Make an IPAddressPool and an L2Advertisement in the cluster, or the ConfigMap "
+                    advice: "Create an IPAddressPool and an L2Advertisement in the cluster, or the ConfigMap "
                         + "\(configMap), or run lbd enroll --dhcp: see man lbd-pools.yaml."))
         case .refused(let problem):
             findings.append(
-                .error(.pools, problem, advice: "Correct it until lbd check finds nothing wrong."))
+                .error(.pools, problem, advice: "Correct the file, and verify it with lbd check."))
         }
         if surroundings.usable.isEmpty {
             findings.append(
                 .error(
-                    .pools, "this node can answer on none of its interfaces",
-                    advice: "Plug in a cable, or see `interfaces` in lbd.yaml."))
+                    .pools, "this node has no interface on which it can announce addresses",
+                    advice: "Plug in a cable, or check `interfaces` in lbd.yaml."))
         }
         return findings + source.pools.flatMap { self.findings($0, surroundings) }
     }
@@ -53,8 +53,8 @@ enum PoolsCheck {
         guard isMetalLBHoldingPools else { return [] }
         return [
             .hint(
-                .pools, "if MetalLB is removed now, its definitions go, and all IPAddressPools with them",
-                advice: "Save them before: sudo lbd enroll, on a node of the control plane.")
+                .pools, "uninstalling MetalLB now would delete its CRDs, and with them all IPAddressPools",
+                advice: "Save them first: run sudo lbd enroll on a control plane node.")
         ]
     }
 
@@ -65,7 +65,7 @@ enum PoolsCheck {
         }
         for barred in surroundings.barred(in: pool) {
             let text =
-                "the pool \"\(pool.name)\" holds \(barred.address), which is \(barred.reason): no Service "
+                "the pool \"\(pool.name)\" contains \(barred.address), which is \(barred.reason): no Service "
                 + "gets it"
             findings.append(
                 barred.isMistake
@@ -73,7 +73,7 @@ enum PoolsCheck {
                         .pools, text,
                         advice: barred.isLeftover
                             ? "Remove it from the node, unless something there needs it."
-                            : "Take the address out of the pool.") : .fine(.pools, text))
+                            : "Remove the address from the pool.") : .fine(.pools, text))
         }
         return findings
     }
@@ -83,23 +83,23 @@ enum PoolsCheck {
         let interfaces = surroundings.interfaces(for: range)
         if !interfaces.isEmpty {
             let names = interfaces.map(\.interface.name).joined(separator: ", ")
-            return .fine(.pools, "this node can answer for \(subject) on \(names)")
+            return .fine(.pools, "this node can announce \(subject) on \(names)")
         }
         if let (link, reason) = surroundings.unused(near: range).first {
             return .error(
                 .pools,
-                "\(subject) is in the network of \(link.interface.name), where this node cannot answer: it \(reason)",
-                advice: reason.contains("part of")
-                    ? "Give the address to the interface that it is a part of."
-                    : "Bring the interface up, or let `interfaces` in lbd.yaml include it.")
+                "\(subject) is in the subnet of \(link.interface.name), which lbd cannot use: it \(reason)",
+                advice: link.interface.masterIndex != nil
+                    ? "Move the IP address to the bridge or bond that the interface belongs to."
+                    : "Bring the interface up, or include it under `interfaces` in lbd.yaml.")
         }
         if surroundings.isElsewhere(range) {
             return .hint(
-                .pools, "\(subject) is in no network of this node: other nodes answer for it",
-                advice: "Give this node an address of that network where it is to answer too.")
+                .pools, "\(subject) is outside this node's subnets: other nodes announce it",
+                advice: "If this node should announce it too, give the node an address in that subnet.")
         }
         return .error(
-            .pools, "no node that is known has an address in the network of \(subject): no node can answer for it",
-            advice: "Choose addresses of the nodes' network, or name an interface: `interfaces.include` in lbd.yaml.")
+            .pools, "no known node is in the subnet of \(subject), so no node can announce it",
+            advice: "Use addresses in the nodes' subnet, or name an interface under interfaces.include in lbd.yaml.")
     }
 }

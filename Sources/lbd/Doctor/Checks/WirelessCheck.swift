@@ -16,31 +16,31 @@ enum WirelessCheck {
         let name = radio.name
         let use =
             switch radio.addressCount {
-            case let count? where count > 0: "this node answers for \(count) there, so it is in promiscuous mode"
-            default: "while this node answers for one there, it is in promiscuous mode"
+            case let count? where count > 0: "it is in promiscuous mode, with \(count) announced"
+            default: "it is in promiscuous mode while it announces an address"
             }
-        return [.fine(.wireless, "\(name) is wireless and drops what is not sent to an address of its own: \(use)")]
+        return [.fine(.wireless, "\(name) is a Wi-Fi interface, which filters traffic for other addresses: \(use)")]
             + power(radio)
     }
 
     private static func power(_ radio: Radio) -> [Finding] {
         let name = radio.name
         let advice =
-            "Switch it off: iw dev \(name) set power_save off; for good, wifi.powersave = 2 in NetworkManager's "
-            + "settings."
+            "To turn it off permanently, set wifi.powersave = 2 in NetworkManager. Until the next reboot:\n"
+            + "sudo iw dev \(name) set power_save off"
         switch radio.savesPower {
         case true?:
             return [
                 .hint(
-                    .wireless, "\(name) saves power: it sleeps while others ask, and answers late or not at all",
+                    .wireless, "power saving is on for \(name), so it answers ARP late or not at all",
                     advice: advice)
             ]
-        case false?: return [.fine(.wireless, "\(name) does not save power")]
+        case false?: return [.fine(.wireless, "power saving is off for \(name)")]
         case nil:
             return [
                 .unknown(
-                    .wireless, "the driver of \(name) does not say whether it saves power",
-                    advice: "Run iw dev \(name) get power_save to see.")
+                    .wireless, "the driver of \(name) does not report whether power saving is on",
+                    advice: "Check it with:\niw dev \(name) get power_save")
             ]
         }
     }

@@ -43,7 +43,7 @@ struct ClusterVisit {
         self.listsServices = listsServices
         let path = configuration.kubernetes.kubeconfig
         way = .noKubeconfig(path: path)
-        reason = "the API server was not asked"
+        reason = "the API server was not queried"
         guard configuration.kubernetes.isEnabled, File.exists(path) else { return }
         if let objection = DaemonUser.objection(toReading: path) {
             way = .unusable(problem: "\(path): \(objection)")
@@ -106,14 +106,14 @@ struct ClusterVisit {
             let hasResources = (try? exchange.send(.get, "/apis/metallb.io"))?.status == 200
             for permission in try Manifest.permissions(for: configuration, hasMetalLBResources: hasResources) {
                 guard loop.now < deadline else {
-                    reason = "the API server takes too long"
+                    reason = "the API server is too slow"
                     return
                 }
                 let reply = try exchange.send(
                     .post, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
                     body: Request.Body(contentType: "application/json", bytes: permission.review))
                 guard (200..<300).contains(reply.status), let isAllowed = Permission.isAllowed(reply.body) else {
-                    reason = reply.status < 300 ? "the answer makes no sense" : reply.problem
+                    reason = reply.status < 300 ? "the response is malformed" : reply.problem
                     return
                 }
                 verdicts.append(PermissionCheck.Verdict(permission: permission, isAllowed: isAllowed))

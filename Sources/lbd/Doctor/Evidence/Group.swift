@@ -46,9 +46,9 @@ struct Group {
         peers.map { peer in
             let outcome = peer.address.flatMap { contacts.outcomes[$0] }
             return GossipCheck.Peer(
-                name: peer.name, address: peer.address?.description ?? "at no address of this node's networks",
+                name: peer.name, address: peer.address?.description ?? "no address in this node's subnets",
                 isAlive: peer.isAlive, gossip: peer.gossip,
-                outcome: outcome ?? .silent(reason: "it was not tried"))
+                outcome: outcome ?? .silent(reason: "not tested"))
         }
     }
 }
