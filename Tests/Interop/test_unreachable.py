@@ -1,0 +1,137 @@
+"""`lbd doctor` lists the unreachable Services first, on every node, and the leader warns of them in one Event."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from lab import objects
+from lab.cluster import Cluster
+from lab.node import LbdNode, lbd_binary
+from lab.waiting import eventually
+
+HANG_SECONDS = 120
+Finding = dict[str, str]
+
+
+def lbd(node: LbdNode, *words: str) -> subprocess.CompletedProcess[str]:
+    """Runs a command of lbd on the node."""
+    argv = [str(lbd_binary()), *words, "--config", str(node.config)]
+    return node.host.namespace.run(*argv, check=False, timeout=HANG_SECONDS)
+
+
+def examine(nodes: Iterable[LbdNode], status: int) -> list[list[Finding]]:
+    """The doctor's findings on each node. It must exit with `status`, and begin with the Services."""
+    with ThreadPoolExecutor() as threads:
+        runs = list(threads.map(lambda node: lbd(node, "doctor", "--json"), nodes))
+    found = [json.loads(run.stdout)["findings"] for run in runs]
+    for run, findings in zip(runs, found):
+        assert run.returncode == status and findings[0]["topic"] == "services", run.stdout
+    return found
+
+
+def unreachable(findings: list[Finding]) -> dict[str, str]:
+    """Cause and cure of each unreachable Service, by its name."""
+    errors = [each for each in findings if (each["topic"], each["level"]) == ("services", "error")]
+    return {each["what"].split()[0].split("/")[1]: f"{each['what']} {each['advice']}" for each in errors}
+
+
+def wait_for_outages(nodes: Iterable[LbdNode], **kinds: str | None) -> None:
+    """Waits until every daemon has exactly these Services, with these kinds of outage."""
+
+    def check(node: LbdNode) -> bool:
+        status = node.status()
+        services = status["services"] + status.get("others", [])
+        assert {each["name"]: each.get("outage", {}).get("kind") for each in services} == kinds, services
+        return True
+
+    for node in nodes:
+        eventually(f"the outages on {node.name}", lambda node=node: check(node), HANG_SECONDS)
+
+
+def test_a_healthy_cluster_shows_no_error(cluster: Cluster) -> None:
+    """Neither on the owner, nor on the nodes that stand by; and no solved error from the start is left."""
+    cluster.expose()
+    wait_for_outages(cluster.nodes.values(), web=None)
+    for findings in examine(cluster.nodes.values(), status=0):
+        assert findings[0]["what"] == "1 Service has an address that a node announces"
+    for node in cluster.nodes.values():
+        assert "Secret" not in node.status().get("lastError", {}).get("message", "")
+
+
+def test_a_firewall_is_named_with_the_command_that_opens_it(cluster: Cluster) -> None:
+    node = cluster.nodes["gooseberry"]
+    namespace = node.host.namespace
+    rules = "table inet wall {\nchain input {\ntype filter hook input priority 0\ntcp dport 7472 drop\n}\n}\n"
+    namespace.run("nft", "-f", "-", stdin=rules)
+    try:
+        (found,) = [each for each in examine([node], status=0)[0] if each["topic"] == "firewall"]
+        assert found["level"] == "hint" and "blocks port 7472" in found["what"]
+        namespace.run(*found["advice"].splitlines()[-1].removeprefix("sudo ").split())
+        assert [each["level"] for each in examine([node], status=0)[0] if each["topic"] == "firewall"] == ["fine"]
+    finally:
+        namespace.run("nft", "delete", "table", "inet", "wall")
+
+
+def test_a_dhcp_pool_without_a_server(cluster: Cluster) -> None:
+    cluster.pools("address-pools:\n- {name: home, protocol: layer2, addresses: [dhcp]}\n")
+    cluster.service(cluster.namespace(), "web")
+    wait_for_outages(cluster.nodes.values(), web="no-lease")
+    for findings in examine(cluster.nodes.values(), status=1):
+        assert "no DHCP server" in unreachable(findings)["web"]
+        assert [each["level"] for each in findings if each["topic"] == "dhcp"] == ["error"]
+
+
+def test_each_cause_is_named_on_every_node(cluster: Cluster) -> None:
+    """lbd is stopped on one node, whose doctor has only the API server and ARP to go by. Then that node fails."""
+    bare = next(node for name, node in cluster.nodes.items() if name != cluster.leader())
+    others = [node for node in cluster.nodes.values() if node is not bare]
+    bare.stop()
+    namespace = cluster.namespace()
+    cluster.pods(namespace, "web", [bare.name])
+    cluster.service(namespace, "web")
+    cluster.service(namespace, "local", "web", externalTrafficPolicy="Local")
+    cluster.service(namespace, "idle")
+    cluster.service(namespace, "astray", "web", loadBalancerIP="10.9.9.9")
+    cluster.service(namespace, "classy", "web", loadBalancerClass="example.com/lb")
+    kinds = {"idle": "no-endpoints", "astray": "no-address", "classy": "other-class"}
+    wait_for_outages(others, web=None, local="not-announced", **kinds)
+    for findings in examine(others, status=1):
+        causes = unreachable(findings)
+        assert causes.keys() == {"local", *kinds}
+        assert f'lbd is not running where its endpoints are: node "{bare.name}"' in causes["local"]
+        assert f"kubectl -n {namespace} get pods -l app=idle" in causes["idle"]
+        assert "10.9.9.9 is in no pool" in causes["astray"] and "example.com/lb" in causes["classy"]
+
+    def warnings() -> list[dict[str, Any]]:
+        return [each for each in cluster.control.events(namespace) if each["reason"] == "NotAnnounced"]
+
+    eventually("the Events", lambda: len(warnings()) >= 2, HANG_SECONDS)
+    assert unreachable(examine([bare], status=1)[0]).keys() == {"local", *kinds}
+    told = sorted((each["involvedObject"]["name"], each["type"], each.get("count", 1)) for each in warnings())
+    assert told == [("idle", "Warning", 1), ("local", "Warning", 1)]
+
+    bare.start()
+    wait_for_outages(others, web=None, local=None, **kinds)
+    bare.process.kill()
+    wait_for_outages(others, web="node-down", local="node-down", **kinds)
+    # Only the daemon has died: the other nodes still forward the traffic of "web" to its pod.
+    causes = unreachable(examine(others[:1], status=1)[0])
+    assert "web" not in causes and "which is up, but lbd" in causes["local"]
+    cluster.lan.set_cable(bare.name, False)
+    cluster.lan.set_management(bare.name, False)
+    for findings in examine(others, status=1):
+        assert all(f'node "{bare.name}" is down' in unreachable(findings)[name] for name in ("web", "local"))
+
+
+def test_a_service_that_another_controller_serves_is_no_error(cluster: Cluster) -> None:
+    namespace = cluster.namespace()
+    service = objects.service("classy", namespace, loadBalancerClass="example.com/lb")
+    cluster.control.apply(service | {"status": {"loadBalancer": {"ingress": [{"hostname": "lb.example.com"}]}}})
+    node = cluster.nodes["gooseberry"]
+    wait_for_outages([node], classy=None)
+    assert f"{namespace}/classy is left to another load balancer" in examine([node], status=0)[0][0]["what"]
+    assert "lbd serves no Service" in lbd(node, "status").stdout
