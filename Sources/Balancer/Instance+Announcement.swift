@@ -226,11 +226,11 @@ extension Instance {
         let interfaces = names.joined(separator: ", ")
         if announcement == nil {
             turn.record(
-                .info, .addressReleased, "no longer answering for \(address)\(whose)", service: services.first,
+                .info, .addressReleased, "no longer announcing \(address)\(whose)", service: services.first,
                 address: address, node: settings.nodeName)
         } else {
             turn.record(
-                .info, .addressTaken, "answering for \(address)\(whose) on \(interfaces)", service: services.first,
+                .info, .addressTaken, "announcing \(address)\(whose) on \(interfaces)", service: services.first,
                 address: address, node: settings.nodeName, interface: interfaces)
         }
     }

@@ -80,7 +80,7 @@ def test_the_journal_tells_each_change_with_its_fields(served: Served) -> None:
     allocated = _only(leader.machine.journal("--unit=lbd", f"MESSAGE_ID={ALLOCATED}", f"LBD_SERVICE={service}"))
     assert allocated["LBD_ADDRESS"] == served.address
     taken = _only(served.owner.machine.journal("--unit=lbd", f"MESSAGE_ID={TAKEN}", f"LBD_SERVICE={service}"))
-    assert taken["MESSAGE"] == f'answering for {served.address} of "{service}" on eth0'
+    assert taken["MESSAGE"] == f'announcing {served.address} of "{service}" on eth0'
     assert taken["LBD_ADDRESS"] == served.address
     assert taken["LBD_NODE"] == served.owner.name
     assert taken["LBD_INTERFACE"] == "eth0"

@@ -160,7 +160,7 @@ def test_an_address_is_withdrawn_where_defending_it_is_in_vain(single: LbdNode) 
     single.wait_for_line(
         f'no node answers for {address} of "default/web" until another host, {squatter.mac}, has given it up'
     )
-    single.wait_for_line(f"no longer answering for {address}")
+    single.wait_for_line(f"no longer announcing {address}")
     with Sniffer(single.lan.client) as sniffer:
         single.lan.client.namespace.run("arping", "-q", "-c", "2", "-w", "3", "-I", "eth0", address, check=False)
         answers = {packet.sender_mac for packet in sniffer.packets if packet.sender_ip == address and packet.opcode == 2}

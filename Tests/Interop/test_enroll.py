@@ -252,7 +252,7 @@ def test_a_daemon_needs_just_that(lone: Lone) -> None:
     version = "v1" if lone.control.version >= (1, 21) else "v1beta1"
     slices = f"/apis/discovery.k8s.io/{version}/namespaces/default/endpointslices"
     lone.control.api("POST", slices, objects.endpoints("web", ["gooseberry"], version=version))
-    lone.node.wait_for_line(f"answering for {address} of", since=mark)
+    lone.node.wait_for_line(f"announcing {address} of", since=mark)
     answer = lone.lan.client.namespace.run("arping", "-c", "1", "-w", "5", "-I", "eth0", address)
     assert lone.node.host.mac in answer.stdout.lower()
 

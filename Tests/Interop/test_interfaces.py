@@ -80,7 +80,7 @@ def test_the_bridge_answers_and_not_its_port(single: LbdNode) -> None:
     namespace.ip("route", "replace", "default", "via", "192.168.2.1")
     _start(single)
     _serve(single, "192.168.2.128")
-    single.wait_for_line("answering for 192.168.2.128 .* on br0$")
+    single.wait_for_line("announcing 192.168.2.128 .* on br0$")
     client = single.lan.client.namespace
     assert _answerers(client, "eth0", "192.168.2.128") == {"02:00:c0:a8:02:99"}
 
@@ -124,7 +124,7 @@ def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: Lb
 
         _start(single, announcements={"refreshSeconds": 0})
         _serve(single, address)
-        single.wait_for_line(f"answering for {address} .* on {bearer}$")
+        single.wait_for_line(f"announcing {address} .* on {bearer}$")
         # Five rounds of two.
         eventually("it is announced to the end", lambda: announcements(0) == 10)
         sniffer.wait_for_answer(address, HANG_SECONDS)
@@ -138,7 +138,7 @@ def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: Lb
             single.lan.switch.ip("link", "set", port, "up")
         sniffer.assert_single_answerer(address)
     assert _answerers(single.lan.client.namespace, "eth0", address) == {host.mac}
-    assert not re.search(f"answering for {address} .* on (?!{bearer}$)", (single.folder / "lbd.log").read_text(), re.M)
+    assert not re.search(f"announcing {address} .* on (?!{bearer}$)", (single.folder / "lbd.log").read_text(), re.M)
 
 
 def _networks(capture: Capture, address: str) -> set[int]:
@@ -164,7 +164,7 @@ def test_the_vlan_whose_subnet_holds_the_address_answers(single: LbdNode, tmp_pa
         _start(single)
         for address, interface in (("192.168.5.128", "eth0.5"), ("192.168.2.128", "eth0")):
             _serve(single, address)
-            single.wait_for_line(f"answering for {address} .* on {interface}$")
+            single.wait_for_line(f"announcing {address} .* on {interface}$")
             assert _answerers(client, interface, address) == {single.host.mac}
         assert _answers(client, "eth0", "192.168.5.128") == set()
         assert _answers(client, "eth0.5", "192.168.2.128") == set()
@@ -182,7 +182,7 @@ def test_a_vlan_that_is_named_without_an_address_answers_alone(single: LbdNode) 
     client.ip("address", "add", "192.168.5.50/24", "dev", "eth0.5")
     _start(single, interfaces={"include": ["^eth0$", r"^eth0\.5$"]})
     _serve(single, "192.168.5.128")
-    single.wait_for_line(r"answering for 192.168.5.128 .* on eth0\.5$")
+    single.wait_for_line(r"announcing 192.168.5.128 .* on eth0\.5$")
     assert _answerers(client, "eth0.5", "192.168.5.128") == {single.host.mac}
     assert _answers(client, "eth0", "192.168.5.128") == set()
 
@@ -193,8 +193,8 @@ def test_each_network_has_its_own_addresses(single: LbdNode) -> None:
     client, control = single.lan.client.namespace, single.lan.control
     for address in ("192.168.2.128", "10.77.0.128"):
         _serve(single, address)
-    single.wait_for_line("answering for 192.168.2.128 .* on eth0$")
-    single.wait_for_line("answering for 10.77.0.128 .* on mgmt0$")
+    single.wait_for_line("announcing 192.168.2.128 .* on eth0$")
+    single.wait_for_line("announcing 10.77.0.128 .* on mgmt0$")
     single.wait_for_line("no node has an address in the network of 172.16.5.1-172.16.5.4")
     management = re.findall(r"link/ether (\S+)", single.host.namespace.ip("link", "show", "mgmt0"))
     assert _answerers(client, "eth0", "192.168.2.128") == {single.host.mac}
@@ -209,7 +209,7 @@ def test_an_interface_that_is_named_answers_for_other_networks_too(single: LbdNo
     client, control = single.lan.client.namespace, single.lan.control
     for address in ("192.168.2.128", "10.77.0.128", "172.16.5.1"):
         _serve(single, address)
-        single.wait_for_line(f"answering for {address} .* on eth0$")
+        single.wait_for_line(f"announcing {address} .* on eth0$")
         assert _answerers(client, "eth0", address) == {single.host.mac}
         assert _answers(control, "mgmt0", address) == set()
 
@@ -225,8 +225,8 @@ def test_an_interface_that_appears_later_is_used(single: LbdNode) -> None:
     namespace.ip("address", "add", "172.16.5.9/24", "dev", "eth1")
     single.lan.switch.ip("link", "set", "port99", "master", "lan", "up")
     namespace.ip("link", "set", "eth1", "up")
-    single.wait_for_line("answering for 172.16.5.1 .* on eth1$")
+    single.wait_for_line("announcing 172.16.5.1 .* on eth1$")
     (mac,) = re.findall(r"link/ether (\S+)", namespace.ip("link", "show", "eth1"))
     assert _answerers(single.lan.client.namespace, "eth0", "172.16.5.1") == {mac}
     namespace.ip("link", "delete", "eth1")
-    single.wait_for_line("no longer answering for 172.16.5.1")
+    single.wait_for_line("no longer announcing 172.16.5.1")

@@ -50,7 +50,7 @@ def test_who_was_cut_off_takes_nothing(
         assert cluster.owner(mine) is heir
         assert cluster.owner(other) is owner
         time.sleep(0.1)
-    assert not [line for line in node.process.lines(lines) if " answering for " in f" {line}" and "no longer" not in line]
+    assert not [line for line in node.process.lines(lines) if " announcing " in f" {line}" and " on eth0" in line]
     cluster.wait_settled()
 
 

@@ -149,7 +149,7 @@ def test_the_pools_of_a_metallb_are_taken_over_when_its_speaker_goes(single: Lbd
     eventually("the reason", lambda: any(each.startswith(waiting) for each in single.status()["problems"]))
     mark = single.process.mark()
     single.control.delete(f"{PODS}/speaker")
-    single.wait_for_line('answering for 192.168.2.130 of "default/web" on eth0', since=mark)
+    single.wait_for_line('announcing 192.168.2.130 of "default/web" on eth0', since=mark)
 
 
 CHOICES = """
@@ -201,11 +201,11 @@ def test_pools_and_advertisements_choose_by_labels(single: LbdNode) -> None:
     eventually("the reason", lambda: problem().startswith("no L2Advertisement of its pool is for this Service"))
     mark = single.process.mark()
     single.control.api("PATCH", f"/api/v1/nodes/{single.name}", {"metadata": {"labels": {"rack": "upper"}}})
-    single.wait_for_line('answering for 192.168.2.140 of "shop/web" on eth0', since=mark)
+    single.wait_for_line('announcing 192.168.2.140 of "shop/web" on eth0', since=mark)
     assert not problem()
     path = "/api/v1/namespaces/shop/services/web"
     single.control.api("PATCH", path, {"metadata": {"labels": {"hidden": "yes"}}})
-    single.wait_for_line("no longer answering for 192.168.2.140", since=mark)
+    single.wait_for_line("no longer announcing 192.168.2.140", since=mark)
 
 
 def test_a_cluster_enrolled_by_an_older_release_lacks_a_permission(lone: Lone) -> None:

@@ -381,7 +381,7 @@ def test_the_interface_of_its_own(hosts: Hosts) -> None:
     hosts.nodes["blackberry"].start()
     with contextlib.suppress(AssertionError):
         hosts.serve(FOUR, 1)
-    node.wait_for_line(f"answering for {FOUR}|\"blackberry\" is alive", 30, since=mark)
+    node.wait_for_line(f"announcing {FOUR}|\"blackberry\" is alive", 30, since=mark)
     eventually("an answer", lambda: len(answering(hosts.client, FOUR)) == 1, 20)
     assert node.stop() == 0
     assert "lbd0" not in namespace.ip("link", "show")

@@ -169,7 +169,8 @@ class LbdNode(Node, Program):
         """Makes a Service with an endpoint on the node; gives its address once the daemon answers for it."""
         self.control.apply(objects.service(service), objects.endpoints(service, [self.name]))
         address = self.control.address(service)
-        self.wait_for_line(f"answering for {address}")
+        # Releases up to 0.3 say "answering for".
+        self.wait_for_line(f"(?:announcing|answering for) {address}")
         return address
 
     def close(self) -> None:
