@@ -11,6 +11,7 @@ from typing import Any
 from lab import objects
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
+from lab.shares import SHARE, wait_for_carriers
 from lab.waiting import eventually
 
 HANG_SECONDS = 120
@@ -54,10 +55,12 @@ def wait_for_outages(nodes: Iterable[LbdNode], **kinds: str | None) -> None:
 
 def test_a_healthy_cluster_shows_no_error(cluster: Cluster) -> None:
     """Neither on the owner, nor on the nodes that stand by; and no solved error from the start is left."""
-    cluster.expose()
-    wait_for_outages(cluster.nodes.values(), web=None)
+    namespace, _ = cluster.expose()
+    cluster.service(namespace, "shared", "web", annotations=SHARE, externalTrafficPolicy="Local")
+    wait_for_carriers(cluster, cluster.address(namespace, "shared", HANG_SECONDS))
+    wait_for_outages(cluster.nodes.values(), web=None, shared=None)
     for findings in examine(cluster.nodes.values(), status=0):
-        assert findings[0]["what"] == "1 Service has an address that a node announces"
+        assert findings[0]["what"] == "2 Services have an address that a node announces"
     for node in cluster.nodes.values():
         assert "Secret" not in node.status().get("lastError", {}).get("message", "")
 
