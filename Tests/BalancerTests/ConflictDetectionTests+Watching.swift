@@ -98,7 +98,7 @@ extension ConflictDetectionTests {
         #expect(rig.releases.count == 1 && rig.events.map(\.reason) == ["AddressConflict", "AddressConflict"])
         #expect(rig.address(of: "web") == "192.168.1.240", "the Service keeps it")
         let shown = rig.node.overview(at: rig.now).services.first
-        #expect(shown?.problem?.contains("another host uses it too") == true)
+        #expect(shown?.problem?.contains("another host also uses the address") == true)
         rig.clear()
         rig.pass(.seconds(299))
         #expect(!rig.networkDirectives.contains(.probe(probe(240))))

@@ -255,7 +255,7 @@ import Wire
 
         rig.send(.links([links[0]]))
         let overview = rig.node.overview(at: rig.now).services.first
-        #expect(overview?.problem == "fd00::10: no live node is in the address's network")
+        #expect(overview?.problem == "fd00::10: no live node is in the address's subnet")
     }
 
     @Test func whatIsKeptOverARestartHasBoth() {

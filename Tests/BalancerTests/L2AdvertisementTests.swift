@@ -38,7 +38,7 @@ import Wire
     @Test func onlyTheSelectedNodesAnswer() {
         var rig = Self.rig(L2Advertisement(nodeSelectors: [Self.here]))
         #expect(rig.answered.isEmpty && Self.owner(rig) == nil)
-        #expect(Self.problem(rig)?.hasPrefix("no L2Advertisement of its pool is for this Service") == true)
+        #expect(Self.problem(rig)?.hasPrefix("no L2Advertisement of its pool selects both this Service") == true)
         Self.label(&rig, "pi1")
         #expect(rig.answered.count == 1 && Self.owner(rig) == "pi1" && Self.problem(rig) == nil)
     }

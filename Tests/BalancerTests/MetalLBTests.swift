@@ -49,8 +49,8 @@ import Testing
         #expect(rig.status?.contains(problem) == true)
         #expect(
             rig.node.overview(at: rig.now).services.first?.problem
-                == "MetalLB's controller (pod metallb-system/controller-65db86ddc6-x7k2p) gives the addresses, and has not "
-                + "given it one")
+                == "MetalLB's controller (pod metallb-system/controller-65db86ddc6-x7k2p) assigns the addresses, and "
+                + "has not assigned it one")
     }
 
     /// What the controller has sent may come into effect after it: whoever follows is to wait for the Lease to expire.
@@ -240,8 +240,8 @@ import Testing
         rig.send(Group.member("pi3", takesPart: nil))
         rig.send(.pools(own, from: .resources(text: "theirs")))
         let told =
-            "MetalLB's speaker on the node \"pi2\" answers for its IPAddressPools and is not in lbd's gossip group: lbd "
-            + "begins when it is gone; "
+            "MetalLB's speaker on node \"pi2\" announces its IPAddressPools and is not in lbd's gossip group: lbd "
+            + "takes over when it is gone; "
         #expect(rig.pools == Rig.pool && rig.status?.contains(told) == true)
         // The ConfigMap of an older MetalLB does not count beside them either.
         let key = ObjectKey(namespace: "metallb-system", name: "config")

@@ -219,11 +219,11 @@ import Wire
         let service = rig.node.overview(at: rig.now).services.first
         #expect(service?.addresses.first?.owner == nil)
         #expect(service?.addresses.first?.advertisers == ["pi1"])
-        #expect(service?.problem == nil)
+        #expect(service?.problem == "only node \"pi1\" can announce it by BGP, and no BGP session is up there")
         rig.send(.pools(Self.pools(peers: []), from: .file))
         let lone = rig.node.overview(at: rig.now).services.first
         #expect(lone?.addresses.first?.advertisers == [])
-        #expect(lone?.problem == "it is announced to no router: there are no peers")
+        #expect(lone?.problem == "its pool uses BGP, but no BGP peer is configured")
     }
 
     // MARK: A restart

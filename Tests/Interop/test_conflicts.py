@@ -167,7 +167,7 @@ def test_an_address_is_withdrawn_where_defending_it_is_in_vain(single: LbdNode) 
     assert answers == {squatter.mac}
     assert single.control.ingress("web") == [address]
     (service,) = single.status()["services"]
-    assert "another host uses it too" in service["problem"]
+    assert "another host also uses the address" in service["problem"]
 
 
 def test_who_asks_whether_an_address_is_free_hears_that_it_is_not(single: LbdNode) -> None:

@@ -145,7 +145,7 @@ def test_the_pools_of_a_metallb_are_taken_over_when_its_speaker_goes(single: Lbd
     single.settings.update(UNPROBED)
     single.write_settings()
     single.start()
-    waiting = f'MetalLB\'s speaker on the node "{single.name}" answers for its IPAddressPools'
+    waiting = f'MetalLB\'s speaker on node "{single.name}" announces its IPAddressPools'
     eventually("the reason", lambda: any(each.startswith(waiting) for each in single.status()["problems"]))
     mark = single.process.mark()
     single.control.delete(f"{PODS}/speaker")
@@ -198,7 +198,7 @@ def test_pools_and_advertisements_choose_by_labels(single: LbdNode) -> None:
         shown = {item["namespace"]: item.get("problem") for item in single.status()["services"]}
         return shown["shop"] or ""
 
-    eventually("the reason", lambda: problem().startswith("no L2Advertisement of its pool is for this Service"))
+    eventually("the reason", lambda: problem().startswith("no L2Advertisement of its pool selects both this Service"))
     mark = single.process.mark()
     single.control.api("PATCH", f"/api/v1/nodes/{single.name}", {"metadata": {"labels": {"rack": "upper"}}})
     single.wait_for_line('announcing 192.168.2.140 of "shop/web" on eth0', since=mark)

@@ -126,7 +126,7 @@ def knows_all(node: LbdNode) -> bool:
 def is_waiting(node: LbdNode) -> bool:
     """Whether a node's daemon leaves the addresses to MetalLB's speakers."""
     problems = node.status()["problems"]
-    assert any("MetalLB's speaker on the node" in problem for problem in problems), problems
+    assert any("MetalLB's speaker on node" in problem for problem in problems), problems
     return True
 
 

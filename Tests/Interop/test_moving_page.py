@@ -256,7 +256,7 @@ def start_beside_metallb(reader: Reader) -> None:
         node.start()
     status = reader.take("systemctl status lbd")
     for name in NODES:
-        eventually(f"{name} waits", lambda name=name: "MetalLB's speaker on the node" in reader.run(status, name))
+        eventually(f"{name} waits", lambda name=name: "MetalLB's speaker on node" in reader.run(status, name))
     # People take longer from one step to the next.
     time.sleep(max(0, since + INTRODUCTION_SECONDS - time.monotonic()))
     reader.check(since, SILENCE_SECONDS)

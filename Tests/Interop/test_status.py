@@ -251,7 +251,7 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
         assert any(line.startswith("STATUS=") for line in heard), "it was ready before it said how it stands"
         status = manager.wait_for_status(
             f"^no kubeconfig at {kubeconfig}: put there what `lbd enroll` prints where kubectl works; "
-            "waiting for the API server; no usable interface: plug in a cable, or see `interfaces` in lbd.yaml; "
+            "waiting for the API server; no usable interface: plug in a cable, or check `interfaces` in lbd.yaml; "
             "no pools: create an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`; "
             "announcing no services yet"
         )

@@ -26,7 +26,7 @@ import Testing
         ("SSL certificate problem: certificate is not yet valid", "clock is behind"),
         ("Could not resolve host: raspberrypi.local", "write the server's address into the kubeconfig"),
         ("Failed to connect to 127.0.0.1 port 6443: Couldn't connect to server", "this host itself"),
-        ("Failed to connect to 192.168.2.11 port 6443: Couldn't connect to server", "See whether it runs"),
+        ("Failed to connect to 192.168.2.11 port 6443: Couldn't connect to server", "Check that it is running"),
     ]) func whatHelpsAgainstAFailureIsSaid(reason: String, advice: String) {
         let way = ClusterCheck.Way.unreachable(server: "https://a", reason: reason)
         let findings = ClusterCheck.findings(way, certificateSecondsLeft: nil)
