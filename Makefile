@@ -40,20 +40,21 @@ RELEASES := 0.1 0.2 0.3
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
   libncurses6 libsqlite3-0 libxml2
-DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 arping iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
+QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-yaml
+DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
 DEB_PACKAGES := make git mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
 CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-xdist procps rsync jq conntrack \
-  serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
+  arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root packages-build packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root packages-build packages-quick packages-check packages-deb
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -62,9 +63,13 @@ help: ## list the targets
 root:
 	@((EUID == 0)) || { echo "This needs root. Run: sudo make $(strip $(MAKECMDGOALS) $(MAKEOVERRIDES))" >&2; exit 1; }
 
-packages-build: ## install Swift and the libraries that make and make check-quick need
+packages-build:
 	@scripts/require-swift
 	@scripts/install-packages $(BUILD_PACKAGES)
+
+packages-quick: ## install Swift and the other packages that make and make check-quick need, as root
+	@scripts/require-swift
+	@scripts/install-packages $(QUICK_PACKAGES)
 
 packages-check:
 	@scripts/require-swift
@@ -118,10 +123,11 @@ lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 format: ## put the sources into shape
 	$(SWIFT) format --in-place --parallel --recursive $(SWIFT_SOURCES)
 
-check-quick: packages-build ## module tests and a few hundred seeds of the simulation; needs no root
+check-quick: packages-quick ## unit tests, the docs, and a few hundred seeds of the simulation; needs no root
 	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
 	$(SWIFT) test --skip-build --parallel
 	$(AS_OWNER) scripts/check-traces 3
+	cd Tests/Docs && $(PYTEST) --quiet
 
 simulation: packages-build ## all seeds of the simulation, and the bugs that it has to find
 	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
@@ -184,6 +190,7 @@ check: root packages-check ## everything but what check-release adds
 	$(MAKE) lint
 	scripts/meanwhile '$(MAKE) simulation fuzzers' $(MAKE) --jobs=1 interop packaging appliance PROGRAM=$(PACKAGED)
 	$(SWIFT) test --skip-build --parallel --skip '^Simulation\.'
+	cd Tests/Docs && $(PYTEST) --quiet
 	$(MAKE) fuzz
 
 check-release: root ## everything, for a release: also a second build of both packages, piuparts, arm64, false alarms

@@ -31,7 +31,7 @@ jobs:
           # make lint needs the history to know which scripts are new.
           fetch-depth: 0
       - name: Install Swift and the libraries
-        run: make packages-build
+        run: make packages-quick
       - name: Lint
         run: make lint
       - name: Run the unit tests and the short simulation
