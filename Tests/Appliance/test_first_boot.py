@@ -55,7 +55,8 @@ def test_the_example_alone_makes_nodes_that_announce(served: Served) -> None:
         assert machine.run("systemctl", "is-active", "lbd").stdout == "active\n"
         assert machine.run("systemctl", "is-enabled", "lbd").stdout == "enabled\n"
         assert machine.run("systemctl", "is-system-running").stdout == "running\n"
-        announced = "announcing 2 of 2 services on eth0" if node is served.owner else "standby for 2 services"
+        standby = "standby for 2 services announced by other nodes"
+        announced = "announcing 2 of 2 services on eth0" if node is served.owner else standby
         line = f"{announced}; pool address-pool-1 1/128 used; 3 nodes alive"
         eventually(f"the status line of {node.name}", lambda node=node, line=line: node.status_line == line)
         page = f"http://{node.host.address}:7472/"
