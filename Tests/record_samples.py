@@ -1,0 +1,200 @@
+"""Runs a released lbd in the lab, and stores what it wrote and sent in Tests/Samples/RELEASE.
+
+    sudo /usr/bin/python3 Tests/record_samples.py 0.3
+
+Run it once for each release, after scripts/released-build has learnt its commit. It needs python3-cryptography beside
+the packages of `make check`, and takes about a minute."""
+
+from __future__ import annotations
+
+import argparse
+import base64
+import json
+import os
+import shutil
+import signal
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from lab import objects, samples
+from lab.cluster import Cluster
+from lab.firewall import without_gossip
+from lab.gossip_capture import MEMBERLIST_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture
+from lab.neighbours import resolve
+from lab.node import lbd_binary
+from lab.released import released_binary
+from lab.samples import SECONDS, Version
+from lab.shares import SHARE, wait_for_carriers
+from lab.standin.control import StandInControlPlane
+from lab.waiting import eventually
+
+
+class Recorder:
+    """Takes a cluster through the steps that make a release write each file and send each kind of message."""
+
+    def __init__(self, cluster: Cluster, capture: GossipCapture, version: Version, target: Path) -> None:
+        assert isinstance(cluster.control, StandInControlPlane)
+        self.cluster = cluster
+        self.control = cluster.control
+        self.node = cluster.nodes["gooseberry"]
+        self.capture = capture
+        self.version = version
+        self.target = target
+        self.messages: dict[str, Captured] = {}
+
+    def store(self, name: str, content: str | bytes) -> None:
+        """Writes one sample."""
+        data = content.encode() if isinstance(content, str) else content
+        assert str(self.cluster.folder).encode() not in data, f"{name} contains a path of this machine"
+        path = self.target / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+
+    def store_json(self, name: str, value: Any) -> None:
+        """Writes one sample as indented JSON."""
+        self.store(name, json.dumps(value, indent=1, sort_keys=True) + "\n")
+
+    def install(self) -> None:
+        """The package's lbd.yaml, and the kubeconfig that `lbd enroll` prints."""
+        # In /etc/lbd up to 0.3, and in /usr/share/lbd/etc after it.
+        (shipped,) = (path for path in lbd_binary().parent.glob("files/**/lbd.yaml") if "etc" in path.parts[-3:])
+        self.store("etc/lbd.yaml", shipped.read_bytes())
+        enroll = (str(lbd_binary()), "enroll", "--kubeconfig", str(self.control.kubeconfig_for("admin")))
+        self.store("etc/kubeconfig", self.control.namespace.run(*enroll, timeout=SECONDS).stdout)
+        self.cluster.config_map(samples.pools(self.version))
+        samples.start(self.cluster)
+
+    def serve(self) -> None:
+        """Creates the Services. Two of them are deleted again, so that `web` does not have the pool's first address."""
+        control, wanted = self.control, samples.addresses(self.version)
+        for name in ("first", "second", "web"):
+            control.apply(objects.service(name))
+            control.address(name, timeout=SECONDS)
+        self.cluster.delete_services("default/first", "default/second")
+        services = {
+            "web6": {"ipFamilies": ["IPv6"], "loadBalancerIP": "fd00:2::1000"},
+            "routed": {"loadBalancerIP": "10.9.0.1"},
+            "leased": {"annotations": {"metallb.universe.tf/address-pool": "router"}},
+            "shared": {"annotations": SHARE, "externalTrafficPolicy": "Local", "loadBalancerIP": "192.168.2.140"},
+        }
+        control.apply(*[objects.service(name, **spec) for name, spec in services.items() if name in wanted])
+        control.apply(objects.service("pending", loadBalancerIP="192.168.3.1"))
+        control.apply(objects.service("other", loadBalancerClass="example.org/other"))
+        samples.add_endpoints(self.cluster, self.version)
+        samples.wait_announced(self.node, self.version)
+        eventually("the router has the route", lambda: self.node.status()["peers"][0]["announced"], SECONDS)
+        eventually("saved.json", self.node.saved.exists, SECONDS)
+        if self.version >= (0, 2):
+            eventually("BFD", lambda: self.node.status()["peers"][0].get("bfd") == "Up", SECONDS)
+            eventually("the bindings", lambda: "default/second" in str(self.cluster.leases()), SECONDS)
+        if self.version >= (0, 3):
+            wait_for_carriers(self.cluster, wanted["shared"])
+            eventually("the names", lambda: self.node.saved.read_text().count(".local") == len(wanted), SECONDS)
+        resolve(self.cluster.lan.client, wanted["web"], SECONDS)
+        layer2 = [address for name, address in wanted.items() if name != "routed"]
+        eventually("all is saved", lambda: all(each in self.node.saved.read_text() for each in layer2), SECONDS)
+
+    def store_reports(self) -> None:
+        """What people's scripts and Prometheus read."""
+        self.store_json("status.json", samples.status_json(self.node))
+        self.store("io.lbd.varlink", samples.description(self.node))
+        if self.version >= (0, 2):
+            self.store_json("page-status.json", json.loads(samples.page(self.node, "/status.json")))
+            self.store("metrics.txt", "".join(f"{name}\n" for name in sorted(samples.metric_names(self.node))))
+
+    def store_state(self) -> None:
+        """What the next daemon finds after an upgrade, which ends the old one by SIGUSR1."""
+        self.node.process.signal(signal.SIGUSR1)
+        self.node.process.wait(SECONDS)
+        for path in [*self.node.folder.glob("state/**/*"), *self.node.folder.glob("run/*"), self.node.pools]:
+            if path.is_file() and path.stat().st_size:
+                self.store(str(path.relative_to(self.node.folder)), path.read_bytes())
+        for plural in ("secrets", "configmaps", "leases", "services"):
+            self.store_json(f"cluster/{plural}.json", self.control.standin.objects(plural))
+        self.node.start()
+        samples.wait_announced(self.node, self.version)
+
+    def collect(self, *kinds: str) -> None:
+        """Waits until these kinds were captured. Of each new kind it keeps the packet with the most content."""
+        stored = self.control.standin.get("secrets", "metallb-system", "memberlist")
+        secret = base64.b64decode(stored["data"]["secretkey"])
+        found: dict[str, Captured] = {}
+
+        def weight(packet: Captured) -> tuple[int, bool]:
+            return len(packet.payload), packet.sender == self.node.name
+
+        def has_all() -> bool:
+            while self.capture.packets:
+                packet = self.capture.packets.pop(0)
+                for kind in packet.kinds(secret):
+                    found[kind] = max(packet, found.get(kind, packet), key=weight)
+            missing = set(kinds) - found.keys() - self.messages.keys()
+            assert not missing, f"not sent: {sorted(missing)}"
+            return True
+
+        eventually("the messages", has_all, SECONDS, 0.5)
+        self.messages = found | self.messages
+
+    def store_messages(self) -> None:
+        """Causes the faults that make nodes send the rarer messages."""
+        lan = self.cluster.lan
+        # A daemon that starts asks the others for all that they know.
+        self.cluster.nodes["raspberry"].restart(SECONDS)
+        samples.wait_announced(self.node, self.version)
+        eventually("all nodes gossip", lambda: len(self.cluster.nodes["raspberry"].group()) == 2, SECONDS)
+        self.collect("finding")
+        lan.set_voice(self.node.name, False)
+        self.collect("doubted")
+        lan.set_voice(self.node.name, True)
+        with without_gossip(lan.nodes["raspberry"]):
+            self.collect("indirect-ping", "nack", "stream-ping", "stream-ack")
+        self.node.kill()
+        user_kinds = [kind for number, kind in USER_KINDS.items() if number < 10 or self.version >= (0, 3)]
+        self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *user_kinds)
+        lines = [f"{kind} {each.sender} {each.payload.hex()}\n" for kind, each in sorted(self.messages.items())]
+        self.store("messages.txt", "".join(lines))
+
+    def store_mirror_of_resources(self) -> None:
+        """The mirror has another form while MetalLB's custom resources are the pools."""
+        self.control.standin.catalogue.define()
+        header = {"apiVersion": "metallb.io/v1beta1", "metadata": {"name": "home", "namespace": "metallb-system"}}
+        self.control.apply(
+            header | {"kind": "IPAddressPool", "spec": {"addresses": ["192.168.2.128-192.168.2.200"]}},
+            header | {"kind": "L2Advertisement", "spec": {"interfaces": ["eth0"]}},
+        )
+        # Otherwise the daemon would keep the pools that these Services use.
+        self.cluster.delete_services()
+        self.node.start()
+        eventually("the mirror", lambda: "L2Advertisement" in self.node.pools.read_text(), SECONDS)
+        self.store("etc/pools-from-resources.yaml", self.node.pools.read_bytes())
+
+
+def main() -> None:
+    """Records one release. Its directory is replaced only if all steps succeed."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("release", help="such as 0.3")
+    release = os.environ["LBD_RELEASE"] = parser.parse_args().release
+    os.environ["LBD_BINARY"] = str(released_binary())
+    version = samples.version_of(release)
+    with tempfile.TemporaryDirectory(prefix="lbd-samples-") as name:
+        folder = Path(name)
+        with samples.sample_cluster(version, folder) as cluster, GossipCapture(cluster.lan) as capture:
+            recorder = Recorder(cluster, capture, version, folder / "samples")
+            try:
+                recorder.install()
+                recorder.serve()
+                recorder.store_reports()
+                recorder.store_state()
+                recorder.store_messages()
+                if version >= (0, 2):
+                    recorder.store_mirror_of_resources()
+            except AssertionError:
+                print(cluster.tail())
+                raise
+        shutil.rmtree(samples.SAMPLES / release, ignore_errors=True)
+        shutil.copytree(recorder.target, samples.SAMPLES / release)
+
+
+if __name__ == "__main__":
+    main()
