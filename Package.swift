@@ -88,6 +88,9 @@ let package = Package(
                 "lbd", "ARP", "Balancer", "BGP", "DHCP", "KubeWatch", "NetLink", "SWIM", "Varlink", "EventLoop",
                 "System", "Wire",
             ]),
+        .testTarget(
+            name: "SampleTests",
+            dependencies: ["lbd", "ARP", "Balancer", "BGP", "Heartbeat", "KubeWatch", "SWIM", "Wire"]),
         .testTarget(name: "NetLinkTests", dependencies: ["NetLink", "Wire"]),
         .testTarget(name: "ARPTests", dependencies: ["ARP", "System", "Wire", "TestClock"]),
         .testTarget(name: "DHCPTests", dependencies: ["DHCP", "Wire", "TestClock"]),

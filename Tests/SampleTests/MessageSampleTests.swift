@@ -1,0 +1,236 @@
+import ARP
+import Foundation
+import Heartbeat
+import SWIM
+import Testing
+import Wire
+
+@testable import Balancer
+
+/// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
+/// bytes, so that nodes can be upgraded one by one.
+@Suite struct MessageSampleTests {
+    /// The first bytes of the messages that were added since the last release, and so have no sample yet.
+    private static let unreleasedKinds: Set<UInt8> = []
+
+    private static let now = Instant.zero.advanced(by: .seconds(3_600))
+
+    /// A line of `messages.txt`: an encrypted datagram or TCP message that contains a message of this kind.
+    private struct Sample {
+        var kind: String
+        var sender: String
+        var bytes: [UInt8]
+
+        var isStream: Bool { kind.hasPrefix("stream-") }
+    }
+
+    private func samples(of release: Release) throws -> [Sample] {
+        try release.text("messages.txt").split(separator: "\n").map { line in
+            let fields = line.split(separator: " ").map(String.init)
+            try #require(fields.count == 3)
+            let bytes = fields[2].matches(of: #/../#).compactMap { UInt8($0.output, radix: 16) }
+            return Sample(kind: fields[0], sender: fields[1], bytes: bytes)
+        }
+    }
+
+    private func codec(of release: Release) throws -> Codec {
+        Codec(keyring: Keyring(Key(secret: try release.secret(), .aes256)))
+    }
+
+    /// The content of the user message with this kind.
+    private func payload(_ kind: String, of release: Release) throws -> (sender: String, bytes: [UInt8]) {
+        let sample = try #require(try samples(of: release).first { $0.kind == kind }, "no sample of \(kind)")
+        let messages = try codec(of: release).decode(sample.bytes[...]).messages
+        guard case .user(let bytes)? = messages.first else { throw CocoaError(.coderReadCorrupt) }
+        return (sample.sender, bytes)
+    }
+
+    /// The decoders show which kinds exist: they reject all others by the first byte.
+    @Test func everyKindHasASample() throws {
+        let known = (UInt8.min...UInt8.max).filter { kind in
+            let decoders: [() throws -> Void] = [
+                { _ = try Heartbeat.Packet([kind]) }, { _ = try DirectMessage([kind]) },
+                { _ = try ClientMessage([kind], at: Self.now) },
+            ]
+            return decoders.contains { decode in
+                guard case .failure(let error) = Result(catching: decode) else { return true }
+                return error as? WireError != .invalid(field: "kind", value: UInt64(kind))
+            }
+        }
+        let latest = try #require(Release.all.last)
+        var recorded: Set<UInt8> = []
+        for sample in try samples(of: latest) where !sample.isStream {
+            for case .user(let bytes) in try codec(of: latest).decode(sample.bytes[...]).messages {
+                recorded.formUnion(bytes.prefix(1))
+            }
+        }
+        #expect(Set(known).subtracting(recorded) == Self.unreleasedKinds)
+        #expect(recorded.isSubset(of: known))
+    }
+
+    // MARK: memberlist's messages
+
+    @Test(arguments: Release.all) func datagramsOpen(_ release: Release) throws {
+        let codec = try codec(of: release)
+        var kinds: Set<String> = []
+        for sample in try samples(of: release) where !sample.isStream {
+            let datagram = try codec.decode(sample.bytes[...])
+            #expect(datagram.errors.isEmpty)
+            #expect(try codec.encode(datagram.messages, nonce: Array(sample.bytes[1...12])) == sample.bytes)
+            for message in datagram.messages { kinds.insert(try check(message, from: sample.sender)) }
+        }
+        #expect(kinds == ["ping", "indirect-ping", "ack", "nack", "suspect", "alive", "dead", "user"])
+    }
+
+    @Test(arguments: Release.all) func streamsOpen(_ release: Release) throws {
+        let codec = try codec(of: release)
+        var kinds: [String] = []
+        for sample in try samples(of: release) where sample.isStream {
+            var decoder = StreamDecoder(codec)
+            let decoded = try decoder.append(sample.bytes)
+            let message = try #require(decoded)
+            #expect(try codec.encode(message, nonce: Array(sample.bytes[6...17])) == sample.bytes)
+            switch message {
+            case .ping(let ping): kinds.append(try check(.ping(ping), from: sample.sender))
+            case .ack(let ack): kinds.append(try check(.ack(ack), from: sample.sender))
+            case .pushPull(let state):
+                kinds.append("state")
+                #expect(Set(state.nodes.map(\.alive.node)) == Set(Release.nodes.keys))
+                for node in state.nodes { _ = try check(.alive(node.alive), from: sample.sender) }
+                let told = try #require(Balancer.Exchange(nodeName: "other").news(inState: state.userState))
+                #expect(Set(try registers(in: Array(told)).map(\.address.description)) == release.owned)
+            case .user, .error: Issue.record("no release sends \(message)")
+            }
+        }
+        #expect(kinds == ["ack", "ping", "state"])
+    }
+
+    private func place(of node: String) throws -> SocketAddress? {
+        let number = try #require(Release.nodes[node])
+        return SocketAddress("192.168.2.\(number):7946")
+    }
+
+    /// Checks the content of a message, and returns its kind.
+    private func check(_ message: Message, from sender: String) throws -> String {
+        switch message {
+        case .ping(let ping):
+            #expect(Release.nodes[ping.node] != nil && ping.node != sender)
+            #expect(try ping.sourceNode == sender && ping.source == place(of: sender))
+            return "ping"
+        case .indirectPing(let ping):
+            #expect(try ping.target == place(of: ping.node) && ping.wantsNack)
+            #expect(try ping.sourceNode == sender && ping.source == place(of: sender))
+            return "indirect-ping"
+        case .ack(let ack):
+            #expect((1..<1_000).contains(ack.sequence))
+            return "ack"
+        case .nack(let sequence):
+            #expect((1..<1_000).contains(sequence))
+            return "nack"
+        case .suspect(let suspect):
+            #expect(Release.nodes[suspect.node] != nil && Release.nodes[suspect.from] != nil)
+            #expect(suspect.node != suspect.from)
+            return "suspect"
+        case .dead(let dead):
+            #expect(dead.node == "gooseberry" && Release.nodes[dead.from] != nil && !dead.isLeave)
+            return "dead"
+        case .alive(let alive):
+            #expect(try alive.address == place(of: alive.node))
+            if !Metadata.isYetToCome(alive.metadata) { try check(metadata: alive.metadata, of: alive.node) }
+            return "alive"
+        case .user:
+            return "user"
+        }
+    }
+
+    private func check(metadata bytes: [UInt8], of node: String) throws {
+        let (metadata, number) = (try #require(Metadata(bytes)), try #require(Release.nodes[node]))
+        #expect(metadata.presence.prefixes.map(\.description).contains("192.168.2.\(number)/24"))
+        #expect(metadata.presence.isPreferred == (node == "gooseberry"))
+        #expect(metadata.bytes == bytes)
+    }
+
+    // MARK: lbd's own messages
+
+    private func registers(in bytes: [UInt8]) throws -> Registers.Entries {
+        var reader = ByteReader(bytes)
+        let entries = try Registers.read(from: &reader)
+        #expect(Set(entries.map(\.register.owner)) == ["gooseberry"])
+        #expect(Registers.encode(entries, maximumBytes: .max) == [bytes])
+        return entries
+    }
+
+    private func direct(_ kind: String, of release: Release) throws -> DirectMessage {
+        let (sender, bytes) = try payload(kind, of: release)
+        let message = try DirectMessage(bytes)
+        #expect(message.sender == sender && message.bytes == bytes)
+        return message
+    }
+
+    private func heartbeat(_ kind: String, of release: Release) throws -> Heartbeat.Packet.Body {
+        let (sender, bytes) = try payload(kind, of: release)
+        let packet = try Heartbeat.Packet(bytes)
+        #expect(packet.sender == sender && packet.counter < 100_000 && packet.bytes == bytes)
+        return packet.body
+    }
+
+    @Test(arguments: Release.all) func directMessagesOpen(_ release: Release) throws {
+        for kind in ["registers", "answer", "wanted", "metadata", "finding", "doubted"] {
+            let message = try direct(kind, of: release)
+            switch message.body {
+            case .registers(let bytes):
+                #expect(kind == "registers")
+                #expect(try release.owned.isSuperset(of: registers(in: bytes).map(\.address.description)))
+            case .answer(let bytes, to: _):
+                #expect(kind == "answer")
+                #expect(Set(try registers(in: bytes).map(\.address.description)) == release.owned)
+            case .wanted:
+                #expect(kind == "wanted")
+            case .metadata(let bytes):
+                #expect(kind == "metadata")
+                try check(metadata: bytes, of: message.sender)
+            case .finding(let bytes):
+                var reader = ByteReader(bytes)
+                let finding = try Balancer.Finding(from: &reader)
+                #expect(kind == "finding" && release.owned.contains(finding.address.description))
+                #expect(finding.isHearing && finding.stations.map(\.description) == ["02:00:c0:a8:02:0b"])
+                #expect(finding.bytes == bytes)
+            case .doubted(let address):
+                #expect(kind == "doubted" && release.owned.contains(address.description))
+            }
+        }
+    }
+
+    @Test(arguments: Release.all) func heartbeatsOpen(_ release: Release) throws {
+        guard case .beat(let beat) = try heartbeat("beat", of: release),
+            case .inquiry(_, let missed) = try heartbeat("inquiry", of: release),
+            case .finding(_, let reported, let silence) = try heartbeat("inquiry-finding", of: release),
+            case .answer(let bytes, to: _) = try direct("answer", of: release).body
+        else { throw CocoaError(.coderReadCorrupt) }
+        #expect(missed == "gooseberry" && reported == "gooseberry" && silence < 60_000)
+        // Nodes that compute different digests would ask each other for their registers for ever.
+        var known = Registers()
+        for entry in try registers(in: bytes) { _ = known.merge(entry.register, at: entry.address) }
+        let digest = try #require(known.digests["gooseberry"])
+        // A shared address counts twice: its owner also carries some of its clients.
+        let count = release.owned.count + (release.isAtLeast("0.3") ? 1 : 0)
+        #expect(beat == Beat(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
+    }
+
+    @Test(arguments: Release.all.filter { $0.isAtLeast("0.3") }) func clientMessagesOpen(_ release: Release) throws {
+        #expect(try payload("clients-wanted", of: release).bytes == ClientMessage.wanted.bytes(at: Self.now))
+        let bytes = try payload("clients", of: release).bytes
+        let message = try ClientMessage(bytes, at: Self.now)
+        guard case .clients(let clients) = message, !clients.isEmpty else { throw CocoaError(.coderReadCorrupt) }
+        // The router asks for the address that it has leased.
+        let expected = [
+            "192.168.2.50 02:00:c0:a8:02:32 192.168.2.130 02:00:c0:a8:02:0b",
+            "192.168.2.1 02:01:c0:a8:02:01 192.168.2.60 02:00:c0:a8:02:0b",
+        ]
+        for client in clients {
+            #expect(
+                expected.contains("\(client.id.host) \(client.hardwareAddress) \(client.id.address) \(client.belief)"))
+        }
+        #expect(message.bytes(at: Self.now) == bytes)
+    }
+}
