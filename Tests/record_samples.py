@@ -56,10 +56,9 @@ class Recorder:
         self.store(name, json.dumps(value, indent=1, sort_keys=True) + "\n")
 
     def install(self) -> None:
-        """The package's lbd.yaml, and the kubeconfig that `lbd enroll` prints."""
-        # In /etc/lbd up to 0.3, and in /usr/share/lbd/etc after it.
-        (shipped,) = (path for path in lbd_binary().parent.glob("files/**/lbd.yaml") if "etc" in path.parts[-3:])
-        self.store("etc/lbd.yaml", shipped.read_bytes())
+        """The package's lbd.yaml with all keys, and the kubeconfig that `lbd enroll` prints."""
+        place = "etc/lbd" if self.version <= (0, 3) else "usr/share/doc/lbd/examples"
+        self.store("etc/lbd.yaml", (lbd_binary().parent / "files" / place / "lbd.yaml").read_bytes())
         enroll = (str(lbd_binary()), "enroll", "--kubeconfig", str(self.control.kubeconfig_for("admin")))
         self.store("etc/kubeconfig", self.control.namespace.run(*enroll, timeout=SECONDS).stdout)
         self.cluster.config_map(samples.pools(self.version))
