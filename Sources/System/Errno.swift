@@ -6,9 +6,12 @@ public struct Errno: Error, Hashable, Sendable, CustomStringConvertible {
     public let code: Int32
     /// What was being done, in words that complete "cannot …", for example `open /etc/lbd/pools.yaml`.
     public let action: String
+    /// The cause and the cure, where the number's name would not help.
+    private let explanation: String?
 
-    /// An error with a known number.
-    public init(_ code: Int32, _ action: String) {
+    /// An error with a known number. An `explanation` replaces the number's name in messages.
+    public init(_ code: Int32, _ action: String, explanation: String? = nil) {
+        self.explanation = explanation
         self.code = code
         self.action = action
     }
@@ -20,7 +23,7 @@ public struct Errno: Error, Hashable, Sendable, CustomStringConvertible {
 
     /// The number's name in plain words (strerror(3)).
     public var reason: String {
-        String(cString: strerror(code))
+        explanation ?? String(cString: strerror(code))
     }
 
     /// The error in words.

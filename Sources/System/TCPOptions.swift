@@ -56,6 +56,13 @@ extension FileDescriptor {
         request.tcpm_addr = InternetAddress(peer, family: family).storage
         request.tcpm_keylen = UInt16(key.count)
         withUnsafeMutableBytes(of: &request.tcpm_key) { $0.copyBytes(from: key) }
-        try set(Int32(IPPROTO_TCP), TCP_MD5SIG, request, action)
+        do throws(Errno) { try set(Int32(IPPROTO_TCP), TCP_MD5SIG, request, action) } catch {
+            guard error.code == ENOPROTOOPT else { throw error }
+            throw Errno(
+                ENOPROTOOPT, action,
+                explanation:
+                    "a BGP password needs a kernel with CONFIG_TCP_MD5SIG, which this one lacks (as Raspberry Pi "
+                    + "OS does): remove the password here and on the router, or use another kernel")
+        }
     }
 }
