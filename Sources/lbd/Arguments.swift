@@ -23,38 +23,8 @@ enum Arguments: Hashable {
     case join
     /// `lbd --version`, `lbd version`
     case version
-    /// `lbd --help`, `lbd COMMAND --help`, `lbd help`
-    case help
-
-    /// What `lbd --help` prints.
-    static let usage = """
-        Usage: lbd COMMAND [OPTION…]
-
-        A load balancer for Kubernetes on Raspberry Pis.
-
-        Commands:
-          run [--config FILE]                  serve, until SIGTERM
-          check [--config FILE] [POOLS-FILE…]  find mistakes in lbd.yaml and the pools, or in these files or folders
-          status [--json] [--config FILE]      show how things stand, as the daemon on this node sees them
-          status --history [--json]            show what happened last, and why
-          doctor [--json] [--config FILE]      find what is wrong with the node, the network, the cluster
-          enroll [--dhcp]                      as an admin: prepare the cluster, so that its nodes with lbd join
-
-        Options:
-          -c, --config FILE   the settings (/etc/lbd/lbd.yaml)
-          --json              for programs
-          --dhcp              for enroll: give Services addresses from the router, if there are no pools yet
-          --no-join           for enroll: the nodes get no right to fetch their kubeconfig; print it with > kubeconfig
-          --kubeconfig FILE   the admin's ($KUBECONFIG, or where k3s, kubeadm or kubectl keep it)
-          --server URL        where the nodes reach the API server, in the kubeconfig that enroll prints
-          --keep-metallb      save MetalLB's custom resources, which its removal deletes
-          --remove-metallb-webhook
-                              delete the webhook that MetalLB has left behind
-          -h, --help          this text
-          -V, --version       the version
-
-        Exit status: 0 done, 1 it failed or something is wrong, 2 wrong usage, 69 no daemon, 78 bad configuration.
-        """
+    /// `lbd --help`, `lbd COMMAND --help`, `lbd help [COMMAND]`
+    case help(command: String? = nil)
 
     /// Why a command line is wrong; the message says what would be right.
     struct UsageError: Error, Hashable {
@@ -121,7 +91,7 @@ enum Arguments: Hashable {
         let operands = vector[min(Int(lbd_getopt_index()), words.count)..<words.count].compactMap { pointer in
             pointer.map { String(cString: $0) }
         }
-        if given["help"] != nil { return .help }
+        if given["help"] != nil { return .help(command: operands.first) }
         if given["version"] != nil { return .version }
         return try command(operands, given)
     }
@@ -131,7 +101,7 @@ enum Arguments: Hashable {
         if let command = operands.first { try check(given, of: command) }
         switch (operands.first, operands.count) {
         case (nil, _): throw UsageError(message: "a command is missing")
-        case ("help", _): return .help
+        case ("help", _): return .help(command: operands.dropFirst().first)
         case ("version", 1): return .version
         case ("run", 1): return .run(configuration: given["config"])
         case ("check", _):

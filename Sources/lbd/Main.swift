@@ -9,7 +9,7 @@ enum Main {
     private static func status(of words: [String]) -> Int32 {
         do {
             switch try Arguments.parse(words) {
-            case .help: Console.print(Arguments.usage)
+            case .help(let command): Console.print(Help.text(of: command))
             case .version: Console.print("lbd \(version)")
             case .check(let configuration, let pools): return Check.run(configuration: configuration, pools: pools)
             case .status(let configuration, let isJSON, let isHistory):

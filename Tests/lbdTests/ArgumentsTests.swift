@@ -38,16 +38,24 @@ import Testing
         (["mirror"], .mirror),
         (["join"], .join),
         (["--version"], .version),
-        (["run", "--help"], .help),
-        (["help"], .help),
-        (["help", "status"], .help),
+        (["run", "--help"], .help(command: "run")),
+        (["help"], .help()),
+        (["help", "status"], .help(command: "status")),
         (["version"], .version),
     ])
     func understood(words: [String], expected: Arguments) throws {
         #expect(try Arguments.parse(["lbd"] + words) == expected)
     }
 
-    /// The completion cannot ask the program, whose help lists the options of all commands together.
+    @Test(arguments: Arguments.commands.map(\.name)) func theHelpOfACommandListsItsOptions(command: String) {
+        let text = Help.text(of: command)
+        #expect(text.hasPrefix("Usage: lbd \(command) "))
+        let listed = text.split(separator: "\n").filter { $0.hasPrefix("  -") }.compactMap { line in
+            line.split(separator: " ").first { $0.hasPrefix("--") }.map { String($0.dropFirst(2)) }
+        }
+        #expect(Set(listed) == Arguments.commands.first { $0.name == command }?.options)
+    }
+
     @Test(arguments: Arguments.commands.map(\.name)) func theOptionsOfACommandAreCompleted(command: String) throws {
         let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
         let script = try String(contentsOf: root.appendingPathComponent("completions/bash/lbd"), encoding: .utf8)

@@ -1,0 +1,99 @@
+/// The texts of `lbd --help` and `lbd help COMMAND`.
+enum Help {
+    /// The help of `command`, or the general one for nil and for a command that has none.
+    static func text(of command: String?) -> String {
+        command.flatMap { commands[$0] } ?? general
+    }
+
+    private static let general = """
+        Usage: lbd COMMAND [OPTION…]
+
+        A load balancer for Kubernetes on Raspberry Pis.
+
+        Commands:
+          run                  run the daemon (systemd does this for you)
+          check [POOLS-FILE…]  check lbd.yaml and the pools for errors
+          status [--history]   show Services, addresses and nodes, or recent events
+          doctor               find problems with this node, the network and the cluster
+          enroll [--dhcp]      set up the cluster for lbd; run it on a control plane node
+
+        Options:
+          -c, --config FILE    the settings file (default: /etc/lbd/lbd.yaml)
+          --json               print JSON (status and doctor)
+          -h, --help           show this help; `lbd help COMMAND` shows a command's options
+          -V, --version        show the version
+
+        Exit status: 0 success, 1 failure or problem found, 2 usage error, 69 no daemon, 78 invalid configuration.
+        """
+
+    private static let config = "-c, --config FILE    the settings file (default: /etc/lbd/lbd.yaml)"
+
+    private static let commands = [
+        "run": """
+        Usage: lbd run [--config FILE]
+
+        Run the daemon in the foreground until SIGTERM. Normally lbd.service does this.
+
+        Options:
+          \(config)
+
+        Exit status: 0 stopped, 69 cannot start, 78 invalid configuration.
+        """,
+        "check": """
+        Usage: lbd check [--config FILE] [POOLS-FILE…]
+
+        Check the settings, the pools and the kubeconfig for errors, without contacting the cluster.
+        With POOLS-FILE, check the pools in those files or directories; - is standard input.
+
+        Options:
+          \(config)
+
+        Exit status: 0 no errors, 1 errors found.
+        """,
+        "status": """
+        Usage: lbd status [--history] [--json] [--config FILE]
+
+        Show Services, addresses and nodes as the daemon on this node sees them.
+
+        Options:
+          --history            show recent events and their causes instead
+          --json               print JSON
+          \(config)
+
+        Exit status: 0 success, 69 no daemon, 78 invalid configuration.
+        """,
+        "doctor": """
+        Usage: lbd doctor [--json] [--config FILE]
+
+        Find problems with the Services, this node, the network and the cluster, and say how to fix each.
+        Run it as root. It changes nothing.
+
+        Options:
+          --json               print JSON
+          \(config)
+
+        Exit status: 0 no problems, 1 an error or a warning, 78 invalid configuration.
+        """,
+        "enroll": """
+        Usage: lbd enroll [OPTION…]
+
+        Set up the cluster for lbd: create its service account, RBAC rules and CRDs, and let the nodes join.
+        Run it as root on a control plane node. It is safe to run again.
+
+        Options:
+          --dhcp               get Service addresses from your router, unless the cluster has pools
+          --kubeconfig FILE    the admin kubeconfig (default: $KUBECONFIG, or that of k3s, kubeadm, kubectl or k0s)
+          --no-join            do not let nodes fetch their kubeconfig; you copy it to them
+          --server URL         the API server's URL in the printed kubeconfig
+          --keep-metallb       save MetalLB's custom resources, which uninstalling MetalLB deletes
+          --remove-metallb-webhook
+                               delete the webhook that an uninstalled MetalLB left behind
+          \(config)
+
+        At a terminal it prints a summary. Into a file or pipe it prints the nodes' kubeconfig, which holds a token.
+        Over ssh or in Ansible, --dhcp or 2>&1 gives the summary and no token.
+
+        Exit status: 0 success, 1 failure.
+        """,
+    ]
+}
