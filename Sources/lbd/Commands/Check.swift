@@ -62,6 +62,11 @@ enum Check {
         }
         let results = texts.map { text in
             report { () throws(ConfigurationError) in
+                guard !text.isSettings else {
+                    throw ConfigurationError(
+                        file: text.files[0],
+                        message: "these are settings, not pools: use lbd check --config \(text.files[0])")
+                }
                 let pools = try text.pools { Console.error($0.description) }
                 // As a shell leaves it when the command before the ">" has failed.
                 if text.isEmpty { Console.error("\(text.files[0]): warning: the file is empty") }

@@ -74,6 +74,9 @@ struct PoolsTexts {
     /// Whether there is no text at all.
     var isEmpty: Bool { whole.allSatisfy { $0 == UInt8(ascii: "\n") } }
 
+    /// Whether the text is that of an lbd.yaml, which was given in place of pools.
+    var isSettings: Bool { parts.count == 1 && SettingsLayout.isSettings(whole, file: parts[0].file) }
+
     /// The files.
     var files: [String] { parts.map(\.file) }
 

@@ -35,11 +35,6 @@ extension Configuration {
 
 /// Reads `lbd.yaml`, strictly.
 struct ConfigurationReader {
-    private static let rootKeys = [
-        "node", "kubernetes", "allocate", "pools", "state", "runtime", "interfaces", "announcements", "placement",
-        "addresses", "election", "hostAddresses", "gossip", "bgp", "metrics", "names",
-    ]
-
     private var diagnostics: Diagnostics
 
     /// The settings in `bytes`; `file` is their name in messages, and `hostname` the default node name.
@@ -64,9 +59,7 @@ struct ConfigurationReader {
     private mutating func configuration(_ bytes: [UInt8], _ hostname: String) -> Configuration {
         var configuration = Configuration(hostname: hostname)
         var documents = YAML.Documents(bytes)
-        guard let root = documents.next(&diagnostics),
-            let section = Section(root, "the settings", keys: Self.rootKeys, &diagnostics)
-        else { return configuration }
+        guard let section = top(of: &documents, bytes) else { return configuration }
         if documents.next(&diagnostics) != nil {
             diagnostics.error(
                 "all settings belong above this line \"---\": move there what you need, and remove the rest",
@@ -84,13 +77,13 @@ struct ConfigurationReader {
         setPath(&configuration.pools, "pools", in: section)
         setPath(&configuration.state, "state", in: section)
         setPath(&configuration.runtime, "runtime", in: section)
-        if let interfaces = section.section("interfaces", keys: ["include", "exclude", "wireless"], &diagnostics) {
+        if let interfaces = subsection("interfaces", of: section) {
             configuration.interfaces.include = patterns("include", in: interfaces) ?? []
             configuration.interfaces.exclude =
                 patterns("exclude", in: interfaces) ?? InterfacePatterns.defaultExclude
             configuration.interfaces.wireless = patterns("wireless", in: interfaces) ?? []
         }
-        if let announcements = section.section("announcements", keys: ["refreshSeconds"], &diagnostics),
+        if let announcements = subsection("announcements", of: section),
             let seconds = announcements.integer("refreshSeconds", in: 0...86_400, &diagnostics)
         {
             configuration.refreshSeconds = seconds
@@ -103,13 +96,13 @@ struct ConfigurationReader {
         }
         set(&configuration.publishesNames, "names", in: section)
         readGossip(section, into: &configuration.gossip)
-        if let bgp = section.section("bgp", keys: ["listen"], &diagnostics) {
+        if let bgp = subsection("bgp", of: section) {
             var listen = ""
             let right = "ADDRESS or ADDRESS:PORT of this node, such as 0.0.0.0"
             set(&listen, "listen", in: bgp, { SocketAddress($0, defaultPort: Way.defaultPort) != nil }, right)
             configuration.bgpListen = SocketAddress(listen, defaultPort: Way.defaultPort)
         }
-        if let metrics = section.section("metrics", keys: ["listen"], &diagnostics) {
+        if let metrics = subsection("metrics", of: section) {
             var listen = ""
             let right = "none or ADDRESS:PORT, such as 127.0.0.1:7472 for this host alone"
             set(&listen, "listen", in: metrics, { $0 == "none" || SocketAddress($0) != nil }, right)
@@ -119,9 +112,33 @@ struct ConfigurationReader {
         return configuration
     }
 
+    private mutating func top(of documents: inout YAML.Documents, _ bytes: [UInt8]) -> Section? {
+        guard let root = documents.next(&diagnostics) else {
+            if documents.isBroken, let stray = SettingsLayout.strayKey(in: bytes) {
+                diagnostics.error(stray.message, at: stray.location)
+            }
+            return nil
+        }
+        guard !SettingsLayout.isPools(root) else {
+            diagnostics.error(
+                "these are pools, not settings: to check them, use lbd check \(diagnostics.file) without --config",
+                at: root.location)
+            return nil
+        }
+        return Section(
+            root, "the settings", keys: SettingsLayout.rootKeys, misplacement: SettingsLayout.misplacement, &diagnostics
+        )
+    }
+
+    private mutating func subsection(_ key: String, of root: Section) -> Section? {
+        guard let node = root[key] else { return nil }
+        return Section(
+            node, key, keys: SettingsLayout.sections[key] ?? [], misplacement: SettingsLayout.misplacement, &diagnostics
+        )
+    }
+
     private mutating func readKubernetes(_ root: Section, into kubernetes: inout Configuration.Kubernetes) {
-        let keys = ["enabled", "kubeconfig", "namespace", "configMap", "leaseNamespace", "loadBalancerClass"]
-        guard let section = root.section("kubernetes", keys: keys, &diagnostics) else { return }
+        guard let section = subsection("kubernetes", of: root) else { return }
         set(&kubernetes.isEnabled, "enabled", in: section)
         setPath(&kubernetes.kubeconfig, "kubeconfig", in: section)
         let name = "a Kubernetes name: small letters, digits, - and ."
@@ -144,7 +161,7 @@ struct ConfigurationReader {
     }
 
     private mutating func readAddresses(_ root: Section, into configuration: inout Configuration) {
-        guard let section = root.section("addresses", keys: ["probe", "conflicts", "strict"], &diagnostics) else {
+        guard let section = subsection("addresses", of: root) else {
             return
         }
         set(&configuration.probes, "probe", in: section)
@@ -155,7 +172,7 @@ struct ConfigurationReader {
     }
 
     private mutating func readElection(_ root: Section, into election: inout ElectionPolicy) {
-        guard let section = root.section("election", keys: ["failback", "preferred", "wiredFirst"], &diagnostics) else {
+        guard let section = subsection("election", of: root) else {
             return
         }
         set(&election.failsBack, "failback", in: section)
@@ -168,8 +185,7 @@ struct ConfigurationReader {
     }
 
     private mutating func readGossip(_ root: Section, into gossip: inout Configuration.Gossip) {
-        let keys = ["bind", "port", "join", "encrypted", "secretFile"]
-        guard let section = root.section("gossip", keys: keys, &diagnostics) else { return }
+        guard let section = subsection("gossip", of: root) else { return }
         var bind = gossip.bind.description
         set(&bind, "bind", in: section, { IPAddress($0) != nil }, "an IP address of this node, or 0.0.0.0")
         gossip.bind = IPAddress(bind) ?? gossip.bind

@@ -10,9 +10,10 @@ struct Section {
     private var misspelled: Set<String> = []
 
     /// The mapping `node`; nil if it is something else. Keys that are not `known` are mistakes, unless `isOpen`.
+    /// `misplacement` gives the message for a key that belongs elsewhere.
     init?(
         _ node: YAML.Node, _ name: String, keys known: [String], isOpen: Bool = false,
-        _ diagnostics: inout Diagnostics
+        misplacement: (String) -> String? = { _ in nil }, _ diagnostics: inout Diagnostics
     ) {
         guard case .mapping(let entries) = node.content else {
             diagnostics.error("\(name) must be a mapping (\"KEY: VALUE\" lines), not \(node.kind)", at: node.location)
@@ -23,6 +24,10 @@ struct Section {
         self.entries = Dictionary(entries.map { ($0.key, $0) }) { first, _ in first }
         guard !isOpen else { return }
         for entry in entries where !known.contains(entry.key) {
+            if let message = misplacement(entry.key) {
+                diagnostics.error(message, at: entry.keyLocation)
+                continue
+            }
             let nearest = Spelling.nearest(to: entry.key, among: known)
             if let nearest, !diagnostics.ignoresUnknownKeys { misspelled.insert(nearest) }
             let hint = nearest.map { "did you mean \(quoted($0))? " } ?? ""
