@@ -93,7 +93,7 @@ import Wire
     ])
     func placesAreLookedAtInTheirOrder(environment: [String: String], first: [String], last: [String]) {
         let usual = ["/etc/rancher/k3s/k3s.yaml", "/etc/kubernetes/admin.conf"]
-        #expect(AdminKubeconfig.places { environment[$0] } == first + usual + last)
+        #expect(AdminKubeconfig.places { environment[$0] } == first + usual + last + ["/var/lib/k0s/pki/admin.conf"])
     }
 
     @Test func theFirstPlaceThatCanBeReadIsTaken() throws {

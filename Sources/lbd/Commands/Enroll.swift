@@ -1,7 +1,7 @@
 internal import Glibc
 
-/// `lbd enroll`: prepares a cluster, so that its nodes with lbd join. Where standard output is no terminal, it gets a
-/// kubeconfig, for nodes that do not join by themselves.
+/// `lbd enroll`: prepares a cluster, so that its nodes with lbd join. Depending on its `Destination`, standard
+/// output gets a kubeconfig, for nodes that do not join by themselves.
 enum Enroll {
     /// Applies the manifest with the admin's `kubeconfig`, or with the first one found in the usual places. The
     /// kubeconfig for the nodes has the API server at `server`, or else the admin's. The settings at `configuration`
@@ -19,12 +19,12 @@ enum Enroll {
         }
         let places =
             kubeconfig.map { [$0] } ?? AdminKubeconfig.places { name in getenv(name).map { String(cString: $0) } }
-        let isTerminal = isatty(STDOUT_FILENO) == 1
+        let isSummary = !Destination.current.getsKubeconfig(usesDHCP: usesDHCP, isAskedFor: !joins || url != nil)
         do throws(EnrollmentError) {
             let configuration: Configuration
             do { configuration = try Configuration.load(path) } catch { throw .file(error) }
             let file = try AdminKubeconfig.first(of: places)
-            let enrollment = try Enrollment(kubeconfig: file, brief: isTerminal) { Console.error($0) }
+            let enrollment = try Enrollment(kubeconfig: file, brief: isSummary) { Console.error($0) }
             let settings = try enrollment.locate(configuration.kubernetes)
             try enrollment.awaitEnd(ofNamespace: settings.namespace)
             try enrollment.apply(for: settings)
@@ -42,7 +42,10 @@ enum Enroll {
             try enrollment.permitPasswords(settings)
             try enrollment.note(settings.unusualPlace)
             try enrollment.permitJoining(joins)
-            if isTerminal {
+            let warnings = warnings(enrollment, configuration)
+            // Last, where they are seen.
+            defer { warnings.forEach(warn) }
+            if isSummary {
                 try enrollment.summarize(settings, beside: programs, joins: joins)
                 return ExitStatus.done
             }
@@ -57,5 +60,21 @@ enum Enroll {
             Console.error("lbd: \(error)")
             return ExitStatus.failed
         }
+    }
+
+    /// What `lbd doctor` would warn of on this node. lbd is enrolled by now, so a failure here is only a warning.
+    private static func warnings(_ enrollment: Enrollment, _ configuration: Configuration) -> [Finding] {
+        var findings: [Finding?] = []
+        do throws(EnrollmentError) {
+            findings.append(try enrollment.settleServiceLB(role: K3s.role(), node: configuration.node))
+        } catch {
+            Console.error("warning: cannot check for k3s's ServiceLB: \(error)")
+        }
+        return findings.compactMap { $0 }
+    }
+
+    private static func warn(_ finding: Finding) {
+        let advice = (finding.advice ?? "").split(separator: "\n").map { "  " + printable(String($0)) }
+        Console.error((["warning: \(printable(finding.what))"] + advice).joined(separator: "\n"))
     }
 }

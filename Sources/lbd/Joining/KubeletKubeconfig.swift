@@ -5,14 +5,13 @@ import System
 enum KubeletKubeconfig {
     /// Where it may be. Where a distribution runs a balancer of its own over all API servers, the file that leads
     /// there comes first.
-    static let places = [
-        "/var/lib/rancher/k3s/agent/kubelet.kubeconfig",
-        "/var/lib/rancher/rke2/agent/kubelet.kubeconfig",
-        "/run/k0s/nllb/kubeconfig.yaml",
-        "/var/lib/k0s/kubelet.conf",
-        "/var/snap/microk8s/current/credentials/kubelet.config",
-        "/etc/kubernetes/kubelet.conf",
-    ]
+    static var places: [String] {
+        let rancher = ["k3s", "rke2"].flatMap { DataDirectory.ofRancher($0) }.map { "\($0)/agent/kubelet.kubeconfig" }
+        let k0s = ["/run/k0s/nllb/kubeconfig.yaml"] + DataDirectory.ofK0s().map { "\($0)/kubelet.conf" }
+        return rancher + k0s + [
+            "/var/snap/microk8s/current/credentials/kubelet.config", "/etc/kubernetes/kubelet.conf",
+        ]
+    }
 
     /// What `fetch` makes of the first file at `places` that leads to an API server that accepts it: another Kubernetes
     /// may have left its file behind.

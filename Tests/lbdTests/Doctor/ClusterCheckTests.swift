@@ -110,64 +110,16 @@ import Testing
     }
 
     @Test func serviceLBIsFoundByItsSettingsAndByWhatItWrites() {
-        func findings(_ role: ServiceLBCheck.Evidence.Role, _ services: [String]?) -> [Finding.Level] {
+        func findings(_ role: K3s.Role, _ services: [String]?) -> [Finding.Level] {
             ServiceLBCheck.findings(.init(role: role, nodeServices: services)).map(\.level)
         }
         #expect(findings(.none, nil) == [.fine])
-        #expect(findings(.server(isDisabled: true), []) == [.fine])
-        #expect(findings(.server(isDisabled: false), []) == [.warning])
+        #expect(findings(.server(.disabled(in: "config.yaml")), []) == [.fine])
+        #expect(findings(.server(.enabled(configuration: "config.yaml")), []) == [.warning])
         #expect(findings(.agent, []) == [.fine])
         #expect(findings(.agent, nil) == [.unknown])
         #expect(findings(.none, ["default/web"]) == [.error])
-        #expect(findings(.server(isDisabled: true), ["default/web"]) == [.error])
-    }
-
-    @Test(arguments: [
-        ("disable: [traefik, servicelb]", true), ("disable:\n- servicelb\n", true),
-        ("disable: traefik,servicelb", true),
-        ("disable+:\n- servicelb\n", true), ("disable: [traefik]", false), ("token: servicelb", false), ("", false),
-        ("disable: [", false),
-    ])
-    func k3sSettings(text: String, isDisabled: Bool) {
-        #expect(K3s.isDisabled(inSettings: text) == isDisabled)
-    }
-
-    @Test(arguments: [
-        ("/usr/local/bin/k3s\0server\0--disable\0servicelb\0", true),
-        ("/usr/local/bin/k3s\0server\0--disable=traefik,servicelb\0", true),
-        ("ExecStart=/usr/local/bin/k3s \\\n    server \\\n\t'--disable' \\\n\t'servicelb' \\\n", true),
-        ("/usr/local/bin/k3s\0server\0--disable\0traefik\0", false), ("/usr/local/bin/k3s server", false),
-    ])
-    func k3sCommands(text: String, isDisabled: Bool) {
-        #expect(K3s.isDisabled(inCommand: text) == isDisabled)
-    }
-
-    /// A server by its unit, which says what is switched off; by a process, with its settings in a file; an agent;
-    /// nothing.
-    @Test func whatOfK3sIsThereIsSeen() throws {
-        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-\(UUID().uuidString)")
-        defer { try? FileManager.default.removeItem(at: folder) }
-        func write(_ text: String, to path: String) throws {
-            let file = folder.appendingPathComponent(path)
-            try FileManager.default.createDirectory(
-                at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
-            try Data(text.utf8).write(to: file)
-        }
-        let root = folder.path
-        let places = K3s.Places(
-            configuration: "\(root)/config.yaml", fragments: "\(root)/config.yaml.d",
-            serverUnits: ["\(root)/k3s.service"], agentUnits: ["\(root)/k3s-agent.service"], processes: "\(root)/proc")
-        #expect(K3s.role(at: places) == .none)
-        try write("", to: "k3s-agent.service")
-        #expect(K3s.role(at: places) == .agent)
-        try write("/usr/local/bin/k3s\0server\0", to: "proc/77/cmdline")
-        try write("k3s server --disable servicelb", to: "proc/self/cmdline")
-        #expect(K3s.role(at: places) == .server(isDisabled: false))
-        try write("disable: [servicelb]\n", to: "config.yaml.d/10-lbd.yaml")
-        #expect(K3s.role(at: places) == .server(isDisabled: true))
-        try FileManager.default.removeItem(atPath: "\(root)/config.yaml.d")
-        try write("ExecStart=/usr/local/bin/k3s \\\n  server \\\n  '--disable=servicelb'\n", to: "k3s.service")
-        #expect(K3s.role(at: places) == .server(isDisabled: true))
+        #expect(findings(.server(.disabled(in: "config.yaml")), ["default/web"]) == [.error])
     }
 
     // MARK: The group

@@ -1,58 +1,103 @@
-/// Whether k3s's own load balancer, ServiceLB, serves the same Services.
+import Balancer
+
+/// Whether k3s's own load balancer, ServiceLB, serves the same Services, or has left its finalizer on them.
 enum ServiceLBCheck {
     /// The evidence about k3s.
     struct Evidence {
         /// This node's role in k3s.
-        enum Role: Hashable {
-            /// Nothing.
-            case none
-            /// A server, which has the settings; `isDisabled` if one of them switches ServiceLB off.
-            case server(isDisabled: Bool)
-            /// An agent: the servers have the settings.
-            case agent
-        }
-
-        /// This node's role in k3s.
-        var role: Role
+        var role: K3s.Role
         /// `NAMESPACE/NAME` of the Services of type LoadBalancer whose status has addresses of nodes, as ServiceLB
         /// writes it; nil if they are not known.
         var nodeServices: [String]?
+        /// What the API server says; nil if it was not asked.
+        var cluster: K3sCluster?
     }
 
-    private static let advice =
-        "Put `disable: [servicelb]` into /etc/rancher/k3s/config.yaml on every server, and restart k3s there."
+    private static let defaultConfiguration = "/etc/rancher/k3s/config.yaml"
+    private static let afterwards =
+        "run `sudo lbd enroll` again: it removes ServiceLB's finalizer, which makes `kubectl delete service` hang"
 
     static func findings(_ evidence: Evidence) -> [Finding] {
+        let leftovers = leftovers(evidence)
         if let services = evidence.nodeServices, !services.isEmpty {
-            let names = services.prefix(5).map { "\"\($0)\"" }.joined(separator: ", ")
-            let more = services.count > 5 ? " and \(services.count - 5) more" : ""
-            return [
-                .error(
-                    .serviceLB,
-                    "the status of \(names)\(more) has addresses of nodes, as k3s's ServiceLB writes it: lbd leaves "
-                        + "such a Service alone",
-                    advice: advice)
-            ]
+            let what =
+                "the status of \(list(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves such a "
+                + "Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
+            return [.error(.serviceLB, what, advice: advice(evidence.role))] + leftovers
         }
+        if let warning = warning(evidence) { return [warning] }
+        return leftovers.isEmpty ? [otherwise(evidence)] : leftovers
+    }
+
+    /// The warning that ServiceLB is enabled, on this node or another; nil if nothing shows that.
+    static func warning(_ evidence: Evidence) -> Finding? {
+        cause(evidence).map {
+            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice(evidence.role))
+        }
+    }
+
+    /// `"a", "b" and 7 more`.
+    static func list(_ names: [String]) -> String {
+        names.prefix(5).map(quoted).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
+    }
+
+    private static func cause(_ evidence: Evidence) -> String? {
         switch evidence.role {
-        case .none: return [.fine(.serviceLB, "this node has no k3s")]
-        case .server(isDisabled: true): return [.fine(.serviceLB, "it is switched off in k3s's settings")]
-        case .server(isDisabled: false):
-            return [
-                .warning(
-                    .serviceLB,
-                    "k3s's settings on this node do not switch it off: it gives Services the nodes' own "
-                        + "addresses",
-                    advice: advice)
-            ]
-        case .agent where evidence.nodeServices != nil:
-            return [.fine(.serviceLB, "it has given no Service the addresses of nodes")]
+        case .server(.overridden(let first, let second)):
+            let earlier = first == second ? "earlier in that file" : "in \(first)"
+            return "k3s's ServiceLB is enabled, because `disable:` in \(second) replaces the list \(earlier)"
+        case .server(.enabled): return "k3s's ServiceLB is enabled on this server"
+        case .server(.disabled), .server(.unknown), .agent, .none:
+            guard let servers = evidence.cluster?.enabledServers, !servers.isEmpty else { return nil }
+            return "k3s on \(list(servers)) was started with ServiceLB enabled"
+        }
+    }
+
+    private static func advice(_ role: K3s.Role) -> String {
+        switch role {
+        case .server(.overridden(_, let file)) where !isBeforeDropIn(file):
+            "Change `disable:` to `disable+:` in \(file) and restart k3s. Then \(afterwards)."
+        case .server(.enabled(let file)) where !isBeforeDropIn(file):
+            "Add servicelb to `disable` in \(file) on every server and restart k3s. Then \(afterwards)."
+        default:
+            "Disable it on every k3s server with this command. Then \(afterwards).\n\(ServiceLB.disableCommand)"
+        }
+    }
+
+    /// Whether k3s reads the file that `ServiceLB.disableCommand` writes, and does so after `file`.
+    private static func isBeforeDropIn(_ file: String) -> Bool {
+        file == defaultConfiguration || (file.hasPrefix("\(defaultConfiguration).d/") && file <= ServiceLB.dropIn)
+    }
+
+    private static func leftovers(_ evidence: Evidence) -> [Finding] {
+        guard let cluster = evidence.cluster, cluster.isServiceLBGone(role: evidence.role),
+            cluster.otherProvider == nil,
+            !cluster.finalized.isEmpty
+        else { return [] }
+        let what =
+            "ServiceLB has left the finalizer \(K3sCluster.finalizer) on \(list(cluster.finalized.map { "\($0)" })): "
+            + "`kubectl delete` hangs for such a Service"
+        return [.warning(.serviceLB, what, advice: "Run `sudo lbd enroll` on a k3s server to remove it.")]
+    }
+
+    private static func otherwise(_ evidence: Evidence) -> Finding {
+        if case .server(.disabled(let file)) = evidence.role {
+            return .fine(.serviceLB, "ServiceLB is disabled in \(file)")
+        }
+        if evidence.cluster?.disabledServers.isEmpty == false {
+            return .fine(.serviceLB, "ServiceLB is disabled on every k3s server")
+        }
+        return switch evidence.role {
+        case .server(.unknown(let problem)):
+            .unknown(
+                .serviceLB, "k3s's configuration is not readable: \(problem)",
+                advice: "Run lbd doctor as root, or correct the file.")
+        case .agent where evidence.nodeServices != nil: .fine(.serviceLB, "no Service has node addresses")
         case .agent:
-            return [
-                .unknown(
-                    .serviceLB, "this node is a k3s agent: the servers have the settings",
-                    advice: "Run lbd doctor on a server.")
-            ]
+            .unknown(
+                .serviceLB, "this node is a k3s agent, and ServiceLB is configured on the servers",
+                advice: "Run lbd doctor on a server.")
+        case .server, .none: .fine(.serviceLB, "this node has no k3s")
         }
     }
 }

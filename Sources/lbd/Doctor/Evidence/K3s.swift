@@ -3,78 +3,67 @@ import System
 /// Finds out which part of k3s is on this node, and whether its settings switch ServiceLB off. The settings are in
 /// files, and on the command line in the unit: k3s hides the command line of its process.
 enum K3s {
-    /// Where k3s keeps its settings, its unit and its data.
-    struct Places {
-        /// The settings.
-        var configuration = "/etc/rancher/k3s/config.yaml"
-        /// The folder of further settings.
-        var fragments = "/etc/rancher/k3s/config.yaml.d"
-        /// The units of a server, as its installer makes them or a package ships them.
-        var serverUnits = ["/etc/systemd/system/k3s.service", "/usr/lib/systemd/system/k3s.service"]
-        /// The units of an agent.
-        var agentUnits = ["/etc/systemd/system/k3s-agent.service", "/usr/lib/systemd/system/k3s-agent.service"]
-        /// The processes.
-        var processes = "/proc"
+    /// This node's role in k3s.
+    enum Role: Hashable {
+        /// Nothing.
+        case none
+        /// A server, which has the settings.
+        case server(Setting)
+        /// An agent: the servers have the settings.
+        case agent
     }
 
-    private static let name = "servicelb"
-    private static let limit = 1 << 20
+    /// What a server's settings say about ServiceLB.
+    enum Setting: Hashable {
+        /// This file disables it.
+        case disabled(in: String)
+        /// Nothing disables it; `configuration` is k3s's main file.
+        case enabled(configuration: String)
+        /// One file disables it, but `disable:` in a later one replaces that list.
+        case overridden(in: String, by: String)
+        /// A file cannot be read.
+        case unknown(problem: String)
+    }
 
-    /// This node's role in k3s, according to `places`.
-    static func role(at places: Places = Places()) -> ServiceLBCheck.Evidence.Role {
-        let commands = commandLines(places.processes)
-        let units = places.serverUnits.compactMap(text)
-        let isServer = !units.isEmpty || commands.contains { isK3s($0, "server") }
-        guard isServer else {
-            let isAgent = places.agentUnits.contains(where: File.exists) || commands.contains { isK3s($0, "agent") }
-            return isAgent ? .agent : .none
+    /// This node's role in k3s. `root` is put before each path.
+    static func role(root: String = "") -> Role {
+        let units = ServiceUnit.all(of: "k3s", root: root) + processes(root: root)
+        let role = { (unit: ServiceUnit) in unit.command.first { $0 == "server" || $0 == "agent" } }
+        if let server = units.first(where: { role($0) == "server" }) { return .server(setting(of: server, root: root)) }
+        return units.contains { role($0) == "agent" } ? .agent : .none
+    }
+
+    /// Whether an option on a command line names ServiceLB.
+    static func isDisabled(inCommand words: [String]) -> Bool {
+        isListed(in: words.values(ofOption: "disable", "no-deploy"))
+    }
+
+    private static func setting(of unit: ServiceUnit, root: String) -> Setting {
+        // The command line adds to the files' list.
+        if isDisabled(inCommand: unit.command) { return .disabled(in: unit.path) }
+        let settings = K3sSettings(of: "k3s", startedBy: unit, root: root)
+        if let problem = settings.problem { return .unknown(problem: problem) }
+        let inForce = settings.inForce("disable")
+        if let entry = (inForce + settings.inForce("no-deploy")).first(where: { isListed(in: $0.values) }) {
+            return .disabled(in: entry.file)
         }
-        let fragments = ((try? Folder.names(in: places.fragments)) ?? []).filter { $0.hasSuffix(".yaml") }
-        let files = [places.configuration] + fragments.sorted().map { "\(places.fragments)/\($0)" }
-        let isDisabled =
-            files.compactMap(text).contains(where: isDisabled(inSettings:))
-            || (units + commands.filter { isK3s($0, "server") }).contains(where: isDisabled(inCommand:))
-        return .server(isDisabled: isDisabled)
+        guard let lost = settings.entries.last(where: { $0.key == "disable" && isListed(in: $0.values) }),
+            let winner = inForce.first
+        else { return .enabled(configuration: settings.path) }
+        return .overridden(in: lost.file, by: winner.file)
     }
 
-    /// Whether `disable` in k3s's YAML settings names ServiceLB: in a list, or in one text with commas.
-    static func isDisabled(inSettings text: String) -> Bool {
-        var diagnostics = Diagnostics(file: "config.yaml")
-        // k3s also allows `disable+`, with which a file adds to the files before it.
-        guard let root = YAML.compose(Array(text.utf8), &diagnostics) else { return false }
-        return ["disable", "disable+", "no-deploy"].contains { key in
-            guard let value = root[key] else { return false }
-            let items = value.elements.isEmpty ? [value] : value.elements
-            return items.compactMap(\.string).contains(where: isListed)
+    private static func isListed(in lists: [String]) -> Bool {
+        lists.contains { $0.split(separator: ",").contains { $0.trimmed == "servicelb" } }
+    }
+
+    /// The k3s processes, for a k3s that systemd does not start.
+    private static func processes(root: String) -> [ServiceUnit] {
+        ((try? Folder.names(in: "\(root)/proc")) ?? []).filter { $0.allSatisfy(\.isNumber) }.compactMap { process in
+            let path = "/proc/\(process)/cmdline"
+            let text = String(decoding: (try? File.read(root + path, limit: 1 << 20)) ?? [], as: UTF8.self)
+            let words = text.split { $0 == "\0" || $0 == " " }.map(String.init)
+            return words.first?.split(separator: "/").last == "k3s" ? ServiceUnit(path: path, command: words) : nil
         }
-    }
-
-    /// Whether an option on a command line names ServiceLB. As in a unit, words may be quoted, and a backslash
-    /// continues a line.
-    static func isDisabled(inCommand text: String) -> Bool {
-        let words = text.split { $0.isWhitespace || $0 == "\\" || $0 == "'" || $0 == "\"" || $0 == "=" || $0 == "\0" }
-        return zip(words, words.dropFirst()).contains { option, value in
-            ["--disable", "--no-deploy"].contains(option) && isListed(String(value))
-        }
-    }
-
-    private static func isListed(_ list: String) -> Bool {
-        list.split(separator: ",").contains { $0.filter { !$0.isWhitespace } == name }
-    }
-
-    private static func isK3s(_ command: String, _ role: String) -> Bool {
-        let words = command.split { $0 == "\0" || $0 == " " }
-        guard words.count > 1, let program = words[0].split(separator: "/").last else { return false }
-        return program == "k3s" && words[1] == role
-    }
-
-    /// The command lines of all processes that have one, with a zero byte after each word.
-    private static func commandLines(_ folder: String) -> [String] {
-        ((try? Folder.names(in: folder)) ?? []).filter { $0.allSatisfy(\.isNumber) }
-            .compactMap { text("\(folder)/\($0)/cmdline") }
-    }
-
-    private static func text(_ path: String) -> String? {
-        (try? File.read(path, limit: limit)).map { String(decoding: $0, as: UTF8.self) }
     }
 }
