@@ -1,4 +1,4 @@
-# MetalLB's custom resources, for clusters without MetalLB: `lbd enroll` makes the definitions that are missing. Groups,
+# MetalLB's custom resources, for clusters without MetalLB: `lbd enroll` creates the CRDs that are missing. Groups,
 # versions and fields are those of MetalLB 0.13 to 0.16, so that manifests can be applied as they are, and so can what
 # kubectl has saved.
 apiVersion: apiextensions.k8s.io/v1

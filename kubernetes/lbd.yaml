@@ -1,4 +1,4 @@
-# Everything that lbd needs in the cluster: a namespace for its Leases, and an account with the least rights.
+# Everything that lbd needs in the cluster: a namespace for its Leases, and a service account with minimal RBAC rules.
 # The daemon itself runs on the nodes, from a Debian package. Apply with: kubectl apply -f lbd.yaml
 apiVersion: v1
 kind: Namespace
@@ -18,7 +18,7 @@ metadata:
   name: lbd
 automountServiceAccountToken: false
 ---
-# The account's token, for the kubeconfig on the nodes; the cluster fills it in.
+# The service account's token, for the kubeconfig on the nodes; the cluster fills it in.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -39,7 +39,7 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list, watch]
-  # For their names in .local.
+  # To publish Ingress hosts in .local.
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [list, watch]
@@ -88,7 +88,7 @@ subjects:
     namespace: lbd-system
     name: lbd
 ---
-# To read the pools in this ConfigMap or in MetalLB's custom resources, the secret of the gossip in this Secret, and whether
+# To read the pools in this ConfigMap or in MetalLB's custom resources, the gossip key in this Secret, and whether
 # MetalLB's controller runs.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -104,7 +104,7 @@ rules:
     resources: [secrets]
     resourceNames: [memberlist]
     verbs: [list, watch]
-  # Kubernetes cannot limit the right to create to one name.
+  # Kubernetes cannot restrict create to one name.
   - apiGroups: [""]
     resources: [secrets]
     verbs: [create]
@@ -114,7 +114,7 @@ rules:
   - apiGroups: [metallb.io]
     resources: [ipaddresspools, l2advertisements, bgpadvertisements, bgppeers, bfdprofiles, communities]
     verbs: [list, watch]
-  # To show with these resources how full the pools are, and which nodes answer for a Service.
+  # To show with these resources how full the pools are, and which nodes announce a Service.
   - apiGroups: [metallb.io]
     resources: [servicel2statuses, servicebgpstatuses]
     verbs: [list, watch, create, delete]

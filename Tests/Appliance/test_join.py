@@ -87,7 +87,7 @@ def test_somebody_s_own_kubeconfig_stays(shelf: Shelf, late: Pi) -> None:
     path = late.machine.path(KUBECONFIG)
     own = re.sub("token: .*", "token: wrong", "# Mine.\n" + path.read_text())
     path.write_text(own)
-    advice = f"{KUBECONFIG} does not work, and is not lbd's own: delete it, and lbd fetches another"
+    advice = f"{KUBECONFIG} does not work, and lbd did not create it: delete it, and lbd fetches a new one"
     eventually("the status says so", lambda: advice in late.status_line, REJOINED_SECONDS)
     assert path.read_text() == own
     path.unlink()
@@ -103,7 +103,7 @@ def test_without_the_role_the_status_says_what_to_do(shelf: Shelf, spare: Pi) ->
     try:
         spare.join(shelf.kube)
         spare.install()
-        advice = f"no kubeconfig at {KUBECONFIG}: run `sudo lbd enroll` on a node of the control plane"
+        advice = f"no kubeconfig at {KUBECONFIG}: run `sudo lbd enroll` on a control plane node"
         eventually("the status says so", lambda: advice in spare.status_line, 20)
     finally:
         shelf.kube.enroll(*admin)

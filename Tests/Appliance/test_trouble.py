@@ -44,7 +44,7 @@ def test_a_fresh_install_runs_and_says_what_is_missing(shelf: Shelf, spare: Pi) 
         machine.run("ip", "link", "set", interface, "down")
     spare.apt("install", "--yes", "lbd")
     assert spare.show("ActiveState") == "active"
-    advice = "no kubeconfig at /etc/lbd/kubeconfig: this host is in no cluster yet"
+    advice = "no kubeconfig at /etc/lbd/kubeconfig: this host is not in a cluster yet"
     eventually("the status says that there is no cluster", lambda: advice in spare.status_line)
     line = spare.status_line
     assert "no pools: create an IPAddressPool and an L2Advertisement" in line

@@ -87,7 +87,7 @@ def test_a_pool_is_made_where_there_is_none(lone: Lone) -> None:
     """By --dhcp, and never beside others."""
     admin = ("--dhcp", "--kubeconfig", str(lone.control.kubeconfig_for("admin")))
     before = lone.control.api("GET", objects.CONFIG)["data"]
-    assert "the cluster has pools already" in lone.control.enroll(*admin).stderr
+    assert "the cluster already has pools" in lone.control.enroll(*admin).stderr
     assert lone.control.api("GET", objects.CONFIG)["data"] == before
     lone.control.delete(objects.CONFIG)
     assert "addresses from this network's DHCP server" in lone.control.enroll(*admin).stderr
@@ -161,7 +161,7 @@ def test_at_a_terminal_a_person_reads_how_things_stand(lone: Lone) -> None:
     lone.start()
     eventually("the node has joined", lambda: "lbd-node-" in json.dumps(lone.control.api("GET", objects.LEASES)))
     said = enroll()
-    assert "lbd has its account and its rights in this cluster\n" in said
+    assert "lbd's service account and RBAC rules are in place\n" in said
     assert re.search(r"(?m)^1 of \d+ nodes have joined", said), said
     assert "\npools: address-pool-1\n" in said
     assert said.endswith("next: kubectl expose deployment NAME --type=LoadBalancer --port=80\n")
@@ -207,18 +207,19 @@ def test_what_goes_wrong_is_told(lone: Lone, tmp_path: Path) -> None:
 
     told = fails(KUBECONFIG=f"{tmp_path}/none", HOME=str(tmp_path))
     assert told == (
-        "lbd: no admin's kubeconfig can be read; looked at\n"
+        "lbd: cannot read an admin kubeconfig; tried\n"
         f"  {tmp_path}/none: No such file or directory\n"
         "  /etc/rancher/k3s/k3s.yaml: No such file or directory\n"
         "  /etc/kubernetes/admin.conf: No such file or directory\n"
         f"  {tmp_path}/.kube/config: No such file or directory\n"
-        "run this as root on a node of the control plane, or name one with --kubeconfig FILE\n"
+        "  /var/lib/k0s/pki/admin.conf: No such file or directory\n"
+        "run this as root on a control plane node, or use --kubeconfig FILE\n"
     )
     proxy = lone.control.kubeconfig_for("kube-proxy")
     assert fails("--kubeconfig", str(proxy)) == (
         'lbd: cannot read the IPAddressPools: ipaddresspools.metallb.io is forbidden: User "system:kube-proxy" '
         'cannot list resource "ipaddresspools" in API group "metallb.io" at the cluster scope; '
-        f"{proxy} is not an admin's: name one that is, with --kubeconfig FILE"
+        f"{proxy} lacks admin permissions: use --kubeconfig FILE with an admin kubeconfig"
     )
     stranger = tmp_path / "stranger"
     stranger.write_text(proxy.read_text().replace("token-of-kube-proxy", "token-of-nobody"))
@@ -422,7 +423,7 @@ def test_what_metallb_has_defined_stays(tmp_path: Path) -> None:
         done = enroll(standin, tmp_path, "--server", standin.url)
         kept = standin.get("customresourcedefinitions", "", "ipaddresspools.metallb.io")
     assert done.returncode == 0, done.stderr
-    assert "CustomResourceDefinition ipaddresspools.metallb.io: left as it is, since it is not lbd's\n" in done.stderr
+    assert "CustomResourceDefinition ipaddresspools.metallb.io: kept, because lbd did not create it\n" in done.stderr
     assert "CustomResourceDefinition l2advertisements.metallb.io: created\n" in done.stderr
     assert kept["metadata"]["labels"] == theirs["metadata"]["labels"]
 
@@ -450,10 +451,10 @@ def test_the_webhook_of_a_metallb_that_is_gone(tmp_path: Path) -> None:
             return done.stderr
 
         assert "its webhook" not in told()
-        assert "left as it is, since MetalLB's controller answers for it" in told("--remove-metallb-webhook")
+        assert "kept, because MetalLB's controller still serves it" in told("--remove-metallb-webhook")
         standin.apply({**endpoints, "subsets": []})
         assert "remove it with `lbd enroll --remove-metallb-webhook`" in told()
-        assert f"{name}: removed, since MetalLB's controller is gone\n" in told("--remove-metallb-webhook")
+        assert f"{name}: removed, because MetalLB's controller is gone\n" in told("--remove-metallb-webhook")
         assert "its webhook" not in told()
 
 
@@ -469,8 +470,8 @@ def test_a_token_that_does_not_come_is_told(tmp_path: Path) -> None:
         done = enroll(standin, tmp_path)
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr.splitlines()[-1] == (
-        "lbd: the cluster has not put a token into the Secret lbd-system/lbd-token within 30 s: see that its "
-        "controller manager runs, and try again"
+        "lbd: the cluster has not put a token into the Secret lbd-system/lbd-token within 30 s: check that the "
+        "controller manager is running, and try again"
     )
 
 
@@ -489,7 +490,7 @@ def test_a_server_on_the_loopback_address_alone_is_told(lone: Lone, tmp_path: Pa
         last = done.stderr.splitlines()[-1]
         server = f"http://{lone.lan.client.address}:{standin.port}"
         assert last.startswith(f"lbd: the nodes would not reach the API server at {server}: Failed to connect to ")
-        assert last.endswith("; use --server https://HOST:PORT with an address that they reach")
+        assert last.endswith("; use --server https://HOST:PORT with an address that they can reach")
     finally:
         standin.stop()
 
@@ -504,6 +505,6 @@ def test_a_host_without_a_way_out_is_told(tmp_path: Path, lone: Lone) -> None:
         lone.control.namespace.ip("route", "add", *route.split())
     assert (done.returncode, done.stdout) == (1, "")
     assert done.stderr.splitlines()[-1] == (
-        f"lbd: {LOOPBACK} is a loopback address, and this host has no default route that shows which address the nodes "
-        "reach: give it with --server https://ADDRESS:PORT"
+        f"lbd: {LOOPBACK} is a loopback address, and this host has no default route from which to derive an address "
+        "for the nodes: use --server https://ADDRESS:PORT"
     )

@@ -127,7 +127,7 @@ def test_the_definitions_refuse_what_contradicts_itself(home: Lone) -> None:
 def test_the_resources_outlast_their_definitions(home: Lone) -> None:
     """`helm uninstall` deletes the definitions, and all pools with them."""
     home.control.kubectl("apply", "-f", "-", stdin=f"{POOL}---{ADVERTISEMENT}")
-    assert "2 of MetalLB's custom resources are saved: if they are gone, `lbd enroll` brings them back" in enroll(
+    assert "saved 2 of MetalLB's custom resources: if they get deleted, `lbd enroll` restores them" in enroll(
         home, "--keep-metallb"
     )
     home.control.kubectl("delete", "crd", "--all")
@@ -185,7 +185,7 @@ def test_metallb_is_found_where_its_chart_has_put_it(home: Lone, tmp_path: Path)
         home.control.kubectl("apply", "-f", "-", stdin=moved)
         admin = str(home.control.kubeconfig_for("admin"))
         done = home.control.enroll("--kubeconfig", admin)
-        assert "MetalLB is in the namespace balancers, its gossip's Secret is mlb-memberlist" in done.stderr
+        assert "MetalLB is in the namespace balancers, its memberlist Secret is mlb-memberlist" in done.stderr
         kubeconfig = tmp_path / "kubeconfig"
         kubeconfig.write_text(done.stdout)
         mark = home.start(kubernetes={"kubeconfig": str(kubeconfig)})

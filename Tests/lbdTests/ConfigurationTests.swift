@@ -130,7 +130,7 @@ import Wire
         ),
         (
             "node: Rasp Berry\n",
-            "F:1:7: error: node must be a node's name: small letters, digits, - and ., not \"Rasp Berry\""
+            "F:1:7: error: node must be a node name: lowercase letters, digits, - and ., not \"Rasp Berry\""
         ),
         (
             "addresses:\n  conflicts: defent\n",
@@ -147,7 +147,7 @@ import Wire
         ),
         (
             "gossip:\n  encrypted: false\n  secretFile: /f\n",
-            "F:3:15: error: secretFile has no effect where encrypted is false"
+            "F:3:15: error: secretFile has no effect when encrypted is false"
         ),
         (
             "bgp: {listen: eth0}\n",
@@ -168,7 +168,7 @@ import Wire
         ("placement: eth0\n", "F:1:12: error: placement must be none, interface or dummy, not \"eth0\""),
         (
             "node: pi\n---\nnode: raspberry\n",
-            "F:2:1: error: all settings belong above this line \"---\": move there what you need, and remove the rest"
+            "F:2:1: error: all settings belong above this line \"---\": move them there, and remove the rest"
         ),
         ("placement: [dummy]\n", "F:1:12: error: placement must be text, not a list"),
     ])
@@ -192,7 +192,7 @@ import Wire
             try ConfigurationReader.read([], file: "F", hostname: "my_pi")
         } throws: {
             "\($0)"
-                == "F: error: the host's name \"my_pi\" cannot be a node's name: set \"node\" to this node's name as "
+                == "F: error: the hostname \"my_pi\" is not a valid node name: set \"node\" to this node's name as "
                 + "kubectl get nodes shows it"
         }
         let named = try ConfigurationReader.read(Array("node: pi".utf8), file: "F", hostname: "my_pi")

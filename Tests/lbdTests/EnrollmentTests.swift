@@ -100,10 +100,10 @@ import Wire
         #expect(try AdminKubeconfig.first(of: ["/nonexistent/a", #filePath, "/etc/passwd"]) == #filePath)
         #expect { try AdminKubeconfig.first(of: ["/nonexistent/a", "/nonexistent/b"]) } throws: {
             "\($0)" == """
-                no admin's kubeconfig can be read; looked at
+                cannot read an admin kubeconfig; tried
                   /nonexistent/a: No such file or directory
                   /nonexistent/b: No such file or directory
-                run this as root on a node of the control plane, or name one with --kubeconfig FILE
+                run this as root on a control plane node, or use --kubeconfig FILE
                 """
         }
     }
@@ -157,8 +157,8 @@ import Wire
         let kubeconfig = try NodeKubeconfig(Self.admin, server: "https://192.168.2.10:6443", token: "abc.d-e_f")
         #expect(
             kubeconfig.text == """
-                # lbd's access to the API server, made by `lbd enroll`. Its place on each node is /etc/lbd/kubeconfig,
-                # owned by root:lbd, with mode 0640: anyone who can read it can do what lbd can.
+                # lbd's access to the API server, made by `lbd enroll`. Install it on each node as /etc/lbd/kubeconfig,
+                # owned by root:lbd, with mode 0640: anyone who can read it has lbd's permissions.
                 apiVersion: v1
                 kind: Config
                 clusters:

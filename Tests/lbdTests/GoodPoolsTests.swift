@@ -61,7 +61,7 @@ import Wire
     func aPoolMayHaveItsAddressesFromTheRouter(addresses: String) throws {
         let pools = try Self.read("address-pools:\n- {name: home, protocol: layer2, addresses: \(addresses)}\n")
         let pool = try #require(pools.pools.first)
-        #expect(Check.summary(of: pools).hasSuffix(" and those that the DHCP server gives"))
+        #expect(Check.summary(of: pools).hasSuffix(" plus addresses from DHCP"))
         #expect(pool.isLeased && pool.ranges.isEmpty && pool.hosts.count == (addresses.contains("eth0") ? 1 : 0))
     }
 

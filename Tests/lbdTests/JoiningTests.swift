@@ -53,12 +53,14 @@ import Testing
             (ours, .failure(.notEnrolled), true, .rest),
             (
                 ours, .failure(.notEnrolled), false,
-                .tell("the cluster does not accept /etc/lbd/kubeconfig any more: \(JoiningError.notEnrolled)")
+                .tell("the cluster no longer accepts /etc/lbd/kubeconfig: \(JoiningError.notEnrolled)")
             ),
             (theirs, .success(ours), true, .rest),
             (
                 theirs, .success(ours), false,
-                .tell("/etc/lbd/kubeconfig does not work, and is not lbd's own: delete it, and lbd fetches another")
+                .tell(
+                    "/etc/lbd/kubeconfig does not work, and lbd did not create it: delete it, and lbd fetches a new one"
+                )
             ),
             (theirs, .failure(.notEnrolled), false, .rest),
         ] as [(String?, Result<String, JoiningError>, Bool, Joining.Step)])

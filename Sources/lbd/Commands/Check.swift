@@ -52,7 +52,7 @@ enum Check {
     /// Returns whether they are right.
     private static func checkPools(_ paths: [String], mayBeMissing: Bool = false) -> Bool {
         if mayBeMissing, access(paths[0], F_OK) != 0, errno == ENOENT {
-            Console.print("\(paths[0]): missing: the pools come from the cluster's ConfigMap")
+            Console.print("\(paths[0]): missing: the pools come from the cluster")
             return true
         }
         var texts: [PoolsTexts] = []
@@ -84,7 +84,7 @@ enum Check {
             sum = sum.addingReportingOverflow(count).overflow ? .max : sum + count
         }
         let peers = pools.peers.isEmpty ? "" : ", \(pools.peers.count) peer\(pools.peers.count == 1 ? "" : "s")"
-        let leased = pools.pools.contains(where: \.isLeased) ? " and those that the DHCP server gives" : ""
+        let leased = pools.pools.contains(where: \.isLeased) ? " plus addresses from DHCP" : ""
         return "\(pools.pools.count) pool\(pools.pools.count == 1 ? "" : "s"), "
             + "\(addresses) address\(addresses == 1 ? "" : "es")\(leased)\(peers)"
     }

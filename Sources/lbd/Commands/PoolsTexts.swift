@@ -54,7 +54,7 @@ struct PoolsTexts {
             let files = names.filter { name in endings.contains { name.hasSuffix($0) } }.sorted()
             guard !files.isEmpty else {
                 throw ConfigurationError(
-                    file: path, message: "there is no file whose name ends in .yaml, .yml or .json")
+                    file: path, message: "the directory has no .yaml, .yml or .json file")
             }
             found += files.map { path + (path.hasSuffix("/") ? "" : "/") + $0 }
         }

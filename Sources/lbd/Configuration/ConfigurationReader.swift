@@ -50,7 +50,7 @@ struct ConfigurationReader {
             throw ConfigurationError(
                 file: file,
                 message:
-                    "the host's name \(quoted(hostname)) cannot be a node's name: set \"node\" to this node's name as "
+                    "the hostname \(quoted(hostname)) is not a valid node name: set \"node\" to this node's name as "
                     + "kubectl get nodes shows it")
         }
         return configuration
@@ -62,12 +62,12 @@ struct ConfigurationReader {
         guard let section = top(of: &documents, bytes) else { return configuration }
         if documents.next(&diagnostics) != nil {
             diagnostics.error(
-                "all settings belong above this line \"---\": move there what you need, and remove the rest",
+                "all settings belong above this line \"---\": move them there, and remove the rest",
                 at: documents.start)
         }
         set(
             &configuration.node, "node", in: section, { Self.isNodeName($0.lowercased()) },
-            "a node's name: small letters, digits, - and .")
+            "a node name: lowercase letters, digits, - and .")
         configuration.node = configuration.node.lowercased()
         readKubernetes(section, into: &configuration.kubernetes)
         var allocate = configuration.allocate.rawValue
@@ -141,7 +141,7 @@ struct ConfigurationReader {
         guard let section = subsection("kubernetes", of: root) else { return }
         set(&kubernetes.isEnabled, "enabled", in: section)
         setPath(&kubernetes.kubeconfig, "kubeconfig", in: section)
-        let name = "a Kubernetes name: small letters, digits, - and ."
+        let name = "a Kubernetes name: lowercase letters, digits, - and ."
         set(&kubernetes.namespace, "namespace", in: section, Self.isNodeName, name)
         kubernetes.isNamespaceGiven = section["namespace"] != nil
         set(&kubernetes.configMap, "configMap", in: section, Self.isNodeName, name)
@@ -196,7 +196,7 @@ struct ConfigurationReader {
         setPath(&secretFile, "secretFile", in: section)
         gossip.secretFile = secretFile.isEmpty ? nil : secretFile
         if !gossip.isEncrypted, let node = section["secretFile"], !secretFile.isEmpty {
-            diagnostics.error("secretFile has no effect where encrypted is false", at: node.location)
+            diagnostics.error("secretFile has no effect when encrypted is false", at: node.location)
         }
     }
 

@@ -18,7 +18,7 @@ extension Enrollment {
             if !pools.isEmpty {
                 tell(
                     "warning: there are IPAddressPools in several namespaces, \(pools.sorted().joined(separator: ", ")): "
-                        + "those in \(settings.namespace) count, unless `kubernetes.namespace` in lbd.yaml names another"
+                        + "lbd uses those in \(settings.namespace); to use others, set `kubernetes.namespace` in lbd.yaml"
                 )
             }
             return settings
@@ -30,7 +30,7 @@ extension Enrollment {
         let secret = secrets.contains(settings.gossipSecretName) || own.count != 1 ? settings.gossipSecretName : own[0]
         let place = Credentials.MetalLBPlace(namespace: namespace, secret: secret)
         let located = settings.with(place)
-        if located != settings { tell("MetalLB is in the namespace \(namespace), its gossip's Secret is \(secret)") }
+        if located != settings { tell("MetalLB is in the namespace \(namespace), its memberlist Secret is \(secret)") }
         return located
     }
 
@@ -80,8 +80,8 @@ extension Enrollment {
     ) throws(EnrollmentError) {
         if let theirs = programs.loadBalancerClass, theirs != settings.loadBalancerClass {
             tell(
-                "warning: MetalLB serves the Services of the class \(theirs) here; for lbd to serve them, lbd.yaml on "
-                    + "each node needs `kubernetes: {loadBalancerClass: \(theirs)}`")
+                "warning: MetalLB serves the Services of the class \(theirs) here; to have lbd serve them, set "
+                    + "`kubernetes.loadBalancerClass` to \(theirs) in lbd.yaml on each node")
         }
         guard programs.ignoresExclusion else { return }
         let label = "node.kubernetes.io/exclude-from-external-load-balancers"
@@ -89,7 +89,7 @@ extension Enrollment {
         guard !excluded.isEmpty else { return }
         let names = excluded.compactMap { $0["metadata"]?["name"]?.string }.joined(separator: " ")
         tell(
-            "warning: MetalLB also answers on nodes whose label keeps load balancers away; for lbd to answer there: "
+            "warning: MetalLB also announces from nodes that a label excludes from load balancers; to let lbd do so: "
                 + "kubectl label node \(names) \(label)-")
     }
 

@@ -9,7 +9,7 @@ extension Enrollment {
         let hasConfigMap = try send(.get, path, to: action, mayLack: true).status != 404
         let hasPools = try resources(settings).contains { $0.kind == .ipAddressPool }
         guard !hasConfigMap, !hasPools else {
-            return tell("the cluster has pools already: --dhcp changes nothing")
+            return tell("the cluster already has pools, so --dhcp changes nothing")
         }
         try apply(
             """

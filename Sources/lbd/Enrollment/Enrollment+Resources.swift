@@ -24,7 +24,7 @@ extension Enrollment {
     /// Saves the resources in a ConfigMap beside lbd's Leases. Without any, what was saved before stays.
     func saveResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
         let resources = try resources(settings)
-        guard !resources.isEmpty else { return tell("there are no custom resources of MetalLB's to save") }
+        guard !resources.isEmpty else { return tell("there are no MetalLB custom resources to save") }
         let text = """
             apiVersion: v1
             kind: ConfigMap
@@ -37,7 +37,7 @@ extension Enrollment {
             """
         try apply(text)
         tell(
-            "\(resources.count) of MetalLB's custom resources are saved: if they are gone, `lbd enroll` brings them back"
+            "saved \(resources.count) of MetalLB's custom resources: if they get deleted, `lbd enroll` restores them"
         )
     }
 

@@ -13,19 +13,19 @@ extension Enrollment {
         _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool
     ) throws(EnrollmentError) {
         try token()
-        tell("lbd has its account and its rights in this cluster")
+        tell("lbd's service account and RBAC rules are in place")
         if joins {
             tell(try awaitNodes(settings).text)
         } else {
             tell(
-                "the nodes get no access by themselves: sudo lbd enroll --no-join > kubeconfig, and install that file on "
+                "the nodes will not join automatically: run sudo lbd enroll --no-join > kubeconfig, and install it on "
                     + "each node as /etc/lbd/kubeconfig, owned by root:lbd, with mode 0640")
         }
         let pools = try poolNames(settings)
         tell(
             pools.isEmpty
-                ? "there are no pools yet: sudo lbd enroll --dhcp has your router give the addresses; man lbd-pools.yaml "
-                    + "says how to name some yourself"
+                ? "there are no pools yet: sudo lbd enroll --dhcp gets addresses from your router; to choose "
+                    + "your own, see man lbd-pools.yaml"
                 : "pools: \(pools.joined(separator: ", "))")
         if try !tellNextStep(programs, settings), !pools.isEmpty {
             tell("next: kubectl expose deployment NAME --type=LoadBalancer --port=80")

@@ -13,16 +13,16 @@ extension Enrollment {
         let found = try send(.get, Self.path, to: "read the \(name)", mayLack: true)
         guard found.status != 404, let service = Self.service(askedBy: found.body) else { return }
         guard try !isServed(service) else {
-            if isToBeRemoved { tell("\(name): left as it is, since MetalLB's controller answers for it") }
+            if isToBeRemoved { tell("\(name): kept, because MetalLB's controller still serves it") }
             return
         }
         guard isToBeRemoved else {
             return tell(
-                "warning: MetalLB's controller is gone, and its webhook refuses each change of an IPAddressPool: remove it "
+                "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: remove it "
                     + "with `lbd enroll --remove-metallb-webhook`")
         }
         _ = try send(.delete, Self.path, to: "delete the \(name)", mayLack: true)
-        tell("\(name): removed, since MetalLB's controller is gone")
+        tell("\(name): removed, because MetalLB's controller is gone")
     }
 
     /// Whether a Pod stands behind `service`.

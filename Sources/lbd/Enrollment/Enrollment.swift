@@ -67,7 +67,7 @@ struct Enrollment {
             if reply.status == 404 || Self.isOurs(reply.body) {
                 try apply(document)
             } else if !isBrief {
-                tell("\(document.name): left as it is, since it is not lbd's")
+                tell("\(document.name): kept, because lbd did not create it")
             }
         }
     }
@@ -83,7 +83,7 @@ struct Enrollment {
     /// The definition of IPAddressPools, if it is not the one that lbd makes where there is none.
     func foreignDefinition() throws(EnrollmentError) -> JSONValue? {
         let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/ipaddresspools.metallb.io"
-        let reply = try send(.get, path, to: "read the definition of IPAddressPools", mayLack: true)
+        let reply = try send(.get, path, to: "read the IPAddressPool CRD", mayLack: true)
         return reply.status == 404 || Self.isOurs(reply.body) ? nil : JSONValue(parsing: reply.body)
     }
 
@@ -95,7 +95,7 @@ struct Enrollment {
             let reply = try send(.get, "/api/v1/namespaces/\(name)", to: "read the Namespace \(name)", mayLack: true)
             guard JSONValue(parsing: reply.body)?["status"]?["phase"]?.string == "Terminating" else { return }
             guard loop.now < deadline else { throw .namespaceStays(name) }
-            if !isTold { tell("waiting for the end of the namespace \(name), which is being deleted") }
+            if !isTold { tell("waiting until the namespace \(name) is deleted") }
             isTold = true
             usleep(Self.pauseMicroseconds)
         }
@@ -154,7 +154,7 @@ struct Enrollment {
             guard loop.now < deadline else {
                 throw .noToken(secret: "\(secret)", seconds: Self.tokenLimit.components.seconds)
             }
-            if !isTold { tell("waiting for the account's token") }
+            if !isTold { tell("waiting for the service account's token") }
             isTold = true
             usleep(Self.pauseMicroseconds)
         }

@@ -30,29 +30,29 @@ enum EnrollmentError: Error, CustomStringConvertible {
     var description: String {
         switch self {
         case .noKubeconfig(let problems):
-            "no admin's kubeconfig can be read; looked at\n"
+            "cannot read an admin kubeconfig; tried\n"
                 + problems.map { "  \($0)\n" }.joined()
-                + "run this as root on a node of the control plane, or name one with --kubeconfig FILE"
+                + "run this as root on a control plane node, or use --kubeconfig FILE"
         case .file(let error): error.description
         case .system(let error): error.description
         case .unreachable(let server, let error): "the API server at \(server) cannot be reached: \(error)"
         case .unauthorized(let file, let server, let message):
             "the API server at \(server) does not accept the credentials in \(file): \(message)"
         case .forbidden(let file, let action, let message):
-            "cannot \(action): \(message); \(file) is not an admin's: name one that is, with --kubeconfig FILE"
+            "cannot \(action): \(message); \(file) lacks admin permissions: use --kubeconfig FILE with an admin kubeconfig"
         case .refused(let action, let message): "cannot \(action): \(message)"
         case .noToken(let secret, let seconds):
-            "the cluster has not put a token into the Secret \(secret) within \(seconds) s: see that its controller "
-                + "manager runs, and try again"
+            "the cluster has not put a token into the Secret \(secret) within \(seconds) s: check that the controller "
+                + "manager is running, and try again"
         case .namespaceStays(let name):
-            "the namespace \(name) is being deleted and does not end: a Pod on a node that has died keeps it. Remove it with "
-                + "kubectl -n \(name) delete pod --all --force, and run this again"
+            "the namespace \(name) is stuck in Terminating, probably because of a pod on a dead node: run "
+                + "kubectl -n \(name) delete pod --all --force, and try again"
         case .noAddress(let server):
-            "\(server) is a loopback address, and this host has no default route that shows which address the nodes "
-                + "reach: give it with --server https://ADDRESS:PORT"
+            "\(server) is a loopback address, and this host has no default route from which to derive an address "
+                + "for the nodes: use --server https://ADDRESS:PORT"
         case .notAtAddress(let server, let reason):
             "the nodes would not reach the API server at \(server): \(reason); use --server "
-                + "https://HOST:PORT with an address that they reach"
+                + "https://HOST:PORT with an address that they can reach"
         }
     }
 }

@@ -24,6 +24,6 @@ struct JoinedNodes: Hashable {
     var text: String {
         let count = "\(joined.count) of \(joined.count + missing.count) nodes have joined"
         guard !missing.isEmpty else { return count }
-        return "\(count); install lbd on \(missing.joined(separator: ", ")), or see there: systemctl status lbd"
+        return "\(count); install lbd on \(missing.joined(separator: ", ")), or run systemctl status lbd there"
     }
 }

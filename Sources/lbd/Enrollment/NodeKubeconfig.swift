@@ -18,8 +18,8 @@ struct NodeKubeconfig {
     var metalLB: Credentials.MetalLBPlace?
     /// The first lines, which say where the file comes from.
     var comment = """
-        # lbd's access to the API server, made by `lbd enroll`. Its place on each node is /etc/lbd/kubeconfig,
-        # owned by root:lbd, with mode 0640: anyone who can read it can do what lbd can.
+        # lbd's access to the API server, made by `lbd enroll`. Install it on each node as /etc/lbd/kubeconfig,
+        # owned by root:lbd, with mode 0640: anyone who can read it has lbd's permissions.
         """
 
     /// Takes the TLS settings for the server from the credentials of an admin or of a kubelet.

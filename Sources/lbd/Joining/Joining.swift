@@ -32,10 +32,10 @@ enum Joining {
         case .success:
             // Somebody has put it there, and it stays in force.
             guard !isAccepted() else { return .rest }
-            return .tell("\(path) does not work, and is not lbd's own: delete it, and lbd fetches another")
+            return .tell("\(path) does not work, and lbd did not create it: delete it, and lbd fetches a new one")
         // Else the cluster is away or accepts the kubeconfig, and it tells so itself.
         case .failure(.notEnrolled) where isOurs(present) && !isAccepted():
-            return .tell("the cluster does not accept \(path) any more: \(JoiningError.notEnrolled)")
+            return .tell("the cluster no longer accepts \(path): \(JoiningError.notEnrolled)")
         case .failure: return .rest
         }
     }

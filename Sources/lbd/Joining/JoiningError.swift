@@ -12,9 +12,10 @@ enum JoiningError: Error, Hashable, CustomStringConvertible {
     /// The error in words, with what to do about it.
     var description: String {
         switch self {
-        case .noKubelet: "this host is in no cluster yet: install k3s or kubeadm's kubelet, and lbd joins by itself"
+        case .noKubelet:
+            "this host is not in a cluster yet (no kubelet kubeconfig): lbd joins once Kubernetes is installed"
         case .unusable(let file, let reason): "the kubelet's credentials in \(file) do not work either: \(reason)"
-        case .notEnrolled: "run `sudo lbd enroll` on a node of the control plane, and this one joins by itself"
+        case .notEnrolled: "run `sudo lbd enroll` on a control plane node; this node then joins automatically"
         case .file(let problem): problem
         }
     }
