@@ -43,6 +43,23 @@ def test_the_package_is_all_that_a_late_node_needs(shelf: Shelf, late: Pi) -> No
     assert machine.shell("stat --format='%A %U' /run/lbd-join") == "srw------- lbd\n"
 
 
+def test_a_data_directory_in_a_users_home(shelf: Shelf, spare: Pi) -> None:
+    """k3s runs with --data-dir, below a directory that only its owner may enter."""
+    agent = "/home/somebody/ssd/k3s/agent"
+    files = {
+        "/etc/systemd/system/k3s-agent.service": "[Service]\nExecStart=/usr/local/bin/k3s \\\n    agent \\\n"
+        "\t'--data-dir' \\\n\t'/home/somebody/ssd/k3s' \\\n\n",
+        f"{agent}/kubelet.kubeconfig": shelf.kube.kubelet_kubeconfig(f"{agent}/client-kubelet.pem"),
+        f"{agent}/client-kubelet.pem": shelf.kube.kubelet_certificate(spare.name),
+    }
+    for path, text in files.items():
+        spare.machine.write(path, text)
+    spare.machine.shell("chown nobody: /home/somebody && chmod 700 /home/somebody")
+    spare.install()
+    eventually("it has a kubeconfig", spare.machine.path(KUBECONFIG).exists, REJOINED_SECONDS)
+    _have_joined(shelf)
+
+
 def _server(config: Any) -> None:
     config["clusters"][0]["cluster"]["server"] = f"https://{CONTROL_ADDRESS}:6444"
 

@@ -25,9 +25,22 @@ extension Enrollment {
         }
         let cluster = K3sCluster(nodes: nodes, services: [])
         if cluster.isServiceLBGone(role: role) {
-            try removeFinalizers(K3sCluster(nodes: nodes, services: try objects(at: "/api/v1/services", "Services")))
+            try removeFinalizers(K3sCluster(nodes: nodes, services: try services()))
         }
         return ServiceLBCheck.warning(.init(role: role, nodeServices: nil, cluster: cluster))
+    }
+
+    /// All Services, read in pages, because the size of an answer is limited.
+    private func services() throws(EnrollmentError) -> [JSONValue] {
+        var services: [JSONValue] = []
+        var next = ""
+        repeat {
+            let reply = try send(.get, "/api/v1/services?limit=200&continue=\(next)", to: "read the Services")
+            let page = JSONValue(parsing: reply.body)
+            services += page?["items"]?.elements ?? []
+            next = page?["metadata"]?["continue"]?.string ?? ""
+        } while !next.isEmpty
+        return services
     }
 
     private func removeFinalizers(_ cluster: K3sCluster) throws(EnrollmentError) {
