@@ -72,7 +72,7 @@ struct K3sTests {
     }
 
     @Test func theRoleComesFromAUnitOrAProcess() throws {
-        #expect(try host(with: ["/proc/7/cmdline": "vim\0k3s\0server\0"]) { K3s.role(root: $0) } == .none)
+        #expect(try host(with: ["/proc/7/cmdline": "vim\0k3s\0server\0"]) { K3s.role(root: $0) } == K3s.Role.none)
         #expect(try role([Self.unit: Self.installed("agent", "--server", "https://a:6443")]) == .agent)
         let process = ["/proc/7/cmdline": "/usr/local/bin/k3s\0server\0--disable=servicelb\0"]
         #expect(try host(with: process) { K3s.role(root: $0) } == .server(.disabled(in: "/proc/7/cmdline")))
