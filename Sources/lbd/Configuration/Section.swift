@@ -13,7 +13,7 @@ struct Section {
     /// `misplacement` gives the message for a key that belongs elsewhere.
     init?(
         _ node: YAML.Node, _ name: String, keys known: [String], isOpen: Bool = false,
-        misplacement: (String) -> String? = { _ in nil }, _ diagnostics: inout Diagnostics
+        misplacement: ((String) -> String?)? = nil, _ diagnostics: inout Diagnostics
     ) {
         guard case .mapping(let entries) = node.content else {
             diagnostics.error("\(name) must be a mapping (\"KEY: VALUE\" lines), not \(node.kind)", at: node.location)
@@ -24,7 +24,7 @@ struct Section {
         self.entries = Dictionary(entries.map { ($0.key, $0) }) { first, _ in first }
         guard !isOpen else { return }
         for entry in entries where !known.contains(entry.key) {
-            if let message = misplacement(entry.key) {
+            if let message = misplacement?(entry.key) {
                 diagnostics.error(message, at: entry.keyLocation)
                 continue
             }

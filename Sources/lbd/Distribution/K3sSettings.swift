@@ -27,7 +27,7 @@ struct K3sSettings {
             ?? "/etc/rancher/\(program)/config.yaml"
         var names: [String] = []
         do throws(Errno) { names = try Folder.names(in: "\(root)\(path).d") } catch { note(error) }
-        let dropIns = names.filter { name in [".yaml", ".yml"].contains(where: name.lowercased().hasSuffix) }
+        let dropIns = names.filter { name in [".yaml", ".yml"].contains { name.lowercased().hasSuffix($0) } }
         for file in [path] + dropIns.sorted().map({ "\(path).d/\($0)" }) {
             do throws(Errno) { add(try File.read(root + file, limit: YAML.maximumLength), from: file) } catch {
                 note(error)
