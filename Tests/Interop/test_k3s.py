@@ -123,6 +123,15 @@ def test_the_token_goes_into_files_and_not_into_logs(server: Server, lone: Lone,
     assert server.enroll("--dhcp --no-join").stdout == piped
 
 
+def test_enroll_names_a_firewall(server: Server, lone: Lone) -> None:
+    rule = ("INPUT", "-p", "udp", "--dport", "7946", "-j", "DROP")
+    lone.node.host.namespace.run("iptables", "-A", *rule)
+    try:
+        assert "warning: the firewall blocks port 7946 (UDP)" in server.enroll().stderr
+    finally:
+        lone.node.host.namespace.run("iptables", "-D", *rule)
+
+
 def test_the_admin_kubeconfig_in_a_moved_k0s_directory(server: Server, lone: Lone) -> None:
     unit = f"[Service]\nExecStart=/usr/local/bin/k0s controller --data-dir={server.root}/ssd\n"
     server.write("etc/systemd/system/k0scontroller.service", unit)

@@ -64,17 +64,21 @@ enum Enroll {
 
     /// What `lbd doctor` would warn of on this node. lbd is enrolled by now, so a failure here is only a warning.
     private static func warnings(_ enrollment: Enrollment, _ configuration: Configuration) -> [Finding] {
-        var findings: [Finding?] = []
+        var findings = ((try? Examination(configuration).firewall()) ?? []).filter {
+            $0.level == .hint || $0.level.isWrong
+        }
         do throws(EnrollmentError) {
-            findings.append(try enrollment.settleServiceLB(role: K3s.role(), node: configuration.node))
+            if let enabled = try enrollment.settleServiceLB(role: K3s.role(), node: configuration.node) {
+                findings.append(enabled)
+            }
         } catch {
             Console.error("warning: cannot check for k3s's ServiceLB: \(error)")
         }
-        return findings.compactMap { $0 }
+        return findings
     }
 
     private static func warn(_ finding: Finding) {
         let advice = (finding.advice ?? "").split(separator: "\n").map { "  " + printable(String($0)) }
-        Console.error((["warning: \(printable(finding.what))"] + advice).joined(separator: "\n"))
+        Console.error((["\(finding.level.rawValue): \(printable(finding.what))"] + advice).joined(separator: "\n"))
     }
 }

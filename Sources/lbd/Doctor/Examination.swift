@@ -100,7 +100,7 @@ final class Examination {
                 + BGPCheck.findings(status?.peers ?? [])
                 + ClusterCheck.findings(visit.way, certificateSecondsLeft: visit.certificateSecondsLeft)
                 + PermissionCheck.findings(visit.verdicts, reason: visit.reason)
-                + ServiceLBCheck.findings(.init(role: K3s.role(), nodeServices: nodeServices))
+                + ServiceLBCheck.findings(.init(role: K3s.role(), nodeServices: nodeServices, cluster: visit.k3s))
         return Diagnosis(
             node: configuration.node,
             findings: first + ofCluster

@@ -32,6 +32,8 @@ struct ClusterVisit {
     private(set) var hasPools = false
     /// Whether MetalLB runs.
     private(set) var hasMetalLB = false
+    /// What the Nodes and Services show of k3s's ServiceLB; nil if they are not known.
+    private(set) var k3s: K3sCluster?
 
     private let deadline: Instant
     private let listsServices: Bool
@@ -131,6 +133,9 @@ struct ClusterVisit {
         if listsServices {
             listed = ServiceList.read(
                 services, slices: slices(exchange), nowSeconds: reply.dateSeconds ?? WallClock.now)
+        }
+        if loop.now < deadline, let nodes = try? exchange.send(.get, "/api/v1/nodes") {
+            k3s = K3sCluster(nodes: JSONValue(parsing: nodes.body)?["items"]?.elements ?? [], services: services)
         }
         ingresses = [:]
         for service in services where service["spec"]?["type"]?.string == "LoadBalancer" {
