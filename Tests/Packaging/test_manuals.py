@@ -91,15 +91,13 @@ def test_a_manual_is_well_formed(root: Path, manual: str) -> None:
 
 
 def test_every_setting_is_described_and_what_is_shipped_is_known(lbd: Program) -> None:
-    """The settings as shipped lack what is newer than the first release. A changed file would have dpkg ask each person who has
-    edited it, and unattended upgrades would leave the package back."""
     keys = set(_settings_keys(lbd))
     assert "node" in keys and "kubernetes.namespace" in keys
     described = _described_keys("lbd.yaml.5")
     sections = {key.split(".")[0] for key in keys if "." in key}
     assert described - sections == keys
     shipped = yaml.safe_load(_uncommented())
-    assert keys >= {
+    assert keys == {
         f"{key}.{inner}" for key, value in shipped.items() if isinstance(value, dict) for inner in value
     } | {key for key, value in shipped.items() if not isinstance(value, dict)}
 
@@ -138,16 +136,30 @@ def test_the_examples_are_right(lbd: Program) -> None:
         assert "/mnt/pools.yaml: ok: " in lbd.check_pools(text)
 
 
+def _options(usage: str) -> set[str]:
+    """The long options that a help text mentions."""
+    return set(re.findall(r"--[a-z-]+", usage))
+
+
+def test_the_synopsis_has_every_option_of_each_command(lbd: Program) -> None:
+    synopsis = (_DOCS / "lbd.8").read_text().split(".Sh SYNOPSIS\n")[1].split(".Sh ")[0]
+    forms = dict(re.findall(r"(?m)^\.Cm (\w+)\n((?:\.Op .*\n)*)", synopsis))
+    assert "enroll" in forms
+    for command, form in forms.items():
+        shown = {"--config" if flag == "c" else f"-{flag}" for flag in re.findall(r"Fl (\S+)", form)}
+        assert shown == _options(lbd("help", command)), command
+
+
 def test_commands_and_options_are_described_and_completed(lbd: Program) -> None:
     usage = lbd("--help")
     commands = list(dict.fromkeys(re.findall(r"(?m)^  ([a-z]+) .*", usage.split("Commands:")[1].split("Options:")[0])))
-    options = sorted(set(re.findall(r"--[a-z-]+", usage)))
-    assert "run" in commands and "--config" in options
+    options = _options(usage).union(*(_options(lbd("help", command)) for command in commands))
+    assert "run" in commands and {"--config", "--no-join"} <= options
     manual = (_DOCS / "lbd.8").read_text()
     for command in commands:
         assert re.search(rf"(?m)^\.It Cm {command}\b", manual), f"lbd.8 does not describe {command}"
     for option in options:
-        assert f"Fl {option[1:]}" in manual, f"lbd.8 does not describe {option}"
+        assert re.search(rf"(?m)^\.It .*Fl {option[1:]}\b", manual), f"lbd.8 does not describe {option}"
 
     completion = "source /mnt/usr/share/bash-completion/completions/lbd"
     offered = lbd.bash(f'{completion}; COMP_WORDS=(lbd "") COMP_CWORD=1; _lbd; echo "${{COMPREPLY[@]}}"')
