@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import subprocess
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 from lab import objects
+from lab.bird import Bird
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
+from lab.routers import ROUTER, peers_with, pools, told_by
 from lab.shares import SHARE, wait_for_carriers
 from lab.waiting import eventually
 
@@ -63,6 +67,19 @@ def test_a_healthy_cluster_shows_no_error(cluster: Cluster) -> None:
         assert findings[0]["what"] == "2 Services have an address that a node announces"
     for node in cluster.nodes.values():
         assert "Secret" not in node.status().get("lastError", {}).get("message", "")
+
+
+def test_a_service_announced_by_bgp_is_no_error(cluster: Cluster, tmp_path: Path) -> None:
+    hosts = {name: node.host.address for name, node in cluster.nodes.items()}
+    with contextlib.closing(Bird(cluster.lan.switch, ROUTER, hosts, tmp_path / "bird")) as bird:
+        bird.start()
+        cluster.pools(pools())
+        peers_with(bird, cluster.nodes)
+        _, address = cluster.expose(["blackberry"], externalTrafficPolicy="Local")
+        told_by(bird, address, {"blackberry"})
+        wait_for_outages(cluster.nodes.values(), web=None)
+        for findings in examine(cluster.nodes.values(), status=0):
+            assert findings[0]["level"] == "fine"
 
 
 def test_a_firewall_is_named_with_the_command_that_opens_it(cluster: Cluster) -> None:

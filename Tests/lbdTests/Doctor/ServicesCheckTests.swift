@@ -57,6 +57,16 @@ import Testing
         #expect(silent.map(\.level) == [.error])
     }
 
+    @Test(arguments: [("Established", Finding.Level.fine), ("Active", .unknown)])
+    func aBGPServiceIsFineOnlyWithASession(state: String, level: Finding.Level) throws {
+        let json = #"""
+            {"node":"pi1","version":"1","problems":[],"pools":[],"members":[],"gossip":[],"servicesCurrent":true,
+            "services":[\#(service("bgp", at: Self.routed))],"peers":[{"address":"10.0.0.254","port":179,"asn":1,
+            "state":"\#(state)","seconds":1,"announced":0,"wanted":1,"received":0,"capabilities":[]}]}
+            """#
+        #expect(ServicesCheck.findings(try StatusTableTests.status(json), .init()).map(\.level) == [level])
+    }
+
     @Test func theListIsBounded() throws {
         let found = try findings((1...3_000).map { service("s\($0)", at: "", outage("no-address", "down")) })
         #expect(found.count == 21 && found[20].what == "and 2980 more unreachable" && found[20].level == .error)

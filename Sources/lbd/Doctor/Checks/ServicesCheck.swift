@@ -31,7 +31,8 @@ enum ServicesCheck {
     /// The findings according to the daemon.
     static func findings(_ status: NodeStatus, _ seen: Observations) -> [Finding] {
         var findings: [Finding] = []
-        var announced = 0
+        var (announced, unrouted) = (0, 0)
+        let lacksSession = !status.peers.isEmpty && !status.peers.contains { $0.state == "Established" }
         for service in status.services {
             let key = "\(service.namespace)/\(service.name)"
             let outage = status.servicesCurrent == nil ? outage(ofOlderDaemon: service) : service.outage
@@ -39,7 +40,11 @@ enum ServicesCheck {
                 findings.append(finding)
                 continue
             }
-            if isAnnounced(service) { announced += 1 }
+            if lacksSession, isAnnounced(service), service.addresses.allSatisfy({ $0.owner == nil }) {
+                unrouted += 1
+            } else if isAnnounced(service) {
+                announced += 1
+            }
             guard let problem = service.problem else { continue }
             findings.append(.hint(.services, "\(key): \(problem)", advice: describe(service.namespace, service.name)))
         }
@@ -61,6 +66,14 @@ enum ServicesCheck {
         if announced > 0 {
             let subject = announced == 1 ? "1 Service has" : "\(announced) Services have"
             findings.insert(.fine(.services, "\(subject) an address that a node announces"), at: 0)
+        }
+        if unrouted > 0 {
+            let subject = unrouted == 1 ? "1 Service needs" : "\(unrouted) Services need"
+            findings.append(
+                .unknown(
+                    .services,
+                    "\(subject) BGP, and no session of this node is up: unreachable, unless another node has one",
+                    advice: "Check the router's BGP configuration. lbd status on each node shows its sessions."))
         }
         return findings.isEmpty ? [.fine(.services, "there is no LoadBalancer Service")] : bounded(findings)
     }
@@ -158,7 +171,7 @@ enum ServicesCheck {
 
     /// The errors first, and at most `listLimit` findings of each level.
     private static func bounded(_ findings: [Finding]) -> [Finding] {
-        [Finding.Level.error, .hint, .fine].flatMap { level -> [Finding] in
+        [Finding.Level.error, .unknown, .hint, .fine].flatMap { level -> [Finding] in
             let all = findings.filter { $0.level == level }
             guard all.count > listLimit else { return all }
             let (more, advice) = ("and \(all.count - listLimit) more", "lbd status lists every Service.")
