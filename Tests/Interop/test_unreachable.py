@@ -10,7 +10,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from lab import objects
 from lab.bird import Bird
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
@@ -149,8 +148,9 @@ def test_each_cause_is_named_on_every_node(cluster: Cluster) -> None:
 
 def test_a_service_that_another_controller_serves_is_no_error(cluster: Cluster) -> None:
     namespace = cluster.namespace()
-    service = objects.service("classy", namespace, loadBalancerClass="example.com/lb")
-    cluster.control.apply(service | {"status": {"loadBalancer": {"ingress": [{"hostname": "lb.example.com"}]}}})
+    cluster.service(namespace, "classy", loadBalancerClass="example.com/lb")
+    status = {"status": {"loadBalancer": {"ingress": [{"hostname": "lb.example.com"}]}}}
+    cluster.control.api("PATCH", f"/api/v1/namespaces/{namespace}/services/classy/status", status)
     node = cluster.nodes["gooseberry"]
     wait_for_outages([node], classy=None)
     assert f"{namespace}/classy is left to another load balancer" in examine([node], status=0)[0][0]["what"]
