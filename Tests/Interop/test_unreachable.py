@@ -13,6 +13,7 @@ from typing import Any
 from lab.bird import Bird
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
+from lab.pools import POOL
 from lab.routers import ROUTER, peers_with, pools, told_by
 from lab.shares import SHARE, wait_for_carriers
 from lab.waiting import eventually
@@ -57,15 +58,25 @@ def wait_for_outages(nodes: Iterable[LbdNode], **kinds: str | None) -> None:
 
 
 def test_a_healthy_cluster_shows_no_error(cluster: Cluster) -> None:
-    """Neither on the owner, nor on the nodes that stand by; and no solved error from the start is left."""
+    """Neither on the owner, nor on the nodes that stand by."""
     namespace, _ = cluster.expose()
     cluster.service(namespace, "shared", "web", annotations=SHARE, externalTrafficPolicy="Local")
     wait_for_carriers(cluster, cluster.address(namespace, "shared", HANG_SECONDS))
     wait_for_outages(cluster.nodes.values(), web=None, shared=None)
     for findings in examine(cluster.nodes.values(), status=0):
         assert findings[0]["what"] == "2 Services have an address that a node announces"
-    for node in cluster.nodes.values():
-        assert "Secret" not in node.status().get("lastError", {}).get("message", "")
+
+
+def test_solved_errors_from_the_start_are_forgotten(single: LbdNode) -> None:
+    """As after an installation, the daemon starts before it can read the gossip's Secret."""
+    single.pools.write_text(POOL)
+    single.control.stop()
+    single.start()
+    eventually("the problem", lambda: any("Secret" in each for each in single.status()["problems"]), HANG_SECONDS)
+    assert "lastError" in single.status()
+    single.control.start()
+    eventually("no problem", lambda: single.status()["problems"] == [], HANG_SECONDS)
+    assert "Last error" not in lbd(single, "status").stdout
 
 
 def test_a_service_announced_by_bgp_is_no_error(cluster: Cluster, tmp_path: Path) -> None:
