@@ -37,7 +37,9 @@ import Wire
         rig.clear()
         rig.pass(.seconds(60))
         #expect(rig.address(of: "tcp") == Self.address && rig.address(of: "udp") == Self.address)
-        #expect(rig.writes { if case .serviceStatus = $0 { true } else { false } }.isEmpty && rig.events.isEmpty)
+        #expect(rig.writes { if case .serviceStatus = $0 { true } else { false } }.isEmpty)
+        // Neither has endpoints.
+        #expect(rig.events.map(\.reason) == ["NotAnnounced", "NotAnnounced"])
     }
 
     @Test func theOneWhoEndsTheSharingMovesAfterAWhile() {
