@@ -122,6 +122,13 @@ import Testing
         #expect(html.contains("<a href=\"http://photos.local/\"><b>Open photos</b> <span>does not work now</span>"))
     }
 
+    @Test func theCountOfWaitingServicesIsNotListedBesideThem() throws {
+        var page = try Self.page { $0.problems = ["the count", "another problem"] }
+        #expect(page.html.contains("<li>the count</li>"))
+        page.shortage = "the count"
+        #expect(!page.html.contains("the count") && page.html.contains("<li>another problem</li>"))
+    }
+
     @Test func aBurstDoesNotBuryThePast() throws {
         var page = try Self.page()
         page.history = ["a", "b"].map { HistoryEntry(.warning, "node \"\($0)\" is dead", time: 990_000) }

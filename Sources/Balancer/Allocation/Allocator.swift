@@ -306,16 +306,19 @@ struct Allocator {
         return copy.assignments.reasons
     }
 
+    /// The problem that counts the Services that wait for a free address; nil if none waits.
+    var shortage: String? {
+        let full = assignments.reasons.values.filter { if case .exhausted = $0 { true } else { false } }
+        return full.first.map { "\(full.count) service\(full.count == 1 ? " has" : "s have") no address: \($0)" }
+    }
+
     /// What is wrong, the worst first.
     var problems: [String] {
         var problems: [String] = []
         if leadership.role == .yielding, let controller = metalLB.controller {
             problems.append("MetalLB's controller keeps giving the addresses (pod \(controller))")
         }
-        let full = assignments.reasons.values.filter { if case .exhausted = $0 { true } else { false } }
-        if let reason = full.first {
-            problems.append("\(full.count) service\(full.count == 1 ? " has" : "s have") no address: \(reason)")
-        }
+        if let shortage { problems.append(shortage) }
         let leftAlone = assignments.disputes.leftAloneCount
         if leftAlone > 0 {
             problems.append(

@@ -33,4 +33,6 @@ struct Figures {
     var usage = ProcessUsage()
     /// When the daemon started, in seconds since 1970 began (UTC).
     var startedAt = 0
+    /// The entry of `status.problems` that counts the Services that wait for a free address.
+    var shortage: String?
 }

@@ -18,6 +18,8 @@ struct Page {
     var port: UInt16
     /// Now, in whole seconds since 1970 began (UTC).
     var now: Int
+    /// The entry of `status.problems` that only sums up problems of Services, which the page lists anyway.
+    var shortage: String?
 
     /// The whole document.
     var html: String {
@@ -58,8 +60,7 @@ struct Page {
             "The node \($0.name) does not answer: it is off or cut off, or its lbd has stopped."
         }
         // The leader also counts the Services that wait for an address.
-        let told = Set(status.services.compactMap(\.problem))
-        let others = status.problems.filter { problem in !told.contains { problem.hasSuffix("no address: \($0)") } }
+        let others = status.problems.filter { $0 != shortage }
         return FrontDoor(services: status.services).troubles + (dead + others).map { "\($0)" }
     }
 

@@ -162,7 +162,9 @@ final class WebServer {
         case .page, .refused:
             let (history, port, now) = (history(), settings.address.port, WallClock.now)
             return {
-                let page = Page(status: figures().status, history: history, port: port, now: now)
+                let figures = figures()
+                let page = Page(
+                    status: figures.status, history: history, port: port, now: now, shortage: figures.shortage)
                 return Contents("text/html; charset=utf-8", page.html)
             }
         }

@@ -7,7 +7,8 @@ import System
 import Wire
 
 /// The Shell: owns every socket, timer and file of the daemon, passes their events to the Balancer, and carries out its
-/// directives. It decides nothing itself.
+/// directives. The Balancer decides about addresses; the Shell decides only about its own I/O, such as when to join the
+/// gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
 final class Daemon {
     private let loop: Loop
     private let report: Report
@@ -205,7 +206,7 @@ final class Daemon {
                 status: status(), pools: balancer.poolStatuses, isConfigured: balancer.hasPools,
                 isStale: balancer.hasRefusedPools, counts: counts, tallies: tallies, conflicts: conflicts,
                 bgpUpdates: bgpUpdates, missedBeats: missedBeats, dropped: dropped, usage: ProcessUsage(),
-                startedAt: startedAt)
+                startedAt: startedAt, shortage: balancer.shortage)
         }
     }
 
