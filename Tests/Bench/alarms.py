@@ -28,6 +28,7 @@ from lab.sniffer import decode, open_socket, request
 
 from .bed import Bed
 from .failover.keepalived import Keepalived
+from .journal import Journal, with_id
 from .progress import say
 
 SERVICES = 10
@@ -38,6 +39,13 @@ _ASK_INTERVAL_SECONDS = 0.2
 _DISK_BYTES = 64 << 20
 # ioctl_fifreeze(2)
 _FIFREEZE, _FITHAW = 0xC0045877, 0xC0045878
+# MESSAGE_IDs, by their names in Sources/Balancer/Report/Record.swift
+_STARTED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c12"
+_NODE_SILENT = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c21"
+_MEMBER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1c"
+_PEER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c0d"
+_MEMBER_SUSPECTED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1b"
+_STARVED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1f"
 
 
 @dataclass(frozen=True)
@@ -152,9 +160,15 @@ class Disks(Scope):
 
 def soak(minutes: float) -> tuple[list[Alarms], int]:
     """Both for so many minutes; also how often the disks stalled."""
-    with Bed() as bed, Disks(bed.folder) as disks, Keepalived(0.1, disks.mounts) as keepalived:
+    with (
+        Bed() as bed, Disks(bed.folder) as disks, Keepalived(0.1, disks.mounts) as keepalived,
+        contextlib.ExitStack() as journals,
+    ):
+        for node in bed.nodes:
+            journals.enter_context(Journal(node.process))
         ours, theirs = _watchers(bed, keepalived, disks)
         with ours, theirs:
+            assert all(with_id(node.process.lines(), _STARTED) for node in bed.nodes), "no messages with IDs arrive"
             for owners in (ours, theirs):
                 owners.wait_for_all()
             marks = {process: process.mark() for process in _processes(bed, keepalived)}
@@ -171,8 +185,8 @@ def soak(minutes: float) -> tuple[list[Alarms], int]:
     their_lines = [line for process in keepalived.processes.values() for line in lines[process]]
     found = [
         Alarms(
-            "lbd", ours.changes, _matching(our_lines, "is not heard any more|is dead"),
-            len(_matching(our_lines, "does not answer at")), len(_matching(our_lines, "was stopped or starved")),
+            "lbd", ours.changes, with_id(our_lines, _NODE_SILENT, _MEMBER_DEAD, _PEER_DEAD),
+            len(with_id(our_lines, _MEMBER_SUSPECTED)), len(with_id(our_lines, _STARVED)),
         ),
         Alarms(
             keepalived.name, theirs.changes, _matching(their_lines, "Entering MASTER STATE"), 0,
