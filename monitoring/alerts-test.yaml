@@ -32,36 +32,36 @@ tests:
     eval_time: 2m
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
-      exp_annotations: {summary: pi1 refuses the new pools and keeps the old ones. lbd status says why.}
+      exp_annotations: {summary: pi1 rejected the new pools and keeps the previous ones. Run lbd status for the cause.}
   - alertname: MetalLBConfigNotLoaded
     eval_time: 2m
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
-      exp_annotations: {summary: pi1 has no pools. lbd status says where it looks for them.}
+      exp_annotations: {summary: pi1 has no pools. Run lbd status to see where it looks for them.}
   - {alertname: MetalLBAddressPoolUsage75Percent, eval_time: 0m, exp_alerts: []}
   - alertname: MetalLBAddressPoolUsage75Percent
     eval_time: 30s
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1, pool: home}
-      exp_annotations: {summary: The pool home is used to 76 %.}
+      exp_annotations: {summary: The pool home is 76% full.}
   - {alertname: MetalLBAddressPoolUsage85Percent, eval_time: 5m, exp_alerts: []}
   - alertname: MetalLBAddressPoolUsage85Percent
     eval_time: 5m30s
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1, pool: home}
-      exp_annotations: {summary: The pool home is used to 86 %.}
+      exp_annotations: {summary: The pool home is 86% full.}
   - {alertname: MetalLBAddressPoolUsage95Percent, eval_time: 10m, exp_alerts: []}
   - alertname: MetalLBAddressPoolUsage95Percent
     eval_time: 10m30s
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1, pool: home}
-      exp_annotations: {summary: The pool home is used to 96 %.}
+      exp_annotations: {summary: The pool home is 96% full.}
   - {alertname: MetalLBAddressPoolExhausted, eval_time: 13m, exp_alerts: []}
   - alertname: MetalLBAddressPoolExhausted
     eval_time: 14m
     exp_alerts:
     - exp_labels: {severity: alert, instance: pi1, pool: home}
-      exp_annotations: {summary: "The pool home is full: the next Service gets no address of it."}
+      exp_annotations: {summary: "The pool home is full: it has no address for the next Service."}
 
 - name: routers, nodes and other hosts
   interval: 30s
@@ -89,30 +89,30 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi2}
       exp_annotations:
-        summary: "pi2 does not answer: the node is off, or its lbd has stopped. Other nodes have its addresses."
+        summary: "pi2 is unreachable: the node is down, or its lbd has stopped. Its addresses fail over to other nodes."
   - alertname: LbdAddressUnanswered
     eval_time: 1m
     exp_alerts:
     - exp_labels: {severity: critical, instance: pi1}
-      exp_annotations: {summary: "No node answers for 2 of the Services' addresses. lbd status says why."}
+      exp_annotations: {summary: "No node announces 2 of the Services' addresses. Run lbd status for the cause."}
   - {alertname: LbdServiceWithoutAddress, eval_time: 4m, exp_alerts: []}
   - alertname: LbdServiceWithoutAddress
     eval_time: 5m
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
-      exp_annotations: {summary: "Services without an address: 1. lbd status says why."}
+      exp_annotations: {summary: "Services without an address: 1. Run lbd status for the cause."}
   - alertname: LbdAddressContested
     eval_time: 1m
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
-      exp_annotations: {summary: Another host uses an address of a pool. lbd doctor finds it.}
+      exp_annotations: {summary: Another host uses an address from a pool. Run lbd doctor to find it.}
   - {alertname: LbdAddressesMoveOften, eval_time: 4m, exp_alerts: []}
   - alertname: LbdAddressesMoveOften
     eval_time: 10m
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
       exp_annotations:
-        summary: "pi1 took over 20 addresses in an hour: a node or a cable is unwell."
+        summary: "pi1 took over 20 addresses in an hour: check for a failing node or cable."
   - {alertname: LbdProblem, eval_time: 9m, exp_alerts: []}
   - alertname: LbdProblem
     eval_time: 10m

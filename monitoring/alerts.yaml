@@ -8,34 +8,34 @@ groups:
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} refuses the new pools and keeps the old ones. lbd status says why."
+      summary: "{{ $labels.instance }} rejected the new pools and keeps the previous ones. Run lbd status for the cause."
   - alert: MetalLBConfigNotLoaded
     expr: metallb_k8s_client_config_loaded_bool == 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} has no pools. lbd status says where it looks for them."
+      summary: "{{ $labels.instance }} has no pools. Run lbd status to see where it looks for them."
   - alert: MetalLBAddressPoolExhausted
     expr: metallb_allocator_addresses_in_use_total >= on (pool, instance) metallb_allocator_addresses_total
     for: 1m
     labels: {severity: alert}
     annotations:
-      summary: "The pool {{ $labels.pool }} is full: the next Service gets no address of it."
+      summary: "The pool {{ $labels.pool }} is full: it has no address for the next Service."
   - alert: MetalLBAddressPoolUsage75Percent
     expr: 100 * metallb_allocator_addresses_in_use_total / on (pool, instance) metallb_allocator_addresses_total > 75
     labels: {severity: warning}
     annotations:
-      summary: "The pool {{ $labels.pool }} is used to {{ $value | printf `%.0f` }} %."
+      summary: "The pool {{ $labels.pool }} is {{ $value | printf `%.0f` }}% full."
   - alert: MetalLBAddressPoolUsage85Percent
     expr: 100 * metallb_allocator_addresses_in_use_total / on (pool, instance) metallb_allocator_addresses_total > 85
     labels: {severity: warning}
     annotations:
-      summary: "The pool {{ $labels.pool }} is used to {{ $value | printf `%.0f` }} %."
+      summary: "The pool {{ $labels.pool }} is {{ $value | printf `%.0f` }}% full."
   - alert: MetalLBAddressPoolUsage95Percent
     expr: 100 * metallb_allocator_addresses_in_use_total / on (pool, instance) metallb_allocator_addresses_total > 95
     labels: {severity: warning}
     annotations:
-      summary: "The pool {{ $labels.pool }} is used to {{ $value | printf `%.0f` }} %."
+      summary: "The pool {{ $labels.pool }} is {{ $value | printf `%.0f` }}% full."
   - alert: MetalLBBGPSessionDown
     expr: metallb_bgp_session_up == 0
     for: 1m
@@ -50,30 +50,30 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "No node answers for {{ $value }} of the Services' addresses. lbd status says why."
+      summary: "No node announces {{ $value }} of the Services' addresses. Run lbd status for the cause."
   - alert: LbdServiceWithoutAddress
     expr: lbd_services_without_address > 0
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "Services without an address: {{ $value }}. lbd status says why."
+      summary: "Services without an address: {{ $value }}. Run lbd status for the cause."
   - alert: LbdNodeDown
     expr: up == 0 and on (instance) max_over_time(lbd_nodes_alive[1d])
     for: 2m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} does not answer: the node is off, or its lbd has stopped. Other nodes have its addresses."
+      summary: "{{ $labels.instance }} is unreachable: the node is down, or its lbd has stopped. Its addresses fail over to other nodes."
   - alert: LbdAddressContested
     expr: lbd_contested_addresses > 0 or increase(lbd_address_conflicts_total[10m]) > 0
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "Another host uses an address of a pool. lbd doctor finds it."
+      summary: "Another host uses an address from a pool. Run lbd doctor to find it."
   - alert: LbdAddressesMoveOften
     expr: sum without (reason) (increase(lbd_takeovers_total{reason=~"silent|network"}[1h])) > 10
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} took over {{ $value | printf `%.0f` }} addresses in an hour: a node or a cable is unwell."
+      summary: "{{ $labels.instance }} took over {{ $value | printf `%.0f` }} addresses in an hour: check for a failing node or cable."
   - alert: LbdProblem
     expr: lbd_problems > 0
     for: 10m
