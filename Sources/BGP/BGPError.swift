@@ -58,23 +58,24 @@ public enum BGPError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The error in words.
     public var description: String {
         switch self {
-        case .notSynchronized: "the peer does not send BGP: its port may belong to another service"
+        case .notSynchronized: "the peer does not speak BGP: its port may belong to another service"
         case .badMessageLength(let length): "the peer sent a message whose type does not allow \(length) bytes"
         case .badMessageType(let type): "the peer sent a message of the unknown type \(type)"
         case .malformedOpen: "the peer's OPEN cannot be read"
         case .unsupportedVersion(let version): "the peer speaks version \(version) of BGP, not 4"
-        case .badPeerASN(let asn, nil): "the peer is in AS \(asn), the same as this node, and should be in another one"
+        case .badPeerASN(let asn, nil):
+            "the peer is in AS \(asn), the same as this node, but should be in a different one"
         case .badPeerASN(let asn, let expected?):
             "the peer is in AS \(asn), not \(expected): set peer-asn to \(asn), or correct the AS on the peer"
-        case .badRouterID(let id): "the peer's router ID is \(id): give each router a valid ID of its own"
+        case .badRouterID(let id): "the peer's router ID is \(id): give each router a valid, unique ID"
         case .unsupportedParameter(let type): "the peer's OPEN has the unknown parameter \(type)"
         case .unacceptableHoldTime(let seconds):
             "the peer wants a hold time of \(seconds) s: set it there to 0, or to at least 3 s"
         case .malformedAttributeList: "the peer sent an UPDATE whose fields contradict each other"
         case .malformedRoutes: "the peer sent an UPDATE with an attribute whose routes cannot be read"
         case .invalidNetwork: "the peer sent an UPDATE with a prefix that cannot be read"
-        case .holdTimerExpired: "the peer was silent for the hold time"
-        case .sendHoldTimerExpired: "the peer has read nothing for minutes"
+        case .holdTimerExpired: "the hold timer expired: no message from the peer"
+        case .sendHoldTimerExpired: "the send hold timer expired: the peer has read nothing for minutes"
         case .unexpectedMessage(let state): "the peer sent a message that is not allowed in the state \(state)"
         }
     }

@@ -2,9 +2,6 @@ import KubeWatch
 
 /// What the Allocator hears, and when it acts.
 extension Instance {
-    /// The problem that counts the Services that wait for a free address; nil if none waits.
-    public var shortage: String? { allocator.shortage }
-
     mutating func update(_ told: Service, in turn: inout Turn) {
         let key = told.metadata.key
         let old = cluster.services[key]

@@ -22,8 +22,8 @@ extension Instance {
         }
         let names = keys.map { "\"\($0)\"" }.joined(separator: ", ")
         let text =
-            "\(address) of \(names) is configured on the node \"\(settings.nodeName)\" in addition to its own address, "
-            + "so that no other can answer for it: remove it there with `\(leftover.removal)`"
+            "\(address) of \(names) is configured as an extra address on node \"\(settings.nodeName)\", so no other "
+            + "node can announce it: remove it there with `\(leftover.removal)`"
         guard survey.tell(text) else { return }
         turn.record(
             .warning, .addressBarred, text, service: keys.first, address: address, node: settings.nodeName,

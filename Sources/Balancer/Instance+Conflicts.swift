@@ -98,8 +98,8 @@ extension Instance {
     func conflict(atHostAddress address: IPAddress) -> String? {
         guard ownership.registers[address] == nil, let station = conflicts.user(of: address) else { return nil }
         return
-            "\(address), which hostAddresses names, is used by another host, \(conflicts.stations.describe(station)): "
-            + "no node answers for it until that ends"
+            "\(address) from hostAddresses is used by another host, \(conflicts.stations.describe(station)): "
+            + "no node announces it until that host releases it"
     }
 
     /// Finds out whether a station that has answered is a node of this cluster.
@@ -152,11 +152,11 @@ extension Instance {
             presences.first { $0.value.prefixes.contains { $0.address == own } }?.key
         }
         guard let name else {
-            return "another host answers for \(address) too: \(conflicts.stations.describe(station))"
+            return "address conflict: another host also uses \(address): \(conflicts.stations.describe(station))"
         }
         return
-            "the node \"\(name)\" answers for \(address) too, and not by lbd: see whether kube-proxy there runs in IPVS mode "
-            + "without strictARP, or another load balancer is left, such as Cilium's or MetalLB's"
+            "something other than lbd also announces \(address) on node \"\(name)\": check whether kube-proxy there "
+            + "runs in IPVS mode without strictARP, or another load balancer such as Cilium or MetalLB is still running"
     }
 
     /// Another host claims an address that this node answers for. This node keeps it, since clients use it (RFC 5227
@@ -166,14 +166,16 @@ extension Instance {
         guard let announcement = announcer.current[address] else { return }
         let (subject, host) = ("\(address)\(Self.whose(announcement.services))", conflicts.stations.describe(station))
         if conflicts.contest(address, by: station, at: turn.now) {
-            warn("\(subject) is also used by another host, \(host): change one of the two", at: address, in: &turn)
+            warn(
+                "\(subject) is also used by another host, \(host): give one of them another address", at: address,
+                in: &turn)
         }
         // A share has its own defence, as long as it lasts.
         guard announcer.shares.current[address] == nil else { return }
         guard !conflicts.defend(address, on: announcement.interfaces, in: &turn), settings.withdraws,
             candidates(for: address)?.haveRegisters == true
         else { return }
-        warn("no node answers for \(subject) until another host, \(host), has given it up", at: address, in: &turn)
+        warn("no node announces \(subject) until another host, \(host), releases it", at: address, in: &turn)
         ownership.withdraw(address)
         conflicts.forget(address)
         turn.mark(address)
@@ -190,7 +192,7 @@ extension Instance {
 
     private mutating func restore(_ address: IPAddress, in turn: inout Turn) {
         turn.record(
-            .notice, .contested, "\(address) is not used by another host any more: a node answers for it again",
+            .notice, .contested, "\(address) is no longer used by another host: it is announced again",
             address: address)
         ownership.restore(address)
         turn.mark(address)
@@ -222,7 +224,7 @@ extension Instance {
             if survey.tell("proxy \(station)") { turn.record(.warning, .addressUsedElsewhere, "\(failure)") }
         case .used(by: let station) where station != old:
             let host = conflicts.stations.describe(station)
-            let consequence = rememberedHolders(of: address) == nil ? "no Service gets it" : "no node answers for it"
+            let consequence = rememberedHolders(of: address) == nil ? "no Service gets it" : "no node announces it"
             let text = "\(address) of the pool \"\(pool.name)\" is used by another host, \(host): \(consequence)"
             turn.record(.warning, .addressUsedElsewhere, text, address: address)
             guard let node = cluster.nodes[settings.nodeName] else { return }
@@ -230,7 +232,7 @@ extension Instance {
                 EventRecord(
                     kind: .node, object: node.metadata, level: .warning, reason: "AddressInUse", message: text))
         case .free where old != nil:
-            let text = "\(address) of the pool \"\(pool.name)\" is not used by another host any more"
+            let text = "\(address) of the pool \"\(pool.name)\" is no longer used by another host"
             turn.record(.notice, .addressUsedElsewhere, text, address: address)
         default:
             break

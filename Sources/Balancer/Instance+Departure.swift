@@ -6,7 +6,7 @@ extension Instance {
     mutating func beginDeparture(in turn: inout Turn) {
         guard !knowledge.isLeaving else { return }
         knowledge.leave(Departure(startedAt: turn.now))
-        turn.record(.notice, .stopping, "stopping: handing over what this node announces")
+        turn.record(.notice, .stopping, "stopping: handing over this node's addresses")
         allocator.leadership.retire()
         speaker.drain(in: &turn)
         nodes.membership.leave(in: &turn)

@@ -40,7 +40,7 @@ extension Instance {
         case .starting, .fails:
             let state = result.verdict == .fails ? "fails" : "does not pass yet"
             turn.record(
-                .warning, .checkFailed, "the check for \(names) \(state): \(result.reason ?? "no reason is known")",
+                .warning, .checkFailed, "the check for \(names) \(state): \(result.reason ?? "reason unknown")",
                 address: addresses.first, node: settings.nodeName)
         }
         tellGroup(in: &turn)
@@ -67,7 +67,7 @@ extension Instance {
     var hostAddressProblems: [String] {
         hostAddresses.all.compactMap { address in
             if localNetworks.interfaces(for: address).isEmpty, localNetworks.isKnown {
-                return "no interface of this node is in the network of \(address), which hostAddresses names"
+                return "no interface of this node is in the network of \(address) from hostAddresses"
             }
             return conflict(atHostAddress: address)
         }

@@ -66,7 +66,8 @@ extension Instance {
         let names = by.map { "\"\($0)\"" }.joined(separator: " and ")
         turn.record(
             .warning, .unheard,
-            "\(names) cannot hear this node answer for \(address): another node is to answer for it",
+            "this node's ARP or NDP replies for \(address) do not reach \(names): handing the address over to "
+                + "another node",
             address: address, node: settings.nodeName)
         guard let candidates = candidates(for: address) else { return }
         ownership.giveUp(address, among: candidates, until: ownership.reputation.giveUp(address, at: turn.now))

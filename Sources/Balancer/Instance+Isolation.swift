@@ -138,10 +138,11 @@ extension Instance {
             turn.emit(.network(.answer(false)))
             turn.record(
                 .warning, .cutOff,
-                "cut off: \(nodes.isolation.silence); this node answers for nothing until one of them is heard",
+                "isolated: \(nodes.isolation.silence); this node announces nothing until a node or the gateway "
+                    + "is reachable",
                 node: settings.nodeName)
         case .isBack:
-            turn.record(.notice, .reconnected, "no longer cut off", node: settings.nodeName)
+            turn.record(.notice, .reconnected, "no longer isolated", node: settings.nodeName)
             beAbsent(in: &turn)
         }
     }

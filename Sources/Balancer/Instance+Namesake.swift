@@ -68,22 +68,22 @@ extension Instance {
         let places = nodes.namesake.addresses.map(\.description).joined(separator: ", ")
         if nodes.namesake.isForeign, let secret = settings.gossipSecret {
             return
-                "another host, at \(places), has this node's name and the secret of its gossip, as a second cluster from a backup "
-                + "has: the two take addresses from each other. Delete the Secret \(secret) in one of the clusters; lbd makes a "
-                + "new one there"
+                "another host, at \(places), has this node's name and gossip secret, probably in a second cluster "
+                + "restored from a backup: the two take addresses from each other. Delete the Secret \(secret) in one "
+                + "of the clusters; lbd creates a new one there"
         }
         guard knowledge.isAside else { return nil }
         let addresses = localNetworks.addresses
         let own = cluster.nodes.filter { !addresses.isDisjoint(with: $0.value.internalAddresses) }.keys.min()
         guard settings.hasCluster else {
             return
-                "the host \"\(settings.nodeName)\" is another one, at \(places), so this one answers for nothing: give this "
-                + "host another name, or set `node` in lbd.yaml"
+                "another host, at \(places), already has the name \"\(settings.nodeName)\", so this one announces "
+                + "nothing: rename this host, or set `node` in lbd.yaml"
         }
         let name =
             own.map { "\"\($0)\", the Node with this host's address" } ?? "this host's name in `kubectl get nodes`"
         return
-            "the node \"\(settings.nodeName)\" is another host, at \(places), so this one answers for nothing: set `node` in "
-            + "lbd.yaml to \(name)"
+            "the node \"\(settings.nodeName)\" is another host, at \(places), so this one announces nothing: "
+            + "set `node` in lbd.yaml to \(name)"
     }
 }

@@ -19,7 +19,7 @@ extension Instance {
         }
         turn.record(
             .warning, .startedOffline,
-            "the API server has not been heard from since the start: serving what was known last, "
+            "the API server has been unreachable since lbd started: serving the last known state, "
                 + "\(remembered.count) address\(remembered.count == 1 ? "" : "es")", node: settings.nodeName)
         ownership.begin(at: turn.now)
         presenceChanged(in: &turn)

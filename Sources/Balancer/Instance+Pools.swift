@@ -2,6 +2,9 @@ import KubeWatch
 
 /// What follows from the pools in force.
 extension Instance {
+    /// The problem that counts the Services that wait for a free address; nil if none waits.
+    public var shortage: String? { allocator.shortage }
+
     /// Decides about the newest configuration that was read.
     mutating func considerPools(in turn: inout Turn) {
         guard pools.hasCandidate else { return }
@@ -16,7 +19,7 @@ extension Instance {
         case .unchanged:
             break
         case .refused(let problem):
-            turn.record(.error, .poolsRefused, "the pools stay as they were: \(problem)")
+            turn.record(.error, .poolsRefused, "keeping the previous pools: \(problem)")
         case .adopted(let new, let mirror, let orphans):
             if let mirror { turn.emit(.mirror(mirror)) }
             if allocator.isLeader { tell(orphans, in: &turn) }
@@ -24,9 +27,9 @@ extension Instance {
             allocator.adopt(new, for: cluster)
             announcePools(in: &turn)
             let names = new.pools.map(\.name).joined(separator: ", ")
-            let others = pools.isConfigMapIdle ? "; the ConfigMap \(settings.configMap) does not count beside them" : ""
+            let others = pools.isConfigMapIdle ? "; the ConfigMap \(settings.configMap) is ignored" : ""
             turn.record(
-                .notice, .poolsInForce, names.isEmpty ? "there are no pools" : "pools in force: \(names)\(others)")
+                .notice, .poolsInForce, names.isEmpty ? "there are no pools" : "active pools: \(names)\(others)")
             choosePeers(in: &turn)
             inheritRoutes(in: &turn)
         }
@@ -37,7 +40,7 @@ extension Instance {
         for orphan in orphans {
             guard let service = cluster.services[orphan.service] else { continue }
             let message =
-                "\(orphan.address) is in no IPAddressPool any more: \"\(orphan.service)\" gets another address"
+                "\(orphan.address) is no longer in any IPAddressPool: \"\(orphan.service)\" gets another address"
             turn.record(.warning, .assignmentCleared, message, service: orphan.service, address: orphan.address)
             turn.tell(service, .normal, "ClearAssignment", message)
         }

@@ -26,7 +26,7 @@ extension Instance {
         }
         let count = announcer.current.count
         turn.record(
-            .info, .addressesKept, "answering for \(count) address\(count == 1 ? "" : "es") as before the restart",
+            .info, .addressesKept, "announcing \(count) address\(count == 1 ? "" : "es") as before the restart",
             node: settings.nodeName)
     }
 

@@ -34,9 +34,9 @@ extension Instance {
         for gateway in survey.detours where !localNetworks.isNear(.v4(gateway.address), by: gateway.detour ?? "") {
             let name = localNetworks.name(of: gateway.interfaceIndex) ?? "another interface"
             return
-                "packets for the network of \(name) leave this node by \(gateway.detour ?? ""), so its clients get no "
-                + "answer, and lbd prefers other nodes: a VPN may have taken the route over (`ip route get \(gateway.address)`; "
-                + "`tailscale set --accept-routes=false`)"
+                "packets for the network of \(name) leave this node through \(gateway.detour ?? ""), so clients there "
+                + "get no replies and lbd prefers other nodes: a VPN may have taken over the route (`ip route get "
+                + "\(gateway.address)`; `tailscale set --accept-routes=false`)"
         }
         return nil
     }
@@ -81,8 +81,8 @@ extension Instance {
             return Flaw(
                 id: .addressBarred, isMistake: obstacle.isMistake, address: address,
                 text:
-                    "the pool \"\(pool.name)\" holds \(address), which is \(obstacle): no \(isKept ? "other " : "")Service "
-                    + "gets it")
+                    "the pool \"\(pool.name)\" contains \(address), which is \(obstacle): no "
+                    + "\(isKept ? "other " : "")Service gets it")
         }
         guard pool.announcementProtocol == .layer2, let subnets = Subnets(presences.values) else { return barred }
         let unreached = pool.ranges.filter { subnets.parts(of: $0).isEmpty }
@@ -91,8 +91,9 @@ extension Instance {
                 Flaw(
                     id: .poolOutOfReach, isMistake: true,
                     text:
-                        "no node has an address in the network of \(range), of the pool \"\(pool.name)\": no node can "
-                        + "answer for its addresses; see `interfaces.include` in lbd.yaml")
+                        "no node has an address in the network of \(range) (pool \"\(pool.name)\"), so no node can "
+                        + "announce its addresses: check `interfaces.include` in lbd.yaml"
+                )
             }
     }
 }

@@ -80,7 +80,7 @@ public struct Instance: Sendable {
             if isToConsider { considerPools(in: &turn) }
         case .poolsRefused(let problem, let source):
             guard pools.refuse(problem, from: source) else { return }
-            turn.record(.error, .poolsRefused, "the pools stay as they were: \(problem)")
+            turn.record(.error, .poolsRefused, "keeping the previous pools: \(problem)")
         case .resourcesVanished:
             pools.resourcesVanished(at: turn.now)
             considerPools(in: &turn)

@@ -86,12 +86,13 @@ struct MetalLB {
         case (nil, let controller?):
             turn.record(
                 .notice, .allocationYielded,
-                "MetalLB's controller runs (pod \(controller)) and keeps giving addresses to Services: lbd gives none, and "
-                    + "answers for those that are given. Stop it, or set `allocate: always` in lbd.yaml, to have lbd give "
-                    + "them")
+                "MetalLB's controller is running (pod \(controller)) and still assigns addresses to Services, so lbd "
+                    + "only announces them. To have lbd assign them, stop the controller or set `allocate: "
+                    + "always` in lbd.yaml"
+            )
         case (_?, nil) where isHolder:
             turn.record(
-                .notice, .allocationResumed, "MetalLB's controller is gone: lbd gives Services their addresses")
+                .notice, .allocationResumed, "MetalLB's controller is gone: lbd now assigns addresses to Services")
         default: break
         }
     }

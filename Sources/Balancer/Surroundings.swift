@@ -68,11 +68,11 @@ public struct Surroundings: Sendable {
         let interface = link.interface
         if let master = interface.masterIndex {
             let name = links.first { $0.interface.index == master }?.interface.name ?? "another interface"
-            return "is a part of \(name)"
+            return "is part of \(name)"
         }
         if link.isExcluded { return "is excluded by `interfaces` in lbd.yaml" }
-        if !interface.isUp { return "is down, or has no cable" }
-        return "does not use ARP or neighbour discovery"
+        if !interface.isUp { return "is down, or has no link" }
+        return "does not use ARP or NDP"
     }
 }
 

@@ -14,8 +14,8 @@ public enum CryptoError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .invalidKeyLength(let count): "an AES key has 16, 24 or 32 bytes, not \(count)"
         case .invalidNonceLength(let count): "a GCM nonce has 12 bytes, not \(count)"
-        case .notAuthentic: "the bytes were sealed with another key, or have been changed since"
-        case .failed: "libcrypto could not encrypt or decrypt: no memory is left"
+        case .notAuthentic: "the data was encrypted with a different key, or has been modified"
+        case .failed: "libcrypto could not encrypt or decrypt: out of memory"
         }
     }
 }

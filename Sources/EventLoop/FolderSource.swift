@@ -24,7 +24,7 @@ public final class FolderSource {
                     source.handler(FolderSource.name(in: event))
                     return 0
                 }, context),
-            "watch the folder \(path)")
+            "watch the directory \(path)")
     }
 
     /// The entry's name, which follows the fixed part of the event; empty for the folder itself.

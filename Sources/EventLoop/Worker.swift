@@ -35,7 +35,7 @@ public final class Worker {
         completions[id] = { if let value = result.take() { completion(value) } }
         guard queue.add(id, { result.set(work()) }) else { return }
         do throws(Errno) {
-            try BackgroundThread.start("work in the background") { [queue] in queue.serve() }
+            try BackgroundThread.start("start a background thread") { [queue] in queue.serve() }
         } catch {
             queue.serve()
         }

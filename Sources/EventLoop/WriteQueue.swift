@@ -76,7 +76,7 @@ final class WriteQueue: Sendable {
 
     /// Reports that the write `id` is not done, because too many wait.
     func refuse(_ id: UInt64, path: String) {
-        finish(Outcome(ids: [id], result: .failure(Errno(ENOBUFS, "write \(path), too many writes wait"))))
+        finish(Outcome(ids: [id], result: .failure(Errno(ENOBUFS, "write \(path), too many writes are queued"))))
     }
 
     /// The outcomes since the last call.

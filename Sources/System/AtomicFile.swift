@@ -65,7 +65,7 @@ public enum AtomicFile {
             result: open(folder.isEmpty ? "/" : folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC), "open \(folder)")
         // Some file systems cannot do that, and return EINVAL.
         guard fsync(descriptor.rawValue) == 0 || errno == EINVAL else {
-            throw Errno.last("write the folder \(folder) to the disk")
+            throw Errno.last("write the directory \(folder) to the disk")
         }
     }
 

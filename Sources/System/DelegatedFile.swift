@@ -38,7 +38,7 @@ public enum DelegatedFile {
         let connection = UnixSocket(owning: input)
         do throws(Errno) {
             let parts = try receive(2, from: connection, limit: limit)
-            guard parts[0] == Array(path.utf8) else { throw Errno(EPERM, "write another file than \(path)") }
+            guard parts[0] == Array(path.utf8) else { throw Errno(EPERM, "write a file other than \(path)") }
             try AtomicFile.write(path: path, contents: parts[1], mode: mode)
         } catch {
             try? send(Array("\(error.code)\0".utf8), over: connection)

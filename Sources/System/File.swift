@@ -16,7 +16,7 @@ public enum File {
         case S_IFREG: break
         case S_IFDIR: throw Errno(EISDIR, "read \(path)")
         default:
-            guard acceptsPipes else { throw Errno(EINVAL, "read \(path), which is no regular file") }
+            guard acceptsPipes else { throw Errno(EINVAL, "read \(path), which is not a regular file") }
         }
         return try contents(of: descriptor.rawValue, limit: limit, path)
     }

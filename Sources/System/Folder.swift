@@ -6,7 +6,7 @@ public enum Folder {
     ///
     /// - Throws: `Errno` if it cannot be read.
     public static func names(in path: String) throws(Errno) -> [String] {
-        guard let folder = opendir(path) else { throw Errno.last("open the folder \(path)") }
+        guard let folder = opendir(path) else { throw Errno.last("open the directory \(path)") }
         defer { closedir(folder) }
         var names: [String] = []
         while let entry = readdir(folder) {
@@ -25,9 +25,11 @@ public enum Folder {
     public static func make(_ path: String, mode: UInt32) throws(Errno) {
         guard mkdir(path, mode_t(mode)) != 0, errno != EEXIST else { return }
         guard errno == ENOENT, let slash = path.lastIndex(of: "/"), slash != path.startIndex else {
-            throw Errno.last("make the folder \(path)")
+            throw Errno.last("create the directory \(path)")
         }
         try make(String(path[..<slash]), mode: mode)
-        guard mkdir(path, mode_t(mode)) == 0 || errno == EEXIST else { throw Errno.last("make the folder \(path)") }
+        guard mkdir(path, mode_t(mode)) == 0 || errno == EEXIST else {
+            throw Errno.last("create the directory \(path)")
+        }
     }
 }

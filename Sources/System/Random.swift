@@ -8,7 +8,7 @@ public enum Random {
     public static func seed() throws(Errno) -> UInt64 {
         var seed: UInt64 = 0
         let count = getrandom(&seed, MemoryLayout<UInt64>.size, 0)
-        guard count == MemoryLayout<UInt64>.size else { throw Errno.last("draw random bytes") }
+        guard count == MemoryLayout<UInt64>.size else { throw Errno.last("get random bytes") }
         return seed
     }
 
@@ -17,7 +17,7 @@ public enum Random {
     /// - Throws: `Errno` if the kernel has none.
     public static func bytes(_ count: Int) throws(Errno) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: count)
-        guard getrandom(&bytes, count, 0) == count else { throw Errno.last("draw random bytes") }
+        guard getrandom(&bytes, count, 0) == count else { throw Errno.last("get random bytes") }
         return bytes
     }
 }

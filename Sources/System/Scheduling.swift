@@ -14,7 +14,7 @@ public enum Scheduling {
     public static func becomeRealTime() throws(Errno) {
         var parameters = sched_param(sched_priority: sched_get_priority_min(SCHED_RR))
         guard sched_setscheduler(0, SCHED_RR | resetOnFork, &parameters) == 0 else {
-            throw Errno.last("be scheduled in real time")
+            throw Errno.last("enable real-time scheduling")
         }
     }
 }

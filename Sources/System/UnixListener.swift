@@ -19,13 +19,13 @@ public struct UnixListener: ~Copyable, Sendable {
         let temporary = "\(path).new"
         // A process that was killed may have left one.
         unlink(temporary)
-        try UnixAddress.with(temporary, "make the socket \(path)") { bind(number, $0, $1) }
+        try UnixAddress.with(temporary, "create the socket \(path)") { bind(number, $0, $1) }
         do throws(Errno) {
             // No client can connect before the socket listens.
             if let id = Self.id(ofGroup: group) { _ = chown(temporary, uid_t.max, id) }
             guard chmod(temporary, mode & 0o777) == 0 else { throw Errno.last("set the mode of the socket \(path)") }
             guard listen(number, Self.backlog) == 0 else { throw Errno.last("listen on the socket \(path)") }
-            guard rename(temporary, path) == 0 else { throw Errno.last("make the socket \(path)") }
+            guard rename(temporary, path) == 0 else { throw Errno.last("create the socket \(path)") }
         } catch {
             unlink(temporary)
             throw error

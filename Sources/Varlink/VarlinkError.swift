@@ -9,7 +9,7 @@ public enum VarlinkError: Error, Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .malformed: "this is not a Varlink message"
-        case .refused(let name): "the call was answered with the error \(name)"
+        case .refused(let name): "the call failed with the error \(name)"
         }
     }
 }

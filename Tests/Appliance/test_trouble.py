@@ -122,7 +122,7 @@ def test_a_full_disk(shelf: Shelf, joined: Pi) -> None:
     machine.shell("dd if=/dev/zero of=/var/full bs=4k 2>/dev/null || true")
     namespace = shelf.namespace()
     shelf.pods(namespace, "web", [SPARE])
-    with _trouble(joined, "No space left on device; what is announced is lost at a restart"):
+    with _trouble(joined, "No space left on device; the list of announced addresses is lost on restart"):
         shelf.service(namespace, "web", externalTrafficPolicy="Local")
         assert shelf.owner(shelf.address(namespace, "web"), 15) is joined
     joined.systemctl("restart", "lbd")
@@ -140,7 +140,7 @@ def test_a_read_only_etc(shelf: Shelf, joined: Pi, config_map: Callable[[str], N
     machine.shell("mount --bind /etc /etc; mount -o remount,bind,ro /etc")
     joined.systemctl("restart", "lbd")
     _is_joined(shelf)
-    with _trouble(joined, "Read-only file system: the cluster's pools are in force, but not mirrored"):
+    with _trouble(joined, "Read-only file system: the cluster's pools are active, but not mirrored to the file"):
         config_map(ELSEWHERE)
         eventually("the pool is in force", lambda: "address-pool-1 0/55 used" in joined.status_line)
     machine.run("umount", "/etc")
@@ -178,11 +178,11 @@ def test_without_the_right_to_real_time(shelf: Shelf, joined: Pi) -> None:
     cursor = machine.cursor()
     joined.systemctl("restart", "lbd")
     _is_joined(shelf)
-    said = [entry for entry in machine.journal("--unit=lbd", f"--after-cursor={cursor}") if "real time" in entry["MESSAGE"]]
+    said = [entry for entry in machine.journal("--unit=lbd", f"--after-cursor={cursor}") if "real-time" in entry["MESSAGE"]]
     assert [(entry["PRIORITY"], entry["MESSAGE"]) for entry in said] == [
         (
             "6",
-            "cannot be scheduled in real time: Operation not permitted: on a busy machine, the other nodes may"
+            "cannot enable real-time scheduling: Operation not permitted: on a busy machine, the other nodes may"
             " consider this one dead",
         )
     ]
@@ -197,10 +197,10 @@ def test_a_firewall_that_lets_no_gossip_in(served: Served) -> None:
     deaf = next(node for node in shelf.nodes.values() if node is not served.owner)
     with shelf.sniffer.move(settle=5, returns=True), served.probed(stays=False) as probe:
         with without_gossip(deaf.host):
-            where = "arrives at this node's UDP port 7946"
+            where = "arrive on UDP port 7946"
             eventually("the deaf node names the port", lambda: where in deaf.status_line, 60)
             for node in shelf.nodes.values():
-                where = f'arrives at the UDP port 7946 of "{deaf.name}"'
+                where = f'reach "{deaf.name}" on UDP port 7946'
                 eventually(f"{node.name} names both", lambda node=node: node is deaf or where in node.status_line, 60)
             time.sleep(LASTS_SECONDS)
         for node in shelf.nodes.values():

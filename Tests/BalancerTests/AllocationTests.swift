@@ -84,7 +84,7 @@ import Wire
         ("192.168.5.1", "192.168.5.1 is in no pool"),
         ("192.168.1.240", "192.168.1.240 is in use by \"default/a\""),
         ("nonsense", "\"nonsense\" is not an IP address"),
-        ("fd00::1", "\"fd00::1\" holds no IPv4 address: see the Service's spec.ipFamilies"),
+        ("fd00::1", "\"fd00::1\" contains no IPv4 address: check the Service's spec.ipFamilies"),
     ])
     func anAddressThatCannotBeHadIsRefused(wish: String, reason: String) {
         var rig = Rig.leader(services: [.named("a")])
@@ -165,8 +165,8 @@ import Wire
         rig.put(.named("a", address: wish))
         #expect(rig.address(of: "a") == nil)
         let reason =
-            "no node has an address in the network of \(wish ?? "10.0.0.240-10.0.0.250"), of the pool \"home\", so no "
-            + "node could answer: correct the pool, or see `interfaces.include` in lbd.yaml"
+            "no node has an address in the network of \(wish ?? "10.0.0.240-10.0.0.250") (pool \"home\"), so no "
+            + "node could announce it: correct the pool, or check `interfaces.include` in lbd.yaml"
         #expect(rig.messages == ["Failed to allocate IP for \"default/a\": \(reason)"])
         #expect(rig.node.overview(at: rig.now).services.first?.problem == reason)
         rig.send(.links([Rig.link(), Rig.link(3, "eth0.7", "10.0.0.11/24")]))
@@ -238,11 +238,12 @@ import Wire
         #expect(rig.events.map(\.reason) == ["ForeignStatus"])
         #expect(
             rig.messages == [
-                "another controller puts 192.168.1.11, 192.168.1.12 back into the status of \"default/a\": these are nodes' "
-                    + "own addresses, as k3s ServiceLB writes them. Switch it off (`disable: [servicelb]` in "
-                    + "/etc/rancher/k3s/config.yaml of each server, then restart k3s), or keep the two apart with a "
-                    + "spec.loadBalancerClass that lbd.yaml names as kubernetes.loadBalancerClass. lbd leaves this Service "
-                    + "alone meanwhile; some minutes after the other controller is gone the Service has its address again"
+                "another controller puts 192.168.1.11, 192.168.1.12 back into the status of \"default/a\": these are "
+                    + "node addresses, so it is probably k3s ServiceLB. Disable it on every k3s server with "
+                    + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again, or separate the two: set "
+                    + "the same class in the Service's spec.loadBalancerClass and in kubernetes.loadBalancerClass in "
+                    + "lbd.yaml. Until then lbd leaves this Service alone; it gets its address back a few minutes "
+                    + "after the other controller is gone"
             ])
         #expect(rig.status?.contains("another controller writes the status of 1 service: see the journal") == true)
         rig.put(.named("b"))

@@ -171,7 +171,7 @@ import Wire
         rig.putEndpoints("a", on: ["pi1"])
         #expect(rig.address(of: "a") == "192.168.1.240" && rig.claims.isEmpty)
         rig.pass(.seconds(11))
-        let problem = "no L2Advertisement is for the pool \"home\": no node answers for its addresses; announcing"
+        let problem = "no L2Advertisement selects the pool \"home\", so its addresses are not announced; announcing"
         #expect(rig.status?.hasPrefix(problem) == true)
         rig.send(.pools(Rig.pool, from: .file))
         #expect(rig.claims.count == 1)

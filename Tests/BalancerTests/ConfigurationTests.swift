@@ -77,8 +77,8 @@ import Wire
         rig.send(.pools(Self.other, from: configMap("other")))
         #expect(rig.pools == Rig.pool)
         #expect(mirrored(rig).isEmpty)
-        let reason = "192.168.1.240 of the Service \"default/a\" would be in no pool any more"
-        #expect(rig.messages == ["The pools stay as they were: \(reason)"])
+        let reason = "192.168.1.240 of the Service \"default/a\" would no longer be in any pool"
+        #expect(rig.messages == ["Keeping the previous pools: \(reason)"])
         #expect(rig.status?.hasPrefix("new pools refused: \(reason); announcing") == true)
         rig.delete("a")
         #expect(rig.pools == Rig.pool, "b still has one")
@@ -92,7 +92,7 @@ import Wire
         rig.clear()
         for _ in 0..<2 { rig.send(.poolsRefused(problem: "config:3:1: error: …", from: configMap("bad"))) }
         #expect(rig.pools == Rig.pool)
-        #expect(rig.messages == ["The pools stay as they were: config:3:1: error: …"])
+        #expect(rig.messages == ["Keeping the previous pools: config:3:1: error: …"])
         #expect(rig.events.first?.kind == .configMap)
         rig.send(.poolsRefused(problem: "config:4:1: error: …", from: configMap("worse", "8")))
         #expect(rig.events.count == 2)
@@ -204,8 +204,8 @@ import Wire
         rig.pass(.seconds(59))
         #expect(rig.pools == Rig.pool && rig.releases.isEmpty)
         let problem =
-            "new pools refused: 192.168.1.240 of the Service \"default/a\" would be in no pool any more, so they come into "
-            + "force a minute later; "
+            "new pools refused: 192.168.1.240 of the Service \"default/a\" would no longer be in any pool, so the "
+            + "change is delayed by a minute; "
         #expect(rig.status?.hasPrefix(problem) == true)
         rig.send(.pools(Rig.pool, from: .resources(text: "back")))
         #expect(rig.status?.hasPrefix("announcing") == true)

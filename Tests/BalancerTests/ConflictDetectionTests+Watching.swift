@@ -55,7 +55,7 @@ extension ConflictDetectionTests {
         rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
         #expect(defended(rig) == 1)
         let text =
-            "192.168.1.240 of \"default/web\" is also used by another host, b8:27:eb:12:34:56: change one of the two"
+            "192.168.1.240 of \"default/web\" is also used by another host, b8:27:eb:12:34:56: give one of them another address"
         #expect(rig.events.map(\.reason) == ["AddressConflict"] && rig.messages == [text])
         #expect(rig.records.contains(.contested))
         #expect(rig.node.overview(at: rig.now).problems.contains { $0.contains("b8:27:eb:12:34:56") })
@@ -78,7 +78,7 @@ extension ConflictDetectionTests {
         rig.put(.named("web"))
         rig.pass(.seconds(10))
         let problem = rig.node.overview(at: rig.now).services.first?.problem
-        #expect(problem?.contains("answers for every address that is free") == true, "\(problem ?? "")")
+        #expect(problem?.contains("answers ARP for every free address") == true, "\(problem ?? "")")
         #expect(problem?.contains("addresses: {probe: false}") == true)
         #expect(rig.events.count <= 2)
     }

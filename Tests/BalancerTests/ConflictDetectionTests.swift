@@ -219,7 +219,7 @@ import Wire
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
         #expect(warnings(rig).isEmpty)
         rig.send(.probed([.free(probe(240))]))
-        #expect(warnings(rig) == ["192.168.1.240 of the pool \"home\" is not used by another host any more"])
+        #expect(warnings(rig) == ["192.168.1.240 of the pool \"home\" is no longer used by another host"])
         rig.put(.named("next"))
         #expect(rig.address(of: "next") == "192.168.1.240")
     }

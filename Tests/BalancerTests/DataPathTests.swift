@@ -82,7 +82,7 @@ import Wire
         rig.send(.kubeProxy(isHealthy: false))
         fill(&rig)
         #expect(rig.answered.isEmpty)
-        #expect(rig.status?.hasPrefix("kube-proxy does not answer on this node, or is not healthy, so lbd") == true)
+        #expect(rig.status?.hasPrefix("kube-proxy is unhealthy or not responding on this node, so lbd") == true)
         // Another dies, whose addresses pi2 could take.
         rig.send(Group.member("pi3", presence: "192.168.1.13/24,kube-proxy"))
         rig.send(Group.claims(rig.occupied.sorted(), by: "pi3"))

@@ -118,7 +118,9 @@ import Wire
         rig.send(.change(.interrupted(.service, reason: "connection refused")))
         rig.pass(.seconds(3))
         #expect(rig.records.contains(.serverUnreachable))
-        #expect(rig.status?.hasPrefix("no API server: connection refused; announcing 1 of 1 service on eth0") == true)
+        #expect(
+            rig.status?.hasPrefix(
+                "the API server is unreachable: connection refused; announcing 1 of 1 service on eth0") == true)
         #expect(rig.releases.isEmpty)
         rig.send(.change(.synced(.service)))
         #expect(rig.records.contains(.serverReachable))

@@ -64,7 +64,7 @@ import Wire
             rig.pass(.seconds(1))
         }
         #expect(count < 20)
-        let text = "another controller empties the status of \"default/a\""
+        let text = "another controller clears the status of \"default/a\""
         #expect(rig.messages.filter { $0.hasPrefix(text) }.count == 1)
         #expect(rig.events.count < 5)
         rig.pass(.seconds(620))

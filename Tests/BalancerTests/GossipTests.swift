@@ -80,8 +80,8 @@ import Wire
         rig.send(.gossip(.stretched("pi9", by: 3)))
         #expect(
             lines(rig) == [
-                "gossip: member \"pi2\" answers slowly, or its link loses packets: it is given 3 times the usual time",
-                "gossip: member \"pi2\" answers in the usual time again",
+                "gossip: member \"pi2\" answers slowly, or its link loses packets: its timeout is now 3 times the usual one",
+                "gossip: member \"pi2\" answers at normal speed again",
             ])
     }
 
@@ -102,7 +102,7 @@ import Wire
         rig.send(.gossip(.late(by: .milliseconds(2_345))))
         rig.pass(.seconds(59))
         rig.send(.gossip(.late(by: .seconds(1))))
-        #expect(lines(rig) == ["gossip: this daemon was stopped or starved for 2345 ms"])
+        #expect(lines(rig) == ["gossip: this daemon was paused or starved of CPU for 2345 ms"])
         rig.pass(.seconds(1))
         rig.send(.gossip(.late(by: .seconds(1))))
         #expect(rig.records.count { $0 == .starved } == 2)
@@ -249,7 +249,7 @@ import Wire
         #expect(made(rig).count == 1)
         #expect(
             rig.node.problems == [
-                "cannot create the gossip Secret: \(message); give lbd its permissions with `lbd enroll`"
+                "cannot create the gossip Secret: \(message); grant lbd its RBAC permissions with `lbd enroll`"
             ])
         rig.pass(.milliseconds(200))
         #expect(made(rig).count == 2)

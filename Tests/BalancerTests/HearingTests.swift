@@ -42,7 +42,7 @@ import Wire
         rig.send(.asked(.answered(question, by: Self.station)))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
         #expect(rig.answered == share)
-        #expect(rig.status?.contains("UDP port 7946, although \"pi2\" is alive: see this node's firewall") == true)
+        #expect(rig.status?.contains("UDP port 7946, although \"pi2\" is alive: check this node's firewall") == true)
         #expect(rig.node.presence.text.contains(",-"), "the others are told that this node hears nobody")
         // It is asked on, and dies.
         rig.clear()
@@ -73,7 +73,7 @@ import Wire
         rig.send(.posted(DirectMessage(sender: "pi2", .metadata(metadata.bytes)).bytes))
         rig.pass(.seconds(1))
         #expect(rig.answered == share)
-        #expect(rig.status?.contains("UDP port 7946 of \"pi2\": see the firewall there") == true)
+        #expect(rig.status?.contains("\"pi2\" on UDP port 7946: check that node's firewall") == true)
     }
 
     /// On its node lbd runs already, and waits for the port of the gossip.

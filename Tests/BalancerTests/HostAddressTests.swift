@@ -63,7 +63,7 @@ import Wire
         }
         #expect(rig.answered == (answers ? [Self.address] : []))
         let problems = rig.node.overview(at: rig.now).problems
-        #expect(problems.contains { $0.contains("give this host another name") } == !answers)
+        #expect(problems.contains { $0.contains("rename this host") } == !answers)
         rig.pass(.seconds(120))
         #expect(rig.answered == [Self.address], "the other one is gone")
     }
@@ -83,7 +83,7 @@ import Wire
         rig.stations = [Self.address: Self.foreigner]
         rig.pass(.seconds(30))
         #expect(rig.answered.isEmpty && rig.records.count { $0 == .addressUsedElsewhere } == 1)
-        #expect(rig.status?.contains("192.168.1.200, which hostAddresses names, is used by another host") == true)
+        #expect(rig.status?.contains("192.168.1.200 from hostAddresses is used by another host") == true)
         rig.stations = [:]
         rig.pass(.seconds(11))
         #expect(rig.answered == [Self.address])
@@ -92,7 +92,7 @@ import Wire
     @Test func aHostThatClaimedTheAddressLongAgoIsNoProblemAnyMore() {
         var rig = owner(Self.settings(hasCluster: false))
         rig.send(.probed([.seen(ScopedAddress(Self.address, on: 2), by: Self.foreigner)]))
-        #expect(rig.status?.contains("another host answers for 192.168.1.200 too") == true)
+        #expect(rig.status?.contains("another host also uses 192.168.1.200") == true)
         rig.pass(.seconds(3_601))
         #expect(rig.node.overview(at: rig.now).problems == [])
     }
@@ -257,7 +257,7 @@ import Wire
         rig.put(.named("b", address: "192.168.1.200"))
         #expect(rig.address(of: "b") == nil)
         let messages = rig.directives.compactMap { if case .record(let record) = $0 { record.message } else { nil } }
-        #expect(messages.contains { $0.contains("holds 192.168.1.200, which is an address of the hosts themselves") })
+        #expect(messages.contains { $0.contains("contains 192.168.1.200, which is listed under hostAddresses") })
     }
 
     /// A leader without the entry knows it from the gossip, and from the Leases of nodes that are switched off.

@@ -83,7 +83,8 @@ import Wire
         rig.send(.asked(.ended(Self.question, answers: [])))
         #expect(isAnswering(rig) == false)
         #expect(rig.records.contains(.cutOff))
-        #expect(rig.status?.hasPrefix("cut off: no other node is heard, and the gateway 192.168.1.1 does not") == true)
+        #expect(
+            rig.status?.hasPrefix("isolated: no other node is reachable, and the gateway 192.168.1.1 does not") == true)
         rig.pass(.seconds(60))
         #expect(rig.answered.isEmpty)
         #expect(isAnswering(rig) == false)
@@ -357,7 +358,7 @@ import Wire
         var rig = group(gateways: [detoured])
         rig.pass(.seconds(62))
         let problems = rig.node.overview(at: rig.now).problems
-        #expect(problems.contains { $0.contains("the network of eth0 leave this node by tailscale0") })
+        #expect(problems.contains { $0.contains("the network of eth0 leave this node through tailscale0") })
         #expect(rig.node.presence.kubeProxy == .silent, "other nodes come first")
         rig.gateways = [Self.gateway]
         rig.pass(.seconds(62))

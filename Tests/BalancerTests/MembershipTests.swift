@@ -91,7 +91,8 @@ import Wire
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", configMap: "metallb/metallb-config"))
         rig.send(.change(.forbidden(.configMap, message: "you cannot list")))
         rig.pass(.seconds(6))
-        let advice = "you cannot list; give lbd its permissions with `lbd enroll` on a node with the same lbd.yaml"
+        let advice =
+            "you cannot list; grant lbd its RBAC permissions with `lbd enroll` on a node with the same lbd.yaml"
         #expect(rig.status?.contains("cannot read ConfigMaps: \(advice)") == true)
     }
 

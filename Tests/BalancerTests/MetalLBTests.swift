@@ -40,12 +40,12 @@ import Testing
         #expect(rig.lease("lbd-controller")?.holderIdentity == "pi1_a", "somebody has to tell of it")
         #expect(
             messages(rig, .allocationYielded) == [
-                "MetalLB's controller runs (pod metallb-system/controller-65db86ddc6-x7k2p) and keeps giving addresses to "
-                    + "Services: lbd gives none, and answers for those that are given. Stop it, or set `allocate: always` in "
-                    + "lbd.yaml, to have lbd give them"
+                "MetalLB's controller is running (pod metallb-system/controller-65db86ddc6-x7k2p) "
+                    + "and still assigns addresses to Services, so "
+                    + "lbd only announces them. To have lbd assign them, stop the controller or set `allocate: always` in lbd.yaml"
             ])
         let problem =
-            "MetalLB's controller keeps giving the addresses (pod metallb-system/controller-65db86ddc6-x7k2p); "
+            "MetalLB's controller still assigns the addresses (pod metallb-system/controller-65db86ddc6-x7k2p); "
         #expect(rig.status?.contains(problem) == true)
         #expect(
             rig.node.overview(at: rig.now).services.first?.problem
@@ -98,7 +98,8 @@ import Testing
         rig.pass(.milliseconds(200))
         #expect(rig.address(of: "a") == "192.168.1.241")
         #expect(
-            messages(rig, .allocationResumed) == ["MetalLB's controller is gone: lbd gives Services their addresses"])
+            messages(rig, .allocationResumed) == ["MetalLB's controller is gone: lbd now assigns addresses to Services"]
+        )
         #expect(rig.status?.contains("MetalLB") == false)
     }
 
@@ -148,7 +149,7 @@ import Testing
         if hasWrites { rig.put(.named("a")) }
         rig.clear()
         rig.send(Self.pod())
-        let drop = Directive.dropConnections(reason: "MetalLB's controller gives Services their addresses")
+        let drop = Directive.dropConnections(reason: "MetalLB's controller assigns addresses to Services")
         #expect(rig.directives.contains(drop) == hasWrites)
     }
 
@@ -200,7 +201,7 @@ import Testing
         rig.pass(.seconds(6))
         #expect(
             messages(rig, .readRefused) == [
-                "cannot read Pods: pods is forbidden; give lbd its permissions with `lbd enroll`"
+                "cannot read Pods: pods is forbidden; grant lbd its RBAC permissions with `lbd enroll`"
             ])
     }
 

@@ -27,7 +27,7 @@ import Wire
         #expect(move.from == "pi2" && move.to == "pi1" && move.reason == .silent)
         #expect(move.silence == .milliseconds(214))
         #expect(move.services.count == Self.other.count)
-        #expect(move.description.hasSuffix("instead of \"pi2\", which is not heard any more"))
+        #expect(move.description.hasSuffix("failed over from \"pi2\" to \"pi1\": \"pi2\" is unreachable"))
     }
 
     @Test func whatOtherNodesTakeIsToldToo() throws {
@@ -51,13 +51,13 @@ import Wire
         rig.pass(.seconds(2))
         let taken = try #require(moves(rig).first)
         #expect(taken.from == nil && taken.to == "pi1" && taken.reason == .new)
-        #expect(taken.description == "\"pi1\" answers for 192.168.1.240 of \"default/web\"")
+        #expect(taken.description == "\"pi1\" announces 192.168.1.240 of \"default/web\"")
         rig.clear()
         rig.delete("web")
         rig.pass(.seconds(2))
         let freed = try #require(moves(rig).first)
         #expect(freed.from == "pi1" && freed.to == nil && freed.reason == .unneeded)
-        #expect(freed.description == "no node answers for 192.168.1.240 any more: no Service has it")
+        #expect(freed.description == "stopped announcing 192.168.1.240: no Service uses it")
     }
 
     @Test func aNewDaemonTellsNothingOfWhatItLearns() {
@@ -73,8 +73,8 @@ import Wire
         let move = Move(addresses: addresses, services: [], from: "pi2", to: "pi1", reason: .stopped, at: .zero)
         #expect(
             move.description
-                == "\"pi1\" answers for 20 addresses (192.168.1.100, 192.168.1.101, 192.168.1.102, 192.168.1.103, "
-                + "192.168.1.104, 192.168.1.105, 192.168.1.106, 192.168.1.107 and 12 more) instead of \"pi2\", which was "
-                + "stopped")
+                == "20 addresses (192.168.1.100, 192.168.1.101, 192.168.1.102, 192.168.1.103, "
+                + "192.168.1.104, 192.168.1.105, 192.168.1.106, 192.168.1.107 and 12 more) moved from \"pi2\" to "
+                + "\"pi1\": \"pi2\" was stopped")
     }
 }

@@ -29,13 +29,13 @@ import Wire
             ],
             nodes: ["pi9": node], gateways: [try #require(IPAddress("192.168.1.1"))])
         let expected = [
-            "10.0.0.1": "the node \"pi2\"'s own address",
-            "192.168.1.0": "the address of the network 192.168.1.0/24 itself",
-            "192.168.1.1": "the default gateway's address", "192.168.1.11": "the node \"pi1\"'s own address",
-            "192.168.1.19": "the node \"pi9\"'s own address",
+            "10.0.0.1": "the address of node \"pi2\"",
+            "192.168.1.0": "the network address of 192.168.1.0/24",
+            "192.168.1.1": "the default gateway's address", "192.168.1.11": "the address of node \"pi1\"",
+            "192.168.1.19": "the address of node \"pi9\"",
             "192.168.1.255": "the broadcast address of 192.168.1.0/24",
-            "fd00::": "the address of the network fd00::/64 itself", "fd00::11": "the node \"pi1\"'s own address",
-            "fd01::1": "the node \"pi2\"'s own address",
+            "fd00::": "the network address of fd00::/64", "fd00::11": "the address of node \"pi1\"",
+            "fd01::1": "the address of node \"pi2\"",
         ]
         let found = obstacles.byAddress.map { ($0.key.description, $0.value.description) }
         #expect(Dictionary(uniqueKeysWithValues: found) == expected)
@@ -56,7 +56,7 @@ import Wire
                 == "Failed to allocate IP for \"default/c\": 192.168.1.255 is the broadcast address of 192.168.1.0/24")
         #expect(
             warnings(in: rig, .addressBarred) == [
-                "the pool \"home\" holds 192.168.1.255, which is the broadcast address of 192.168.1.0/24: no Service gets it"
+                "the pool \"home\" contains 192.168.1.255, which is the broadcast address of 192.168.1.0/24: no Service gets it"
             ])
     }
 
@@ -68,7 +68,7 @@ import Wire
         #expect(rig.address(of: "a") == nil)
         #expect(
             warnings(in: rig, .addressBarred) == [
-                "the pool \"home\" holds 192.168.1.12, which is the node \"pi2\"'s own address: no Service gets it"
+                "the pool \"home\" contains 192.168.1.12, which is the address of node \"pi2\": no Service gets it"
             ])
         rig.renew("pi2", addresses: "192.168.1.13/24")
         rig.pass(.seconds(1))
@@ -123,7 +123,7 @@ import Wire
         rig.pass(.seconds(1))
         #expect(rig.address(of: "a") == "192.168.1.10")
         #expect(rig.answered == [IPAddress("192.168.1.10")])
-        let text = "192.168.1.12 is the node \"pi2\"'s own address: \"default/a\" gets another address"
+        let text = "192.168.1.12 is the address of node \"pi2\": \"default/a\" gets another address"
         #expect(rig.messages.contains(text))
         #expect(warnings(in: rig, .addressBarred).contains(text))
     }
@@ -138,9 +138,9 @@ import Wire
         #expect(rig.answered == [])
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/a\": 192.168.1.12 is the node \"pi2\"'s own address")
+                == "Failed to allocate IP for \"default/a\": 192.168.1.12 is the address of node \"pi2\"")
         let service = try #require(rig.node.overview(at: rig.now).services.first)
-        #expect(service.problem == "192.168.1.12 is the node \"pi2\"'s own address")
+        #expect(service.problem == "192.168.1.12 is the address of node \"pi2\"")
         #expect(service.addresses.map(\.owner) == [nil])
     }
 
@@ -191,8 +191,8 @@ import Wire
         #expect(service.addresses.map(\.owner) == ["pi2"])
         #expect(
             service.problem
-                == "192.168.1.240 is configured on the node \"pi2\" in addition to its own address "
-                + "(`ip address del 192.168.1.240/\(length) dev eth0` removes it there)")
+                == "192.168.1.240 is configured as an extra address on node \"pi2\" "
+                + "(remove it there with `ip address del 192.168.1.240/\(length) dev eth0`)")
         rig.send(Group.member("pi2", .dead, incarnation: 3, presence: presence))
         rig.pass(.seconds(2))
         #expect(rig.answered == [IPAddress("192.168.1.240")], "nobody knows what a dead node bears")
@@ -204,8 +204,8 @@ import Wire
         rig.clear()
         rig.send(.links([Rig.link(2, "eth0", "192.168.1.11/24,192.168.1.240/32")]))
         let text =
-            "192.168.1.240 of \"default/a\" is configured on the node \"pi1\" in addition to its own address, so that "
-            + "no other can answer for it: remove it there with \(Self.removal)"
+            "192.168.1.240 of \"default/a\" is configured as an extra address on node \"pi1\", "
+            + "so no other node can announce it: remove it there with \(Self.removal)"
         #expect(rig.messages == [text])
         #expect(warnings(in: rig, .addressBarred).contains(text))
         #expect(rig.answered == [IPAddress("192.168.1.240")])
@@ -228,7 +228,7 @@ import Wire
         rig.clear()
         rig.send(.pools(Rig.pools("192.168.1.12/32"), from: .file))
         let problem =
-            "the pools stay as they were: the pool \"home\" holds 192.168.1.12, which is the node \"pi2\"'s own address"
+            "keeping the previous pools: the pool \"home\" contains 192.168.1.12, which is the address of node \"pi2\""
         #expect(warnings(in: rig, .poolsRefused).first?.hasPrefix(problem) == true)
         #expect(!rig.records.contains(.poolsInForce))
         rig.renew("pi2", addresses: "192.168.1.13/24")
@@ -246,8 +246,8 @@ import Wire
         #expect(
             warnings(in: rig, .poolOutOfReach)
                 == ["172.16.0.0-172.16.0.255", "fd00::-fd00::ff"].map {
-                    "no node has an address in the network of \($0), of the pool \"home\": no node can answer for its "
-                        + "addresses; see `interfaces.include` in lbd.yaml"
+                    "no node has an address in the network of \($0) (pool \"home\"), so no node can "
+                        + "announce its addresses: check `interfaces.include` in lbd.yaml"
                 })
     }
 

@@ -145,8 +145,8 @@ import Wire
         #expect(ingress("a", in: rig) == [])
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/a\": the pool \"home\" follows the global IPv6 prefix of eth0, and "
-                + "the node that leads has none there now: see whether the router advertises one")
+                == "Failed to allocate IP for \"default/a\": the pool \"home\" follows the global IPv6 prefix of eth0, "
+                + "but the leader has no such prefix: check that the router advertises one")
         let shown = rig.node.overview(at: rig.now)
         #expect(shown.pools[0].addresses == ["192.168.1.240-192.168.1.255", "::1:0-::1:ff of eth0"])
         rig.send(.links([Self.link(Self.old)]))
@@ -161,16 +161,16 @@ import Wire
         rig.put(Self.service("b", address: "2001:db8:2::1:8"))
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/b\": 2001:db8:2::1:8 is not in 2001:db8:1::/64, the network that "
-                + "eth0 has now")
+                == "Failed to allocate IP for \"default/b\": 2001:db8:2::1:8 is not in 2001:db8:1::/64, the "
+                + "current network of eth0")
         rig.clear()
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))
         #expect(ingress("b", in: rig) == ["2001:db8:2::1:8"])
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:7"], "it stays while it can be reached")
         #expect(
             rig.messages.contains(
-                "Failed to allocate IP for \"default/a\": 2001:db8:1::1:7 is not in 2001:db8:2::/64, the network that "
-                    + "eth0 has now"))
+                "Failed to allocate IP for \"default/a\": 2001:db8:1::1:7 is not in 2001:db8:2::/64, the "
+                    + "current network of eth0"))
         rig.send(.links([Self.link(Self.new)]))
         rig.pass(.seconds(60))
         #expect(ingress("a", in: rig) == [])

@@ -63,7 +63,8 @@ import Wire
         rig.clear()
         rig.put(.named("c", annotations: [annotation: "10.9.9.9"]))
         #expect(rig.address(of: "c") == "192.168.1.240")
-        let text = "the annotation \(annotation) asks for 10.9.9.9, which is in no pool: it gets another address"
+        let text =
+            "the annotation \(annotation) asks for 10.9.9.9, which is in no pool: the Service gets another address"
         #expect(rig.messages == ["Assigned IP \"192.168.1.240\"", text])
         rig.putEndpoints("c", on: ["pi1"])
         #expect(rig.node.overview(at: rig.now).services.first { $0.name == "c" }?.problem == text)
@@ -74,7 +75,7 @@ import Wire
         var rig = Rig.leader()
         rig.put(.named("a", address: "0.0.0.0"))
         #expect(rig.address(of: "a") == "192.168.1.240")
-        #expect(rig.messages.last == "0.0.0.0 asks for no address in particular: it gets one of a pool")
+        #expect(rig.messages.last == "0.0.0.0 is not a specific address: the Service gets one from a pool")
     }
 
     @Test func anAnnotationThatIsNearlyRightIsToldOf() {

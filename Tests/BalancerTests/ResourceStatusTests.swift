@@ -107,7 +107,7 @@ import Wire
         silent.pools[0].l2Advertisements = []
         var rig = Rig.leader(pools: nil)
         rig.send(.pools(silent, from: Self.source))
-        let problem = "no L2Advertisement is for the pool \"home\": no node answers for its addresses"
+        let problem = "no L2Advertisement selects the pool \"home\", so its addresses are not announced"
         rig.pass(.seconds(9))
         #expect(rig.events.isEmpty && !rig.node.problems.contains(problem))
         rig.pass(.seconds(2))
@@ -127,13 +127,13 @@ import Wire
         pools.pools.append(Pool(name: "new", announcementProtocol: .layer2, ranges: []))
         rig.clear()
         for _ in 0..<2 {
-            rig.send(.pools(pools, from: Self.source, mistakes: [PoolsMistake("BGPPeer … is left out", in: router)]))
+            rig.send(.pools(pools, from: Self.source, mistakes: [PoolsMistake("BGPPeer … is ignored", in: router)]))
             rig.pass(.seconds(60))
         }
         #expect(rig.pools == pools)
         #expect(rig.events.filter { $0.reason == "PoolsRefused" }.map(\.object.key.name) == ["router"])
-        #expect(rig.messages.filter { $0 == "BGPPeer … is left out" }.count == 1)
-        #expect(rig.node.problems.contains("BGPPeer … is left out") && rig.node.hasRefusedPools)
+        #expect(rig.messages.filter { $0 == "BGPPeer … is ignored" }.count == 1)
+        #expect(rig.node.problems.contains("BGPPeer … is ignored") && rig.node.hasRefusedPools)
         rig.send(.pools(pools, from: Self.source))
         #expect(!rig.node.hasRefusedPools)
     }

@@ -49,8 +49,8 @@ import Wire
         rig.put(Self.service("web", ["tier": "web"]))
         #expect(rig.address(of: "web") == "192.168.1.200")
         let reason =
-            "Failed to allocate IP for \"default/NAME\": the pool \"web\" is for other Services: see the serviceAllocation "
-            + "of the IPAddressPool"
+            "Failed to allocate IP for \"default/NAME\": the pool \"web\" is reserved for other Services: check the "
+            + "IPAddressPool's serviceAllocation"
         for service in [Self.service("plain"), Self.service("asks", pool: "web")] {
             rig.put(service)
             let name = service.metadata.key.name

@@ -39,14 +39,14 @@ import Wire
     }
 
     @Test(arguments: [
-        ("kube-proxy", "clients", "lbd on \"pi2\" does not know"),
-        ("kube-proxy,share/later,\(station)", "clients", "lbd on \"pi2\" does not know"),
+        ("kube-proxy", "clients", "lbd on \"pi2\" is too old"),
+        ("kube-proxy,share/later,\(station)", "clients", "lbd on \"pi2\" is too old"),
         ("kube-proxy,share/placement,\(station)", "clients", "`placement`"),
         ("kube-proxy,share/ipvs,\(station)", "clients", "strictARP"),
-        ("kube-proxy,share/wifi,\(station)", "clients", "two nodes with a cable"),
-        ("!kube-proxy,share,\(station)", "clients", "two nodes"),
-        ("share,\(station)", "clients", "two nodes"),
-        (able, "true", "has to be \"clients\""),
+        ("kube-proxy,share/wifi,\(station)", "clients", "two wired nodes"),
+        ("!kube-proxy,share,\(station)", "clients", "two wired nodes"),
+        ("share,\(station)", "clients", "two wired nodes"),
+        (able, "true", "must be \"clients\""),
     ])
     func aRefusalIsToldOnceAndTheServiceIsServed(words: String, value: String, reason: String) {
         let rig = pair(words, value: value)
@@ -58,7 +58,7 @@ import Wire
     @Test func aSpeakerOfMetalLBEndsIt() {
         var rig = pair()
         rig.send(Group.member("pi3", takesPart: nil))
-        #expect(carriers(rig) == nil && problem(rig).contains("MetalLB's runs on \"pi3\""))
+        #expect(carriers(rig) == nil && problem(rig).contains("MetalLB speaker is running on \"pi3\""))
     }
 
     @Test func allServicesOfAnAddressHaveToAsk() {

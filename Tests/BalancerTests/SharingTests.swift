@@ -71,13 +71,15 @@ import Wire
         let web = service("web", port: 80, key: "front", app: "web")
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: "front", app: "mqtt"))
-                == ", and not shared: with externalTrafficPolicy Local both need that policy and the same selector")
+                == ", and not shared: if one has externalTrafficPolicy Local, both need that policy and the same selector"
+        )
         #expect(
             refusal(web, service("mqtt", port: 80, key: "front", app: "web"))
-                == ", and not shared: both have the port 80/TCP")
+                == ", and not shared: both use port 80/TCP")
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: "back", app: "web"))
-                == ", and not shared: the annotation allow-shared-ip is \"back\" here and \"front\" there")
+                == ", and not shared: the annotation allow-shared-ip is \"back\" on this Service but \"front\" on that one"
+        )
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: nil))
                 == ", and not shared: to share it, this Service needs the annotation metallb.io/allow-shared-ip: front too"
@@ -105,7 +107,7 @@ import Wire
         }
         let text =
             "192.168.1.242 is in use by \"default/web\", which is being deleted and waits for its finalizer "
-            + "\"service.kubernetes.io/load-balancer-cleanup\": start the controller in charge or, if it is gone for "
+            + "\"service.kubernetes.io/load-balancer-cleanup\": start the responsible controller or, if it is gone for "
             + "good, run: kubectl -n default patch service web --type merge -p '{\"metadata\":{\"finalizers\":null}}'"
         #expect(rig.messages == ["Failed to allocate IP for \"default/next\": \(text)"])
         #expect(rig.node.overview(at: rig.now).services.first { $0.name == "next" }?.problem == text)

@@ -121,7 +121,7 @@ import Wire
         #expect((16...28).contains(attempts))
         #expect(rig.records.count { $0 == .writeRefused } == 1)
         let problem = "cannot write the status of Services: services \"a\" is forbidden; "
-        #expect(rig.status?.contains(problem + "give lbd its permissions with `lbd enroll`") == true)
+        #expect(rig.status?.contains(problem + "grant lbd its RBAC permissions with `lbd enroll`") == true)
     }
 
     @Test func forbiddenEventsAreToldOnce() {
@@ -137,7 +137,8 @@ import Wire
         #expect(!rig.records.contains(.writeRefused), "it may pass")
         rig.pass(.seconds(6))
         #expect(rig.records.count { $0 == .writeRefused } == 1)
-        #expect(rig.status?.hasPrefix("cannot write Events: events is forbidden; give lbd its permissions") == true)
+        #expect(
+            rig.status?.hasPrefix("cannot write Events: events is forbidden; grant lbd its RBAC permissions") == true)
         #expect(rig.address(of: "c") == "192.168.1.242")
     }
 
@@ -149,7 +150,8 @@ import Wire
         #expect(rig.status?.hasPrefix("waiting for the API server; ") == true)
         rig.pass(.seconds(6))
         #expect(rig.records.filter { $0 == .readRefused || $0 == .serverUnreachable } == [.readRefused])
-        let problem = "cannot read Services: you cannot list; give lbd its permissions with `lbd enroll`; announcing"
+        let problem =
+            "cannot read Services: you cannot list; grant lbd its RBAC permissions with `lbd enroll`; announcing"
         #expect(rig.status?.hasPrefix(problem) == true)
         rig.send(.change(.synced(.service)))
         #expect(rig.status?.hasPrefix("no Node is named") == true)
@@ -166,7 +168,9 @@ import Wire
         }
         rig.pass(.seconds(6))
         #expect(rig.records == [.resourcesNotRead])
-        #expect(rig.status?.hasPrefix("cannot read IPAddressPools: you cannot list; give lbd its permissions") == true)
+        #expect(
+            rig.status?.hasPrefix("cannot read IPAddressPools: you cannot list; grant lbd its RBAC permissions") == true
+        )
         for kind in Kind.custom { rig.send(.change(.synced(kind))) }
         #expect(rig.status?.hasPrefix("announcing") == true)
     }
@@ -176,7 +180,7 @@ import Wire
         var rig = Rig.leader()
         for kind in Cluster.neededKinds.sorted() { rig.send(.change(.interrupted(kind, reason: "connection refused"))) }
         rig.pass(.seconds(3))
-        #expect(rig.status?.hasPrefix("no API server: connection refused") == true)
+        #expect(rig.status?.hasPrefix("the API server is unreachable: connection refused") == true)
         rig.clear()
         for kind in [Kind.service, .endpointSlice, .node, .lease] { rig.send(.change(.synced(kind))) }
         rig.send(.change(.forbidden(.configMap, message: "you cannot list")))

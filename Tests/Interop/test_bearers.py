@@ -37,7 +37,7 @@ def test_what_is_left_on_a_node_is_answered_for_by_it_alone(standin_cluster: Cal
         bearer.host.namespace.ip("address", "add", f"{address}/32", "dev", "eth0")
         eventually("it alone answers", lambda: _settles_on(cluster, address, bearer), 10)
     removal = f"`ip address del {address}/32 dev eth0`"
-    bearer.wait_for_line(f"no other can answer for it: remove it there with {removal}")
+    bearer.wait_for_line(f"no other node can announce it: remove it there with {removal}")
     for node in cluster.nodes.values():
         (service,) = node.status()["services"]
         assert removal in service["problem"] and f'"{bearer.name}"' in service["problem"]
@@ -64,7 +64,7 @@ def test_a_nodes_own_address_in_a_status_is_given_up(standin_cluster: Callable[.
     )
     eventually("another address", lambda: cluster.address(namespace, "web") != bearer.host.address)
     assert cluster.address(namespace, "web") == address
-    text = f'{bearer.host.address} is the node "{bearer.name}"\'s own address: "{namespace}/web" gets another address'
+    text = f'{bearer.host.address} is the address of node "{bearer.name}": "{namespace}/web" gets another address'
     eventually("why", lambda: text in [event["message"] for event in cluster.control.events(namespace)])
     assert {packet.sender_mac for packet in cluster.sniffer.answers_for(bearer.host.address)} == {bearer.host.mac}
 

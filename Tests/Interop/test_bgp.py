@@ -148,7 +148,7 @@ def test_a_router_that_hangs_is_given_up(cluster: Cluster, tmp_path: Path) -> No
         peers_with(bird, cluster.nodes)
         marks = cluster.marks()
         bird.process.signal(signal.SIGSTOP)
-        cluster.wait_for_lines("is down: the peer was silent for the hold time", marks, 30)
+        cluster.wait_for_lines("is down: the hold timer expired: no message from the peer", marks, 30)
         bird.process.signal(signal.SIGCONT)
         peers_with(bird, cluster.nodes, 60)
 

@@ -158,7 +158,7 @@ def test_an_address_is_withdrawn_where_defending_it_is_in_vain(single: LbdNode) 
     for _ in range(2):
         squatter.namespace.run("arping", "-q", "-c", "1", "-w", "2", "-U", "-I", "eth0", "-S", address, address, check=False)
     single.wait_for_line(
-        f'no node answers for {address} of "default/web" until another host, {squatter.mac}, has given it up'
+        f'no node announces {address} of "default/web" until another host, {squatter.mac}, releases it'
     )
     single.wait_for_line(f"no longer announcing {address}")
     with Sniffer(single.lan.client) as sniffer:

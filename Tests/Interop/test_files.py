@@ -80,7 +80,7 @@ def test_the_file_is_the_source(cluster: Cluster, write: Callable[[Path, str], N
     assert first == "192.168.2.128"
     cluster.owner(first)
     marks = _edit(cluster, WIDER, write)
-    cluster.wait_for_lines("pools in force: address-pool-1, address-pool-2", marks)
+    cluster.wait_for_lines("active pools: address-pool-1, address-pool-2", marks)
     second = _allocated(cluster, namespace, "second", annotations=SECOND_POOL)
     assert second == "192.168.2.100"
     for address in (first, second):
@@ -108,7 +108,7 @@ def test_a_typo_is_told_and_changes_nothing(cluster: Cluster) -> None:
     assert cluster.addresses(namespace)["before"] == address
 
     marks = _edit(cluster, WIDER)
-    cluster.wait_for_lines("pools in force: address-pool-1, address-pool-2", marks)
+    cluster.wait_for_lines("active pools: address-pool-1, address-pool-2", marks)
     node = cluster.nodes["gooseberry"]
     assert _check(node, node.pools) == (0, f"{node.pools}: ok: 2 pools, 138 addresses\n")
     assert _allocated(cluster, namespace, "after", annotations=SECOND_POOL) == "192.168.2.100"
@@ -131,7 +131,7 @@ def test_an_edit_that_would_orphan_an_address_is_refused(cluster: Cluster) -> No
 
     marks = cluster.marks()
     cluster.delete_services()
-    cluster.wait_for_lines("pools in force: address-pool-1", marks)
+    cluster.wait_for_lines("active pools: address-pool-1", marks)
     assert _allocated(cluster, namespace, "third") == "192.168.2.200"
 
 
@@ -143,7 +143,7 @@ def test_a_file_that_is_removed_leaves_its_pools_in_force(cluster: Cluster) -> N
         node.pools.unlink()
     assert _allocated(cluster, namespace, "first") == "192.168.2.128"
     marks = _edit(cluster, WIDER, _in_place)
-    cluster.wait_for_lines("pools in force: address-pool-1, address-pool-2", marks)
+    cluster.wait_for_lines("active pools: address-pool-1, address-pool-2", marks)
 
 
 def test_sighup_reads_what_is_behind_a_link(cluster: Cluster) -> None:
@@ -160,10 +160,10 @@ def test_sighup_reads_what_is_behind_a_link(cluster: Cluster) -> None:
     elsewhere.write_text(WIDER)
     time.sleep(1)
     lines = [line for name, node in cluster.nodes.items() for line in node.process.lines(marks[name])]
-    assert not [line for line in lines if "pools in force" in line]
+    assert not [line for line in lines if "active pools" in line]
     for node in cluster.nodes.values():
         node.reload()
-    cluster.wait_for_lines("pools in force: address-pool-1, address-pool-2", marks)
+    cluster.wait_for_lines("active pools: address-pool-1, address-pool-2", marks)
 
 
 def test_sighup_takes_an_interface_away(cluster: Cluster) -> None:
@@ -196,7 +196,7 @@ def test_sighup_with_mistakes_in_the_settings_changes_nothing(cluster: Cluster) 
     mark = node.process.mark()
     node.config.write_text(good + "interfaces:\n  exclude:\n  - '['\n")
     node.reload()
-    line = node.wait_for_line("the previous settings stay in force", since=mark)
+    line = node.wait_for_line("keeping the previous settings", since=mark)
     number = len(good.splitlines()) + 3
     where = f"{node.config}:{number}:5: error: "
     assert where in line
@@ -232,7 +232,7 @@ def test_a_file_that_mirrors_the_config_map_is_put_back(cluster: Cluster) -> Non
     ):
         meddle()
         eventually("the mirror", lambda: node.pools.exists() and node.pools.read_text() == mirror)
-        node.wait_for_line("mirrors the ConfigMap metallb-system/config, where edits belong", since=mark)
+        node.wait_for_line("mirrors the ConfigMap metallb-system/config, so make your edits there", since=mark)
     namespace = cluster.namespace()
     assert _allocated(cluster, namespace, "web", annotations=SECOND_POOL) == "192.168.2.100"
     cluster.delete_services()
@@ -241,7 +241,7 @@ def test_a_file_that_mirrors_the_config_map_is_put_back(cluster: Cluster) -> Non
     time.sleep(1)
     assert cluster.mirrors(WIDER)
     marks = _edit(cluster, ELSEWHERE)
-    cluster.wait_for_lines("pools in force: address-pool-1$", marks)
+    cluster.wait_for_lines("active pools: address-pool-1$", marks)
     assert _allocated(cluster, namespace, "after") == "192.168.2.200"
     assert {node.pools.read_text() for node in cluster.nodes.values()} == {ELSEWHERE}
 
@@ -257,7 +257,7 @@ def test_a_kubeconfig_may_come_later(cluster: Cluster, write: Callable[[Path, st
     mark = node.process.mark()
     node.start()
     node.wait_for_line(re.escape(f"no kubeconfig at {later}: "), since=mark)
-    node.wait_for_line("pools in force: address-pool-1", since=mark)
+    node.wait_for_line("active pools: address-pool-1", since=mark)
     assert "lbd-node-raspberry" not in cluster.leases()
     write(later, cluster.control.kubeconfig_for("lbd").read_text())
     node.wait_for_line('node "raspberry" is alive', since=mark)

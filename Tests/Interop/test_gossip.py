@@ -157,7 +157,7 @@ def test_a_suspicion_is_refuted_by_either(mixed: Mixed) -> None:
     # So late to its next probe that it must notice.
     time.sleep(1.5)
     mixed.node.thaw()
-    mixed.node.wait_for_line("this daemon was stopped or starved", 20, mark)
+    mixed.node.wait_for_line("this daemon was paused or starved of CPU", 20, mark)
     # As long as a suspicion lasts.
     time.sleep(12)
     mixed.wait_alive(one, two)

@@ -217,7 +217,7 @@ def test_an_address_of_another_host_is_left_to_it(pair: Pair) -> None:
         node.start()
     found = eventually("one says so", lambda: [
         problem for node in pair.nodes.values() for problem in node.status()["problems"]], 20)
-    assert f"{DNS}, which hostAddresses names, is used by another host" in found[0]
+    assert f"{DNS} from hostAddresses is used by another host" in found[0]
     assert pair.bearers() == []
     pair.lan.client.namespace.ip("address", "del", f"{DNS}/32", "dev", "eth0")
     assert pair.bearer(40)

@@ -40,11 +40,11 @@ def test_who_was_cut_off_takes_nothing(
             packet = cluster.sniffer.wait_for_answer(mine, AT_ONCE_SECONDS, since=since, other_than=node.host.mac)
             heir = cluster.node_with(packet.sender_mac)
             assert heir.host.mac in cluster.lan.client.namespace.ip("neighbour", "show", mine)
-            node.wait_for_line("cut off: no other node is heard, and the gateway 192.168.2.1 does not answer", since=lines)
+            node.wait_for_line("isolated: no other node is reachable, and the gateway 192.168.2.1 does not answer", since=lines)
         time.sleep(seconds)
     finally:
         join(cluster.lan, node.name)
-    node.wait_for_line("no longer cut off", since=lines)
+    node.wait_for_line("no longer isolated", since=lines)
     until = time.monotonic() + 8
     while time.monotonic() < until:
         assert cluster.owner(mine) is heir
@@ -64,7 +64,7 @@ def test_an_owner_that_nobody_hears_is_replaced(cluster: Cluster) -> None:
             cluster.lan.set_voice(owner.name, False)
             packet = cluster.sniffer.wait_for_answer(address, 60, since=since + 0.5, other_than=owner.host.mac)
             heir = cluster.node_with(packet.sender_mac)
-        owner.wait_for_line(f"cannot hear this node answer for {address}", since=lines)
+        owner.wait_for_line(f"ARP or NDP replies for {address} do not reach", since=lines)
     finally:
         cluster.lan.set_voice(owner.name, True)
     assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
@@ -89,4 +89,4 @@ def test_who_is_left_and_hears_the_router_serves_on(cluster: Cluster) -> None:
         assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
     survivor.wait_for_death(owner)
     assert cluster.owner(address) is survivor
-    assert not [line for line in survivor.process.lines(lines) if "cut off" in line]
+    assert not [line for line in survivor.process.lines(lines) if "isolated" in line]

@@ -122,7 +122,7 @@ def test_one_node_whose_avahi_and_api_server_come_and_go(single: LbdNode, tmp_pa
         avahi.daemon.end()
         there = {"web.local": single.start().serve()}
         (note,) = single.status()["notes"]
-        assert "Avahi does not run" in note and not single.status()["problems"]
+        assert "Avahi is not running" in note and not single.status()["problems"]
         for ended in ([], [avahi.daemon], [avahi.bus, avahi.daemon]):
             for process in ended:
                 process.end()
@@ -154,7 +154,7 @@ def test_the_page_opens_a_service_by_its_name(home: Home, tmp_path: Path) -> Non
     with Browser(cluster.lan.client, tmp_path, hosts=hosts) as browser:
         for name in (*routers, "raspberry.local"):
             browser.open(f"http://{name}:7472/")
-            assert "Photos does not run: none of its programs is ready" in browser.text("#summary")
+            assert "Photos is down: it has no ready pods" in browser.text("#summary")
         browser.picture(tmp_path / "door.png")
         browser.click("Open pihole")
         is_there = "location.href === 'http://pihole.local/' && document.readyState === 'complete'"

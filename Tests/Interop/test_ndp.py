@@ -103,7 +103,7 @@ def test_an_owner_that_nobody_hears_is_replaced(six: Cluster) -> None:
         (mac,) = eventually("another answers", lambda: stations(client, address), 60)
         heir = six.node_with(mac)
         assert heir is not owner
-        owner.wait_for_line(f"cannot hear this node answer for {address}", since=lines)
+        owner.wait_for_line(f"ARP or NDP replies for {address} do not reach", since=lines)
     finally:
         six.lan.set_voice(owner.name, True)
     eventually("the owner has left the group", lambda: group_of(address) not in groups(owner.host), 5)

@@ -125,7 +125,7 @@ def test_all_daemons_start_without_the_api_server(cluster: Cluster) -> None:
             for node in cluster.nodes.values():
                 node.start()
             owners = {a: cluster.node_with(cluster.sniffer.wait_for_answer(a, 30, since=started).sender_mac) for a in kept}
-            cluster.wait_for_lines("serving what was known last, 6 addresses", marks)
+            cluster.wait_for_lines("serving the last known state, 6 addresses", marks)
             for node in cluster.nodes.values():
                 assert any("serving the last known state" in problem for problem in node.status()["problems"])
             # For longer than it takes to be sure of an owner.

@@ -68,16 +68,16 @@ def test_a_failover_shows_while_the_page_is_open(home: Cluster, tmp_path: Path) 
         start = time.monotonic()
         eventually(
             "the failover on the page",
-            lambda: f"instead of \"{owner.name}\", which is not heard any more" in browser.text("#past"), 5,
+            lambda: f': "{owner.name}" is unreachable' in browser.text("#past"), 5,
         )
         assert time.monotonic() - start < 3.5, "a takeover, a second to learn why, and one until the page asks again"
-        eventually("the dead node", lambda: f"The node {owner.name} does not answer" in browser.text("#summary"), 5)
+        eventually("the dead node", lambda: f"Node {owner.name} is unreachable" in browser.text("#summary"), 5)
         browser.picture(tmp_path / "failover.png")
         assert browser.errors() == []
         assert browser.evaluate(_IS_LOST) is False
         watched.kill()
         eventually("the banner", lambda: browser.evaluate(_IS_LOST), 8)
-        assert f"{watched.name} does not answer any more." in browser.text("#lost")
+        assert f"{watched.name} is unreachable." in browser.text("#lost")
         watched.start()
         eventually("the page again", lambda: not browser.evaluate(_IS_LOST), 15)
 

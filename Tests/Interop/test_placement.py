@@ -91,7 +91,7 @@ class Hosts:
         """No daemon takes what the other has placed, or it itself, for anybody else's."""
         for node in self.nodes.values():
             log = (node.folder / "lbd.log").read_text()
-            assert not re.search("own address|used by another host|AddressConflict", log), log
+            assert not re.search("address of node|extra address|used by another host|AddressConflict", log), log
 
 
 @pytest.fixture
@@ -337,11 +337,11 @@ def test_who_is_cut_off_bears_nothing(hosts: Hosts, mode: str) -> None:
     owner = hosts.serve(FOUR)
     heir = hosts.other(owner)
     hosts.lan.isolate(owner.name)
-    owner.wait_for_line("cut off:", 20)
+    owner.wait_for_line("isolated:", 20)
     eventually("it bears nothing", lambda: not bearer(owner.host.namespace, FOUR), 1)
     assert hosts.holder(FOUR) is heir
     hosts.lan.rejoin(owner.name)
-    owner.wait_for_line("no longer cut off", 20)
+    owner.wait_for_line("no longer isolated", 20)
     assert hosts.holder(FOUR) is heir
     hosts.assert_peaceful()
 
@@ -372,7 +372,7 @@ def test_the_interface_of_its_own(hosts: Hosts) -> None:
         assert node.restart() == 0
         assert "lbd0" in namespace.ip("link", "show")
     else:
-        node.wait_for_line("this kernel has no interfaces of the kind dummy.*modprobe dummy.*answered for all the same")
+        node.wait_for_line("this kernel does not support dummy interfaces.*modprobe dummy.*still announced")
         # One that somebody else has made is not touched.
         namespace.ip("link", "add", "lbd0", "type", "ifb")
         node.wait_for_line("there is an interface lbd0 that lbd did not create", 15)

@@ -112,7 +112,7 @@ def test_nothing_moves_while_the_router_is_silent(router: tuple[Cluster, Radvd])
         return [item["message"] for item in cluster.control.events(namespace) if item["reason"] == "AllocationFailed"]
 
     told = eventually("it is told why", reasons)
-    assert "follows the global IPv6 prefix of eth0, and the node that leads has none there now" in told[0]
+    assert "follows the global IPv6 prefix of eth0, but the leader has no such prefix" in told[0]
     assert first() == [address]
     radvd.advertise(f"{OLD}/64")
     assert_answered(cluster, address)

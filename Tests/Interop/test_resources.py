@@ -77,14 +77,14 @@ def test_a_boot_without_the_api_server_has_all_of_them(home: Lone) -> None:
     """From the mirror in /etc, which the last release reads too."""
     home.control.kubectl("apply", "-f", "-", stdin=f"{POOL}---{ADVERTISEMENT.replace('eth0', 'eth7')}")
     mark = home.start()
-    home.node.wait_for_line("pools in force: home", since=mark)
+    home.node.wait_for_line("active pools: home", since=mark)
     eventually("the mirror", lambda: '- "eth7"' in home.node.pools.read_text())
     assert home.node.stop() == 0
     home.control.stop()
     try:
         mark = home.node.process.mark()
         home.node.start()
-        home.node.wait_for_line("pools in force: home", since=mark)
+        home.node.wait_for_line("active pools: home", since=mark)
         check = [lbd_binary(), "check", str(home.node.pools)]
         assert "1 pool, 11 addresses" in subprocess.run(check, stdout=subprocess.PIPE, text=True, check=True).stdout
     finally:
@@ -101,7 +101,7 @@ def test_the_commonest_mistake_is_told_at_the_pool(home: Lone) -> None:
         return reason in found
 
     eventually("a warning", lambda: told("NotAdvertised"), 30)
-    home.wait_for_status('no L2Advertisement is for the pool "home"')
+    home.wait_for_status('no L2Advertisement selects the pool "home"')
     home.control.kubectl("apply", "-f", "-", stdin=ADVERTISEMENT)
     home.wait_for_status("no L2Advertisement", is_there=False)
     wrong = json.dumps({"spec": {"addresses": ["10.0.0.1"]}})
@@ -189,7 +189,7 @@ def test_metallb_is_found_where_its_chart_has_put_it(home: Lone, tmp_path: Path)
         kubeconfig = tmp_path / "kubeconfig"
         kubeconfig.write_text(done.stdout)
         mark = home.start(kubernetes={"kubeconfig": str(kubeconfig)})
-        home.node.wait_for_line("pools in force: home", since=mark)
+        home.node.wait_for_line("active pools: home", since=mark)
         kubectl = (str(home.control.programs / "kubectl"), "--kubeconfig", str(kubeconfig), "--namespace", "balancers")
         may = home.control.namespace.run(*kubectl, "auth", "can-i", "get", "secret/md5")
         assert may.stdout == "yes\n"

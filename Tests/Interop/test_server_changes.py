@@ -104,7 +104,7 @@ def test_a_write_that_takes_twelve_seconds_is_waited_for(single: LbdNode) -> Non
     eventually("the Event", lambda: single.control.events("default", "web"))
     writes = [target for method, target, _ in standin.requests if method == "PATCH" and target.endswith("/status")]
     assert len(writes) <= 1, "it is written once"
-    assert not [line for line in single.process.lines(mark) if "no API server" in line or "no longer" in line]
+    assert not [line for line in single.process.lines(mark) if "is unreachable" in line or "no longer" in line]
 
 
 def test_a_renewed_client_certificate_is_used(single: LbdNode, tmp_path: Path) -> None:

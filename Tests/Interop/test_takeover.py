@@ -115,7 +115,7 @@ def test_beats_are_heard_where_the_gossip_listens_on_all_addresses_of_both_famil
             killed = time.monotonic()
             owner.kill()
             heir = _taken_over(cluster, address, owner, killed, AT_ONCE_SECONDS)
-        heir.wait_for_line(f'node "{owner.name}" is not heard any more', since=marks[heir.name])
+        heir.wait_for_line(f'node "{owner.name}" is unreachable', since=marks[heir.name])
         owner.start()
         cluster.wait_settled()
         _keeps(cluster, address, heir)

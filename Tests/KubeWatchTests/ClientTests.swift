@@ -27,7 +27,7 @@ import Wire
         (401, JSON.status(401, "Unauthorized", "who?"), .forbidden(message: "who?")),
         (403, JSON.status(403, "Forbidden", "not you"), .forbidden(message: "not you")),
         (422, JSON.status(422, "Invalid", "bad ip"), .rejected(status: 422, message: "bad ip")),
-        (400, "nonsense", .rejected(status: 400, message: "the API server answers with HTTP status 400")),
+        (400, "nonsense", .rejected(status: 400, message: "the API server returned HTTP status 400")),
         (500, "", .busy(after: nil)), (503, "", .busy(after: .seconds(3))), (429, "", .busy(after: .seconds(3))),
     ])
     func statusesBecomeOutcomes(status: Int, body: String, outcome: Outcome) {
@@ -57,7 +57,7 @@ import Wire
         #expect(talk.pass(.milliseconds(2_999)).isEmpty)
         let told = talk.pass(.milliseconds(1))
         #expect(told.first == .closeConnections)
-        let reason = "the connection to the API server is silent"
+        let reason = "the connection to the API server timed out"
         #expect(told.outcomes == [1: .unanswered(reason: reason), 2: .unanswered(reason: reason)])
         #expect(told.changes == [.interrupted(.service, reason: reason)])
         #expect(talk.pass(.seconds(1)).paths.first?.contains("resourceVersion=101&") == true)

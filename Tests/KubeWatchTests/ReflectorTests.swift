@@ -182,7 +182,7 @@ import Wire
         _ = talk.handle(.head(request.id, status: 401, retryAfter: nil))
         let refused = talk.handle(.finished(request.id, failure: "Transferred a partial file"))
         let reason =
-            "it does not accept the credentials in the kubeconfig (the API server answers with HTTP status 401)"
+            "it does not accept the credentials in the kubeconfig (the API server returned HTTP status 401)"
         #expect(refused.changes == [.interrupted(.service, reason: reason)])
     }
 

@@ -86,8 +86,8 @@ import Wire
         #expect(pools.peers.isEmpty && pools.pools[0].isAnnounced)
         #expect(
             warnings == [
-                "F:15:30: warning: the BGPPeer \"a\" is left out: lbd does not support interface",
-                "F:20:53: warning: the BGPPeer \"b\" is left out: lbd does not support vrf",
+                "F:15:30: warning: the BGPPeer \"a\" is ignored: lbd does not support interface",
+                "F:20:53: warning: the BGPPeer \"b\" is ignored: lbd does not support vrf",
                 "F:25:8: warning: there is no BGPPeer \"d\"",
             ])
     }
@@ -130,8 +130,8 @@ import Wire
             + Self.manifest("BGPPeer", "a", "{myASN: 0, peerAddress: router}")
         let expected = [
             "10:46: error: autoAssign must be true or false, not \"perhaps\"",
-            "15:27: error: aggregationLength 16 would announce more than 10.9.0.0-10.9.0.255, whose largest block has the length 24: use 24 to 32",
-            "15:27: error: aggregationLength 16 would announce more than 10.8.0.0-10.8.0.255, whose largest block has the length 24: use 24 to 32",
+            "15:27: error: aggregationLength 16 would announce more than 10.9.0.0-10.9.0.255, whose largest block has the prefix length 24: use 24 to 32",
+            "15:27: error: aggregationLength 16 would announce more than 10.8.0.0-10.8.0.255, whose largest block has the prefix length 24: use 24 to 32",
             "15:42: error: localPref must be a whole number from 0 to 4294967295, not \"many\"",
             "17:1: error: the peer has no peerASN: add \"peerASN: NUMBER\"",
             "20:15: error: myASN must be a whole number from 1 to 4294967295, not \"0\"",

@@ -61,7 +61,7 @@ import Testing
         ),
         Case(
             "a: b: c\n",
-            "1:5: error: this is not YAML: mapping values are not allowed in this context: a line before may lack its colon or differ in its indentation"
+            "1:5: error: this is not YAML: mapping values are not allowed in this context: an earlier line may lack its colon or be indented differently"
         ),
         Case(
             "address-pools: *nobody\n",
@@ -128,10 +128,10 @@ import Testing
             "2:9: error: name must be text, not a list"),
         Case(
             pool("10.0.0.0/24") + "- name: a\n  protocol: layer2\n  addresses: [10.0.1.0/24]\n",
-            "6:9: error: the pool at line 2 has the name \"a\" already: each needs a name of its own"),
+            "6:9: error: the pool at line 2 is already named \"a\": names must be unique"),
         Case(
             pool("10.0.0.255-10.0.1.0") + "  avoid-buggy-ips: true\n",
-            "6:3: error: the pool has no addresses left: avoid-buggy-ips leaves out those that end in .0 or .255"),
+            "6:3: error: the pool has no addresses left: avoid-buggy-ips excludes those that end in .0 or .255"),
         Case(
             pool("10.0.0.0/24") + "  auto-asign: false\n",
             "6:3: error: unknown key \"auto-asign\" in the pool: did you mean \"auto-assign\"? known keys are name, protocol, addresses, auto-assign, avoid-buggy-ips, bgp-advertisements"
@@ -155,26 +155,26 @@ import Testing
         Case(pool("dhpc"), "5:5: error: \"dhpc\" is not a CIDR or range: did you mean dhcp?"),
         Case(
             pool("dhcp", "10.0.0.0/24"),
-            "5:5: error: a pool has \"dhcp\" or IPv4 addresses of its own, not both: make a second pool"
+            "5:5: error: a pool can have \"dhcp\" or fixed IPv4 addresses, not both: create a second pool"
         ),
         Case(
             "address-pools:\n- {name: a, protocol: bgp, addresses: [dhcp]}\n",
-            "2:40: error: \"dhcp\" needs protocol layer2: a DHCP server gives addresses of the nodes' own network"
+            "2:40: error: \"dhcp\" needs protocol layer2: a DHCP server leases addresses on the nodes' own network"
         ),
         Case(
             pool("10.0.0.0/33"),
-            "5:5: error: \"10.0.0.0/33\" is not a CIDR or range: the part before the slash is an IP address, the one after it 0 to 32, or to 128 for IPv6"
+            "5:5: error: \"10.0.0.0/33\" is not a CIDR or range: write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
         ),
         Case(
             pool("10.0.0/24"),
-            "5:5: error: \"10.0.0/24\" is not a CIDR or range: the part before the slash is an IP address, the one after it 0 to 32, or to 128 for IPv6"
+            "5:5: error: \"10.0.0/24\" is not a CIDR or range: write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
         ),
         Case(
-            pool("10.0.0.5"), "5:5: error: \"10.0.0.5\" is not a CIDR or range: for this one address write 10.0.0.5/32"),
-        Case(pool("fd00::5"), "5:5: error: \"fd00::5\" is not a CIDR or range: for this one address write fd00::5/128"),
+            pool("10.0.0.5"), "5:5: error: \"10.0.0.5\" is not a CIDR or range: for a single address write 10.0.0.5/32"),
+        Case(pool("fd00::5"), "5:5: error: \"fd00::5\" is not a CIDR or range: for a single address write fd00::5/128"),
         Case(
             pool("10.0.0.256/24"),
-            "5:5: error: \"10.0.0.256/24\" is not a CIDR or range: the part before the slash is an IP address, the one after it 0 to 32, or to 128 for IPv6"
+            "5:5: error: \"10.0.0.256/24\" is not a CIDR or range: write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
         ),
         Case(
             pool("ten"),
@@ -185,10 +185,12 @@ import Testing
             "5:5: error: the range \"10.0.0.9-10.0.0.5\" is reversed: write 10.0.0.5-10.0.0.9"),
         Case(
             pool("10.0.0.5-fd00::9"),
-            "5:5: error: the range \"10.0.0.5-fd00::9\" goes from IPv4 to IPv6: both ends must be of one family"),
+            "5:5: error: the range \"10.0.0.5-fd00::9\" goes from IPv4 to IPv6: both ends must be in the same address family"
+        ),
         Case(
             pool("fd00::5-10.0.0.9"),
-            "5:5: error: the range \"fd00::5-10.0.0.9\" goes from IPv6 to IPv4: both ends must be of one family"),
+            "5:5: error: the range \"fd00::5-10.0.0.9\" goes from IPv6 to IPv4: both ends must be in the same address family"
+        ),
         Case(
             pool("10.0.0.5-10.0.0.300"),
             "5:5: error: \"10.0.0.300\" in the range \"10.0.0.5-10.0.0.300\" is not an IP address: write FIRST-LAST, for example 192.168.2.128-192.168.2.254"
@@ -204,23 +206,23 @@ import Testing
         ),
         Case(
             pool("10.0.0.0/24", "10.0.0.128/25"),
-            "6:5: error: \"10.0.0.128/25\" overlaps \"10.0.0.0/24\" at line 5: each address may appear in one pool, once"
+            "6:5: error: \"10.0.0.128/25\" overlaps \"10.0.0.0/24\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             pool("10.0.0.128/25", "10.0.0.0/24"),
-            "6:5: error: \"10.0.0.0/24\" overlaps \"10.0.0.128/25\" at line 5: each address may appear in one pool, once"
+            "6:5: error: \"10.0.0.0/24\" overlaps \"10.0.0.128/25\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             pool("10.0.0.1-10.0.0.9", "10.0.0.9-10.0.0.12"),
-            "6:5: error: \"10.0.0.9-10.0.0.12\" overlaps \"10.0.0.1-10.0.0.9\" at line 5: each address may appear in one pool, once"
+            "6:5: error: \"10.0.0.9-10.0.0.12\" overlaps \"10.0.0.1-10.0.0.9\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             pool("10.0.0.0/24") + "- name: b\n  protocol: bgp\n  addresses: [10.0.0.77/32]\n",
-            "8:15: error: \"10.0.0.77/32\" overlaps \"10.0.0.0/24\" of the pool \"a\" at line 5: each address may appear in one pool, once"
+            "8:15: error: \"10.0.0.77/32\" overlaps \"10.0.0.0/24\" of the pool \"a\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             pool("fd00::/120", "fd00::8-fd00::9"),
-            "6:5: error: \"fd00::8-fd00::9\" overlaps \"fd00::/120\" at line 5: each address may appear in one pool, once"
+            "6:5: error: \"fd00::8-fd00::9\" overlaps \"fd00::/120\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             pool("3"),
@@ -229,47 +231,47 @@ import Testing
         Case(pool("{}"), "5:5: error: an address must be text, not a mapping"),
         Case(
             pool("10.0.0.0/024x"),
-            "5:5: error: \"10.0.0.0/024x\" is not a CIDR or range: the part before the slash is an IP address, the one after it 0 to 32, or to 128 for IPv6"
+            "5:5: error: \"10.0.0.0/024x\" is not a CIDR or range: write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
         ),
     ]
     static let hosts = [
         Case(
             pool("::1:0/112 of"),
-            "5:5: error: \"::1:0/112 of\" must end with the name of an interface, or the beginning of one and \"*\": for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"::1:0/112 of\" must end with an interface name, or a name prefix followed by \"*\": for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("::1:0/112 of en*p1"),
-            "5:5: error: \"::1:0/112 of en*p1\" must end with the name of an interface, or the beginning of one and \"*\": for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"::1:0/112 of en*p1\" must end with an interface name, or a name prefix followed by \"*\": for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("::1:0/112 of a-name-of-16-let"),
-            "5:5: error: \"::1:0/112 of a-name-of-16-let\" must end with the name of an interface, or the beginning of one and \"*\": for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"::1:0/112 of a-name-of-16-let\" must end with an interface name, or a name prefix followed by \"*\": for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("::1:0/112 of eth0 eth1"),
-            "5:5: error: \"::1:0/112 of eth0 eth1\" must end with the name of an interface, or the beginning of one and \"*\": for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"::1:0/112 of eth0 eth1\" must end with an interface name, or a name prefix followed by \"*\": for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("2001:db8::1:0/112 of eth0"),
-            "5:5: error: \"2001:db8::1:0/112 of eth0\" must name the lower 64 bits of IPv6 addresses alone, since the upper ones are the interface's: for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"2001:db8::1:0/112 of eth0\" must give only the lower 64 bits of IPv6 addresses, since the upper 64 come from the interface: for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("::/63 of eth0"),
-            "5:5: error: \"::/63 of eth0\" must name the lower 64 bits of IPv6 addresses alone, since the upper ones are the interface's: for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"::/63 of eth0\" must give only the lower 64 bits of IPv6 addresses, since the upper 64 come from the interface: for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
             pool("0.0.0.1-0.0.0.9 of eth0"),
-            "5:5: error: \"0.0.0.1-0.0.0.9 of eth0\" must name the lower 64 bits of IPv6 addresses alone, since the upper ones are the interface's: for example \"::1:0-::1:ff of eth0\""
+            "5:5: error: \"0.0.0.1-0.0.0.9 of eth0\" must give only the lower 64 bits of IPv6 addresses, since the upper 64 come from the interface: for example \"::1:0-::1:ff of eth0\""
         ),
         Case(
-            pool("::10 of eth0"), "5:5: error: \"::10\" is not a CIDR or range: for this one address write ::10/128"),
+            pool("::10 of eth0"), "5:5: error: \"::10\" is not a CIDR or range: for a single address write ::10/128"),
         Case(
             pool("of eth0"),
             "5:5: error: \"\" is not a CIDR or range: write a CIDR such as 192.168.2.128/25, or a range such as 192.168.2.128-192.168.2.254"
         ),
         Case(
             pool("::1:0/112 of eth0", "::1:f-::1:1f of wlan0"),
-            "6:5: error: \"::1:f-::1:1f of wlan0\" overlaps \"::1:0/112 of eth0\" at line 5: each address may appear in one pool, once"
+            "6:5: error: \"::1:f-::1:1f of wlan0\" overlaps \"::1:0/112 of eth0\" at line 5: each address may appear only once, in one pool"
         ),
         Case(
             "address-pools:\n- name: a\n  protocol: bgp\n  addresses:\n  - ::1:0/112 of eth0\n",
@@ -291,12 +293,12 @@ import Testing
             "5:45: error: aggregation-length must be a whole number from 0 to 32, not \"-1\""),
         Case(
             bgpPool("bgp-advertisements: [{aggregation-length: 23}]"),
-            "5:45: error: aggregation-length 23 would announce more than 10.0.0.0-10.0.0.255, whose largest block has the length 24: use 24 to 32"
+            "5:45: error: aggregation-length 23 would announce more than 10.0.0.0-10.0.0.255, whose largest block has the prefix length 24: use 24 to 32"
         ),
         Case(
             "address-pools:\n- name: a\n  protocol: bgp\n  addresses: [10.0.0.0/24, 10.0.1.128-10.0.1.254]\n"
                 + "  bgp-advertisements:\n  - aggregation-length: 25\n",
-            "6:25: error: aggregation-length 25 would announce more than 10.0.1.128-10.0.1.254, whose largest block has the length 26: use 26 to 32"
+            "6:25: error: aggregation-length 25 would announce more than 10.0.1.128-10.0.1.254, whose largest block has the prefix length 26: use 26 to 32"
         ),
         Case(
             bgpPool("bgp-advertisements: [{aggregation-length-v6: 129}]"),
@@ -304,12 +306,12 @@ import Testing
         Case(
             "address-pools:\n- name: a\n  protocol: bgp\n  addresses: [10.0.0.0/24, fd00::/120]\n"
                 + "  bgp-advertisements:\n  - aggregation-length-v6: 64\n",
-            "6:28: error: aggregation-length-v6 64 would announce more than fd00::-fd00::ff, whose largest block has the length 120: use 120 to 128"
+            "6:28: error: aggregation-length-v6 64 would announce more than fd00::-fd00::ff, whose largest block has the prefix length 120: use 120 to 128"
         ),
         Case(
             bgpPool(
                 "bgp-advertisements: [{communities: [\((0...128).map { "\"1:2:\($0)\"" }.joined(separator: ","))]}]"),
-            "5:38: error: an advertisement has at most 128 communities of each kind"),
+            "5:38: error: an advertisement can have at most 128 communities of each kind"),
         Case(
             bgpPool("bgp-advertisements: [{localpref: 4294967296}]"),
             "5:36: error: localpref must be a whole number from 0 to 4294967295, not \"4294967296\""),
@@ -357,7 +359,7 @@ import Testing
         Case(peer("peer-port: -1"), "5:14: error: peer-port must be a whole number from 1 to 65535, not \"-1\""),
         Case(
             peer("hold-time: 2s"),
-            "5:14: error: hold-time \"2s\" is out of bounds: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
+            "5:14: error: hold-time \"2s\" is out of range: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
         ),
         Case(
             peer("hold-time: 90"),
@@ -375,20 +377,20 @@ import Testing
         Case(
             "bfd-profiles:\n- {name: a, receive-interval: 9}\n- {name: a}\n- {minimum-ttl: 255}\n",
             "2:31: error: receive-interval must be a whole number from 10 to 60000, not \"9\"",
-            "3:10: error: another BFD profile has the name \"a\" already: each needs a name of its own",
+            "3:10: error: another BFD profile is already named \"a\": names must be unique",
             "4:3: error: the BFD profile has no name: add \"name: NAME\"",
             "4:17: error: minimum-ttl must be a whole number from 1 to 254, not \"255\""),
         Case(
             peer("hold-time: 1500ms"),
-            "5:14: error: hold-time \"1500ms\" is out of bounds: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
+            "5:14: error: hold-time \"1500ms\" is out of range: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
         ),
         Case(
             peer("hold-time: 19h"),
-            "5:14: error: hold-time \"19h\" is out of bounds: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
+            "5:14: error: hold-time \"19h\" is out of range: write 0s, or 3s to 18h12m15s in whole seconds, such as 90s or 1m30s"
         ),
         Case(
             peer("password: \(String(repeating: "x", count: 81))"),
-            "5:13: error: the password is longer than the 80 bytes that TCP MD5 takes: shorten it, on the router as well"
+            "5:13: error: the password is longer than the 80 bytes that TCP MD5 allows: shorten it here and on the router"
         ),
         Case(
             peer("source-address: fd00::1"),

@@ -150,6 +150,6 @@ import Wire
     @Test func noOtherHostIsAsked() throws {
         let elsewhere = SocketAddress(.v4(IPv4Address(rawValue: 0xC000_0201)), port: 53)
         let result = try news(.tcp(elsewhere))
-        #expect(result == CheckResult(.fails, reason: "192.0.2.1 is no address of this host"))
+        #expect(result == CheckResult(.fails, reason: "192.0.2.1 is not an address of this host"))
     }
 }

@@ -77,12 +77,12 @@ import Testing
         ),
         (
             "address-pools:\n{% for range in ranges %}\n- {{ range }}\n",
-            "F: error: this is a template: have the program fill it in that \"{{\" is for, such as Helm or Ansible"
+            "F: error: this is a template (it contains \"{{\"): render it first, for example with Helm or Ansible"
         ),
         (
             object("Community", "a", "communities: [{name: quiet, value: '1:1'}]")
                 + object("Community", "b", "communities: [{name: quiet, value: '1:2'}]"),
-            "F:9:22: error: another community has the name \"quiet\" already: each needs a name of its own"
+            "F:9:22: error: another community is already named \"quiet\": names must be unique"
         ),
     ])
     func theAdviceFits(text: String, line: String) {
@@ -121,7 +121,7 @@ import Testing
         #expect(
             mistakes
                 == "2.yaml:4:20: error: \"192.168.45.0/28\" overlaps \"192.168.45.0/27\" of the pool \"cellar\" at line 5 of "
-                + "1.yaml: each address may appear in one pool, once")
+                + "1.yaml: each address may appear only once, in one pool")
     }
 
     @Test func aWholeConfigurationIsReadAlone() throws {

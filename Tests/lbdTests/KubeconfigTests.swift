@@ -57,7 +57,7 @@ import Testing
         (
             "{username: pi, password: raspberry}",
             "/etc/lbd/kubeconfig:15:10: error: username is not supported: use a token or a client certificate; "
-                + "servers dropped passwords in 1.19"
+                + "Kubernetes removed password authentication in 1.19"
         ),
         (
             "{client-certificate-data: Q0VSVA==}",

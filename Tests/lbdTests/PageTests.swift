@@ -13,9 +13,9 @@ import Testing
 
     @Test func whatNeedsAPersonComesFirst() throws {
         let html = try Self.page().html
-        #expect(html.contains("<title>3 things to look at – lbd on gooseberry</title>"))
-        let trouble = try #require(html.range(of: "The node raspberry does not answer"))
-        let nodes = try #require(html.range(of: "Which node answers for what"))
+        #expect(html.contains("<title>3 problems – lbd on gooseberry</title>"))
+        let trouble = try #require(html.range(of: "Node raspberry is unreachable"))
+        let nodes = try #require(html.range(of: "Nodes and their addresses"))
         #expect(trouble.lowerBound < nodes.lowerBound)
         let calm = try Self.page { status in
             status.problems = []
@@ -100,8 +100,8 @@ import Testing
             (status.services, status.pools, status.members, status.peers) = ([], [], [], [])
             status.leader = nil
         }.html
-        #expect(html.contains("<b>192.168.2.10</b> the hosts"))
-        #expect(!html.contains("Which addresses are free"))
+        #expect(html.contains("<b>192.168.2.10</b> host address"))
+        #expect(!html.contains("Address pools"))
     }
 
     @Test func aProblemSaysFirstWhatItMeansAndAlikeOnesAreOneLine() throws {
@@ -117,9 +117,9 @@ import Testing
                     namespace: "home", name: "photos", addresses: [address], readyEndpoints: 0,
                     problem: "it has no ready endpoint", links: [.init(title: "photos", url: "http://photos.local/")]))
         }.html
-        #expect(html.contains("<ul><li><b>Photos does not run: none of its programs is ready.</b> <small>home/photos:"))
+        #expect(html.contains("<ul><li><b>Photos is down: it has no ready pods.</b> <small>home/photos:"))
         #expect(html.contains("App0, App1, App2 and 173 others cannot be reached: they have no address."))
-        #expect(html.contains("<a href=\"http://photos.local/\"><b>Open photos</b> <span>does not work now</span>"))
+        #expect(html.contains("<a href=\"http://photos.local/\"><b>Open photos</b> <span>currently down</span>"))
     }
 
     @Test func theCountOfWaitingServicesIsNotListedBesideThem() throws {

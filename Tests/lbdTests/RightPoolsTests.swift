@@ -24,12 +24,12 @@ import Testing
         let mistake =
             "F:7:15: error: the range \"10.0.1.9-10.0.1.1\" is reversed: write 10.0.1.1-10.0.1.9: the pool \"cellar\""
         var right = RightPools()
-        #expect(try Self.read(new, after: &right) == (["attic", "shed"], ["\(mistake) is left out"]))
+        #expect(try Self.read(new, after: &right) == (["attic", "shed"], ["\(mistake) is ignored"]))
         _ = try Self.read(Self.pools(("attic", "10.0.0.0/24"), ("cellar", "10.0.1.0/28")), after: &right)
         let reading = try right.read(Array(new.utf8), file: "F") { _ in }
         #expect(reading.pools.pools.map(\.name) == ["attic", "cellar", "shed"])
         #expect(reading.pools.pools[1].ranges.map(\.count) == [16])
-        #expect(reading.mistakes.map(\.problem) == ["\(mistake) stays as it was"])
+        #expect(reading.mistakes.map(\.problem) == ["\(mistake) keeps its previous settings"])
         // What the mirror gets is right in itself, for the next start.
         #expect(
             try PoolsReader.read(Array(reading.text.utf8), file: "M").pools.map(\.name) == ["attic", "cellar", "shed"])
@@ -39,7 +39,7 @@ import Testing
         let text = Self.pools(("attic", "10.0.0.0/24")) + "peers:\n- peer-address: 10.0.0.1\n  peer-asn: 64512\n"
         var right = RightPools()
         let (names, told) = try Self.read(text, after: &right)
-        #expect(names == ["attic"] && told.count == 1 && told[0].hasSuffix("the peer \"10.0.0.1\" is left out"))
+        #expect(names == ["attic"] && told.count == 1 && told[0].hasSuffix("the peer \"10.0.0.1\" is ignored"))
         _ = try Self.read(text + "  my-asn: 64513\n", after: &right)
         let reading = try right.read(Array(text.utf8), file: "F") { _ in }
         #expect(reading.pools.peers.map(\.localASN) == [64513])
@@ -54,8 +54,8 @@ import Testing
         var right = RightPools()
         let (names, told) = try Self.read(text, after: &right)
         #expect(names == ["attic"])
-        #expect(told.map { $0.hasSuffix("the community \"slow\" is left out") } == [true, false])
-        #expect(told.last?.hasSuffix("the pool \"far\" is left out") == true)
+        #expect(told.map { $0.hasSuffix("the community \"slow\" is ignored") } == [true, false])
+        #expect(told.last?.hasSuffix("the pool \"far\" is ignored") == true)
     }
 
     /// Where nothing tells which part is meant, the whole text is refused, as before.
@@ -111,8 +111,11 @@ import Testing
         #expect(reading.pools.pools[0].l2Advertisements.map(\.interfaces) == [["eth0"]])
         let told = reading.mistakes.map(\.problem)
         #expect(told.count == 2)
-        #expect(told.contains { $0.hasPrefix("IPAddressPool lb/a: error: ") && $0.hasSuffix(": it is left out") })
-        #expect(told.contains { $0.hasPrefix("L2Advertisement lb/all: ") && $0.hasSuffix(": it stays as it was") })
+        #expect(told.contains { $0.hasPrefix("IPAddressPool lb/a: error: ") && $0.hasSuffix(": it is ignored") })
+        #expect(
+            told.contains {
+                $0.hasPrefix("L2Advertisement lb/all: ") && $0.hasSuffix(": it keeps its previous settings")
+            })
         #expect(Set(reading.mistakes.compactMap(\.object?.metadata.key.name)) == ["a", "all"])
     }
 

@@ -12,17 +12,17 @@ import Testing
     @Test(arguments: [
         (
             "kubernetes: {kubeconfig: /home/pi/kubeconfig}",
-            "kubernetes.kubeconfig: lbd.service does not see /home (ProtectHome): put the file into /etc/lbd"
+            "kubernetes.kubeconfig: lbd.service cannot access /home (ProtectHome): put the file into /etc/lbd"
         ),
-        ("pools: /root/pools.yaml", "pools: lbd.service does not see /root (ProtectHome): put the file into /etc/lbd"),
+        ("pools: /root/pools.yaml", "pools: lbd.service cannot access /root (ProtectHome): put the file into /etc/lbd"),
         (
             "gossip: {secretFile: /tmp/secret}",
-            "gossip.secretFile: lbd.service does not see /tmp (PrivateTmp): put the file into /etc/lbd"
+            "gossip.secretFile: lbd.service cannot access /tmp (PrivateTmp): put the file into /etc/lbd"
         ),
-        ("state: /home/pi/lbd", "state: lbd.service does not see /home/pi/lbd: leave it at /var/lib/lbd"),
+        ("state: /home/pi/lbd", "state: lbd.service cannot access /home/pi/lbd: leave it at /var/lib/lbd"),
         (
             "runtime: /run/other",
-            "runtime: lbd.service may write into /run/lbd alone: see ReadWritePaths in systemd.exec(5)"
+            "runtime: lbd.service can write only to /run/lbd: see ReadWritePaths in systemd.exec(5)"
         ),
     ])
     func whatIsHiddenIsTold(settings: String, objection: String) throws {
@@ -61,8 +61,8 @@ import Testing
         let credentials = try Kubeconfig.read(Array(text.utf8), file: "/etc/lbd/kubeconfig")
         #expect(
             credentials.objections { $0 } == [
-                "certificate-authority: lbd.service does not see /home (ProtectHome): put the file into /etc/lbd",
-                "client-key: lbd.service does not see /tmp (PrivateTmp): put the file into /etc/lbd",
+                "certificate-authority: lbd.service cannot access /home (ProtectHome): put the file into /etc/lbd",
+                "client-key: lbd.service cannot access /tmp (PrivateTmp): put the file into /etc/lbd",
             ])
     }
 }

@@ -97,7 +97,7 @@ import Testing
         #expect(pools.pools.map(\.isAnnounced) == [false, true])
         #expect(
             warnings == [
-                "F:1:1: warning: no L2Advertisement is for the pool \"a\", so no node answers for it: add "
+                "F:1:1: warning: no L2Advertisement selects the pool \"a\", so its addresses are not announced: add "
                     + "{apiVersion: metallb.io/v1beta1, kind: L2Advertisement, metadata: {name: all}}"
             ])
     }
@@ -110,7 +110,7 @@ import Testing
         #expect(pools == first)
         #expect(
             warnings == [
-                "F:6:1: warning: what follows is left out, as MetalLB leaves it out: only the text before this \"---\" counts"
+                "F:6:1: warning: everything after this \"---\" is ignored, as it is by MetalLB"
             ])
     }
 
@@ -134,7 +134,7 @@ import Testing
         ),
         .init(
             "apiVersion: apps/v1\nkind: Deployment\n",
-            "1:1: error: there are no pools in this Kubernetes object of the kind \"Deployment\": they are in a ConfigMap, or in an IPAddressPool with an L2Advertisement"
+            "1:1: error: there are no pools in this Kubernetes object of kind \"Deployment\": define them in a ConfigMap, or in an IPAddressPool with an L2Advertisement"
         ),
         .init(
             """
@@ -191,7 +191,7 @@ import Testing
         #expect(pools.peers[2].bfd == BFD.Settings(minimumHopLimit: 254))
         #expect(
             warnings == [
-                "F:12:3: warning: echo-mode is ignored, since lbd does not have it: BFD watches the path with control packets alone"
+                "F:12:3: warning: echo-mode is ignored, since lbd does not support it: BFD uses only control packets"
             ])
     }
 

@@ -105,13 +105,13 @@ import Testing
 
     @Test func lengthIsBounded() {
         let shape = Self.shape([UInt8](repeating: UInt8(ascii: " "), count: YAML.maximumLength + 1))
-        #expect(shape == "F:1:1: error: the text has 1048577 bytes, but may have at most 1048576")
+        #expect(shape == "F:1:1: error: the text has 1048577 bytes, but the limit is 1048576")
     }
 
     @Test func noMoreThanAHundredMistakesAreTold() throws {
         let lines = Self.shape(String(repeating: "a: 1\n", count: 203)).split(separator: "\n")
         #expect(lines.count == 101)
-        #expect(lines.last == "F: error: 102 more mistakes are not shown")
+        #expect(lines.last == "F: error: 102 more errors are not shown")
     }
 
     @Test(arguments: [

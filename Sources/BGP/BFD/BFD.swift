@@ -54,14 +54,14 @@ public enum BFD {
         public var description: String {
             switch rawValue {
             case 0: "no reason"
-            case 1: "nothing was heard for the detection time"
+            case 1: "the detection time expired"
             case 2: "the echo failed"
-            case 3: "the peer does not hear this node"
+            case 3: "the peer signalled that the session is down"
             case 4: "the forwarding plane was reset"
             case 5: "the path is down"
-            case 6: "a path further on is down"
-            case 7: "it was stopped on purpose"
-            case 8: "a path further back is down"
+            case 6: "a concatenated path is down"
+            case 7: "it is administratively down"
+            case 8: "a reverse concatenated path is down"
             default: "reason \(rawValue)"
             }
         }

@@ -34,12 +34,12 @@ public enum Cause: Hashable, Sendable, CustomStringConvertible {
         case .disconnected(let why): why.map { "the connection broke: \($0)" } ?? "the peer closed the connection"
         case .told(let notification): "the peer ended the session: \(notification)"
         case .error(let error): "\(error)"
-        case .bfdDown: "BFD has lost the peer"
+        case .bfdDown: "the BFD session went down"
         case .replaced: "the peer restarted"
-        case .stopped(.shutdown): "shut down here"
-        case .stopped(.restart): "lbd restarts"
-        case .stopped(.deconfigured): "the peer is not configured any more"
-        case .stopped(.reconfigured): "the peer's settings changed here"
+        case .stopped(.shutdown): "shut down by this node"
+        case .stopped(.restart): "lbd is restarting"
+        case .stopped(.deconfigured): "the peer is no longer configured"
+        case .stopped(.reconfigured): "the peer's settings changed on this node"
         }
     }
 }

@@ -57,7 +57,7 @@ struct Refusals {
     /// what it will allow.
     private static let grace = Duration.seconds(6)
     /// What to do about a permission that is missing.
-    private static let mend = "give lbd its permissions with `lbd enroll`"
+    private static let mend = "grant lbd its RBAC permissions with `lbd enroll`"
 
     /// Where to do it: `lbd enroll` goes by the lbd.yaml of the node that it runs on.
     private let place: String

@@ -21,7 +21,7 @@ struct ServerReachability {
         tellAt = nil
         guard isTold else { return }
         isTold = false
-        turn.record(.notice, .serverReachable, "the API server is back")
+        turn.record(.notice, .serverReachable, "the API server is reachable again")
     }
 
     mutating func act(in turn: inout Turn) {
@@ -30,12 +30,12 @@ struct ServerReachability {
         isTold = true
         turn.record(
             .warning, .serverUnreachable,
-            "no API server: \(reason); addresses that are announced stay announced")
+            "the API server is unreachable: \(reason); current addresses stay announced")
     }
 
     /// What the status line says about it; `isWaiting` while lists are on their way.
     func problem(isWaiting: Bool) -> String? {
-        if isTold { return "no API server: \(reason ?? "unknown")" }
+        if isTold { return "the API server is unreachable: \(reason ?? "unknown")" }
         return isWaiting ? "waiting for the API server" : nil
     }
 

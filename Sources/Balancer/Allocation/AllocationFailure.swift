@@ -39,8 +39,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         case .notInPool(let address, let pool):
             "\(address) is not in the pool \"\(pool)\""
         case .otherNetwork(let address, let hosts):
-            hosts.network.map { "\(address) is not in \($0), the network that \(hosts.interface) has now" }
-                ?? "\(address) is in no network that \(hosts.interface) has now"
+            hosts.network.map { "\(address) is not in \($0), the current network of \(hosts.interface)" }
+                ?? "\(address) is not in any current network of \(hosts.interface)"
         case .inUse(let address, let occupant):
             "\(address) is in use by \(occupant)"
         case .barred(let address, let obstacle):
@@ -50,29 +50,29 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         case .unproven:
             "lbd is checking whether another host uses the address, which takes some seconds"
         case .unleased(let pool, on: _, isUnanswered: false):
-            "the network's DHCP server is being asked for an address of the pool \"\(pool)\""
+            "waiting for a DHCP lease for the pool \"\(pool)\""
         case .unleased(let pool, on: let interface, isUnanswered: true):
             "no DHCP server offers an address for the pool \"\(pool)\"" + (interface.map { " on \($0)" } ?? "")
-                + ": see whether the router's DHCP server is on, and whether its range has a free address"
+                + ": check that the router's DHCP server is on and has a free address"
         case .unknownPool(let pool):
             "there is no pool \"\(pool)\""
         case .notForService(let pool):
-            "the pool \"\(pool)\" is for other Services: see the serviceAllocation of the IPAddressPool"
+            "the pool \"\(pool)\" is reserved for other Services: check the IPAddressPool's serviceAllocation"
         case .noPool(let families):
             "no pool with auto-assign has \(families.words) addresses"
         case .noNetwork(let pool, let hosts):
-            "the pool \"\(pool)\" follows the global IPv6 prefix of \(hosts.interface), and the node that leads has none "
-                + "there now: see whether the router advertises one"
+            "the pool \"\(pool)\" follows the global IPv6 prefix of \(hosts.interface), but the leader has no such "
+                + "prefix: check that the router advertises one"
         case .outOfReach(let addresses, let pool):
-            "no node has an address in the network of \(addresses), of the pool \"\(pool)\", so no node could answer: "
-                + "correct the pool, or see `interfaces.include` in lbd.yaml"
+            "no node has an address in the network of \(addresses) (pool \"\(pool)\"), so no node could announce it: "
+                + "correct the pool, or check `interfaces.include` in lbd.yaml"
         case .exhausted(let pool?, let families):
             "no free \(families.words) address in the pool \"\(pool)\""
         case .exhausted(nil, let families):
             "no free \(families.words) address in any pool with auto-assign"
         case .answeredByOne(let station):
-            "the host \(station) answers for every address that is free, as a router with proxy ARP does: switch that off "
-                + "there, or set `addresses: {probe: false}` in lbd.yaml"
+            "the host \(station) answers ARP for every free address, probably by proxy ARP: disable proxy ARP on that "
+                + "host, or set `addresses: {probe: false}` in lbd.yaml"
         case .duplicate(let address, of: let elder):
             "\(address) belongs to \"\(elder)\", which had it first"
         case .foreignStatus:
@@ -98,7 +98,7 @@ struct Occupant: Hashable, CustomStringConvertible {
         let waitsFor = finalizers.map { "\"\($0)\"" }.joined(separator: ", ")
         return
             "\(name), which is being deleted and waits for \(finalizers.count == 1 ? "its finalizer" : "its finalizers") "
-            + "\(waitsFor): start the controller in charge or, if it is gone for good, run: kubectl -n "
+            + "\(waitsFor): start the responsible controller or, if it is gone for good, run: kubectl -n "
             + "\(service.namespace) patch service \(service.name) --type merge -p '{\"metadata\":{\"finalizers\":null}}'"
     }
 }

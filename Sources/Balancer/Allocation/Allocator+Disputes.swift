@@ -37,15 +37,15 @@ extension Allocator {
         }.joined(separator: ", ")
         let culprit =
             addresses.contains { if case .node = book.obstacles[$0] { true } else { false } }
-            ? "these are nodes' own addresses, as k3s ServiceLB writes them. Switch it off (`disable: [servicelb]` in "
-                + "/etc/rancher/k3s/config.yaml of each server, then restart k3s)"
-            : "another load balancer controller runs here (k3s ServiceLB, MetalLB, a cloud's). Stop it"
-        let deed = written.isEmpty ? "empties" : "puts \(written) back into"
+            ? "these are node addresses, so it is probably k3s ServiceLB. Disable it on every k3s server with "
+                + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again"
+            : "another load balancer controller is running (k3s ServiceLB, MetalLB or a cloud provider's). Stop it"
+        let deed = written.isEmpty ? "clears" : "puts \(written) back into"
         return
-            "another controller \(deed) the status of \"\(service.metadata.key)\": \(culprit), or keep "
-            + "the two apart with a spec.loadBalancerClass that lbd.yaml names as kubernetes.loadBalancerClass. lbd "
-            + "leaves this Service alone meanwhile; some minutes after the other controller is gone the Service has "
-            + "its address again"
+            "another controller \(deed) the status of \"\(service.metadata.key)\": \(culprit), or separate the two: "
+            + "set the same class in the Service's spec.loadBalancerClass and in kubernetes.loadBalancerClass in "
+            + "lbd.yaml. Until then lbd leaves this Service alone; it gets its address back a few minutes after the "
+            + "other controller is gone"
     }
 
     /// Reports why `service` gets another address than the one that it has.

@@ -141,7 +141,7 @@ extension Allocator {
         turn.record(
             .warning, .slowWrite,
             "the API server takes longer than \(Self.slowness.components.seconds) s to write the status of \"\(key)\": an "
-                + "admission webhook may be slow or gone (kubectl get "
+                + "admission webhook may be slow or unreachable (kubectl get "
                 + "mutatingwebhookconfigurations,validatingwebhookconfigurations)", service: key)
     }
 }

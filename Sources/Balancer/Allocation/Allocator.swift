@@ -316,7 +316,7 @@ struct Allocator {
     var problems: [String] {
         var problems: [String] = []
         if leadership.role == .yielding, let controller = metalLB.controller {
-            problems.append("MetalLB's controller keeps giving the addresses (pod \(controller))")
+            problems.append("MetalLB's controller still assigns the addresses (pod \(controller))")
         }
         if let shortage { problems.append(shortage) }
         let leftAlone = assignments.disputes.leftAloneCount

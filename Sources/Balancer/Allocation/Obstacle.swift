@@ -30,13 +30,13 @@ enum Obstacle: Hashable, CustomStringConvertible {
     /// What it is, in words that complete "it is …".
     var description: String {
         switch self {
-        case .node(let name): "the node \"\(name)\"'s own address"
+        case .node(let name): "the address of node \"\(name)\""
         case .leftover(let leftover, on: let name):
-            "configured on the node \"\(name)\" in addition to its own address (`\(leftover.removal)` removes it there)"
-        case .host(let name): "an address of the hosts themselves, by hostAddresses in lbd.yaml of the node \"\(name)\""
+            "configured as an extra address on node \"\(name)\" (remove it there with `\(leftover.removal)`)"
+        case .host(let name): "listed under hostAddresses in lbd.yaml on node \"\(name)\""
         case .gateway: "the default gateway's address"
         case .external(let key): "in the externalIPs of the Service \"\(key)\""
-        case .network(let prefix): "the address of the network \(prefix) itself"
+        case .network(let prefix): "the network address of \(prefix)"
         case .broadcast(let prefix): "the broadcast address of \(prefix)"
         }
     }

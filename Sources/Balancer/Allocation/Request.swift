@@ -18,8 +18,8 @@ enum RequestError: Error, Hashable, CustomStringConvertible {
         case .tooManyAddresses(let text):
             "the annotation loadBalancerIPs names more than one address per family: \"\(text)\""
         case .wrongFamily(let text, let families):
-            "\"\(text)\" holds no \(families.map(\.rawValue).joined(separator: " or ")) address: see the Service's "
-                + "spec.ipFamilies"
+            "\"\(text)\" contains no \(families.map(\.rawValue).joined(separator: " or ")) address: check "
+                + "the Service's spec.ipFamilies"
         }
     }
 }
@@ -57,9 +57,9 @@ struct Request: Hashable {
         var description: String {
             switch self {
             case .anyAddress(let text):
-                "\(text) asks for no address in particular: it gets one of a pool"
+                "\(text) is not a specific address: the Service gets one from a pool"
             case .inNoPool(let text, let annotation):
-                "the annotation \(annotation) asks for \(text), which is in no pool: it gets another address"
+                "the annotation \(annotation) asks for \(text), which is in no pool: the Service gets another address"
             case .misspelt(let annotation):
                 "the annotation \(annotation.written) is not known: did you mean metallb.io/\(annotation.meant)?"
             }

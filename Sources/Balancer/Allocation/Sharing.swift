@@ -64,11 +64,11 @@ struct Sharing: Hashable {
             case .keyMissing(mine: let key, theirs: _, misspelt: nil):
                 "to share it, that Service needs the annotation metallb.io/allow-shared-ip: \(key) too"
             case .otherKey(mine: let mine, theirs: let theirs):
-                "the annotation allow-shared-ip is \"\(mine)\" here and \"\(theirs)\" there"
+                "the annotation allow-shared-ip is \"\(mine)\" on this Service but \"\(theirs)\" on that one"
             case .port(let port):
-                "both have the port \(port.number)/\(port.transportProtocol.rawValue)"
+                "both use port \(port.number)/\(port.transportProtocol.rawValue)"
             case .otherBackend:
-                "with externalTrafficPolicy Local both need that policy and the same selector"
+                "if one has externalTrafficPolicy Local, both need that policy and the same selector"
             }
         }
     }

@@ -111,8 +111,9 @@ struct DHCPLeases {
                 isInNodesName = true
                 turn.record(
                     .notice, .leasedInNodesName,
-                    "the DHCP server answers only in this node's own name: a switch or access point drops requests that name "
-                        + "another Ethernet address, so the router may list Services under this node")
+                    "the DHCP server answers only requests with this node's own MAC address: a switch or access point "
+                        + "drops those with another MAC address, so the router may list Services under this node"
+                )
             }
             let address = IPAddress.v4(granted)
             let isNew = entry.address != address

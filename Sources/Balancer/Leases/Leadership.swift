@@ -140,7 +140,7 @@ struct Leadership {
         if isYielding, holdsLease {
             // Writes that were decided before the controller was seen, as after a freeze, must not leave any more.
             if isLeader, outbox.statusCount > 0 {
-                turn.emit(.dropConnections(reason: "MetalLB's controller gives Services their addresses"))
+                turn.emit(.dropConnections(reason: "MetalLB's controller assigns addresses to Services"))
             }
             role = .yielding
         } else if role == .yielding {
@@ -276,7 +276,7 @@ struct Leadership {
         renewedAt = sentAt
         hasSlowWrites = false
         role = settling.map { Role.settling(until: turn.now.advanced(by: $0)) } ?? .listing(since: turn.now)
-        turn.record(.notice, .leadershipGained, "this node is now the leader: it gives Services their addresses")
+        turn.record(.notice, .leadershipGained, "this node is now the leader: it assigns addresses to Services")
     }
 
     /// When `act` or `enforceDeadline` has something to do.

@@ -108,12 +108,13 @@ struct Names {
 
     /// Why names are missing. These are no problems: the Services work without.
     var notes: [String] {
-        if case .unavailable(let reason) = responder { return ["this node publishes no names in .local: \(reason)"] }
-        if hasTooManyServices { return ["no names in .local: there are more than \(NameTable.limit) Services"] }
+        if case .unavailable(let reason) = responder { return ["this node publishes no .local names: \(reason)"] }
+        if hasTooManyServices { return ["no .local names: there are more than \(NameTable.limit) Services"] }
         var notes = taken.isEmpty ? [] : [Self.text(taken: taken.sorted())]
         if table.addresses.count == NameTable.limit { notes.append("only \(NameTable.limit) names are published") }
         if ingresses == .forbidden {
-            notes.append("Ingresses have no names in .local: let lbd read them, with `sudo lbd enroll`")
+            notes.append(
+                "Ingresses have no .local names, because lbd has no permission to read them: run `sudo lbd enroll`")
         }
         return notes
     }

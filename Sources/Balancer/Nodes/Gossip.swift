@@ -173,8 +173,8 @@ struct Gossip {
         members[name]?.stretch = factor
         let text =
             factor > 1
-            ? "answers slowly, or its link loses packets: it is given \(factor) times the usual time"
-            : "answers in the usual time again"
+            ? "answers slowly, or its link loses packets: its timeout is now \(factor) times the usual one"
+            : "answers at normal speed again"
         turn.record(.notice, .memberStretched, "gossip: member \"\(name)\" \(text)", node: name)
     }
 
@@ -183,15 +183,16 @@ struct Gossip {
         impostor = address
         turn.record(
             .error, .nameTaken,
-            "gossip: the member at \(address) goes by this node's name \"\(nodeName)\" too: set `node` in lbd.yaml there or "
-                + "here", node: nodeName)
+            "gossip: the member at \(address) has the same name as this node, \"\(nodeName)\": set `node` in lbd.yaml "
+                + "on one of the two",
+            node: nodeName)
     }
 
     private mutating func tell(starvedFor duration: Duration, in turn: inout Turn) {
         guard starvedUntil <= turn.now else { return }
         starvedUntil = turn.now.advanced(by: Self.starvedPause)
         let milliseconds = duration.nanoseconds / 1_000_000
-        turn.record(.notice, .starved, "gossip: this daemon was stopped or starved for \(milliseconds) ms")
+        turn.record(.notice, .starved, "gossip: this daemon was paused or starved of CPU for \(milliseconds) ms")
     }
 
     // MARK: The beats
@@ -209,15 +210,15 @@ struct Gossip {
             let milliseconds = silence.nanoseconds / 1_000_000
             turn.record(
                 .warning, .nodeSilent,
-                "node \"\(name)\" is not heard any more: it answered for addresses, and no node has heard it for "
-                    + "\(milliseconds) ms",
+                "node \"\(name)\" is unreachable: it was announcing addresses, and no node has received its "
+                    + "heartbeat for \(milliseconds) ms",
                 node: name)
             if members[name]?.isForgotten == true { retire(name) }
         case .heard(let name):
             if strangers[name] != nil { strangers[name] = turn.now.advanced(by: Self.strangerTime) }
             guard members[name]?.isSilent == true else { return }
             members[name]?.isSilent = false
-            turn.record(.notice, .nodeHeard, "node \"\(name)\" is heard again", node: name)
+            turn.record(.notice, .nodeHeard, "node \"\(name)\" is reachable again", node: name)
         case .answering(let name, let isAnswering):
             // The last beat of a node that leaves may come after its farewell.
             if members[name]?.member.status != .left || !isAnswering { members[name]?.isAnswering = isAnswering }

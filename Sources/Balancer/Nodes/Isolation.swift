@@ -187,13 +187,13 @@ struct Isolation {
     }
 
     /// The problem for the status line; nil if there is none.
-    var problem: String? { isCutOff ? "cut off: \(silence), so this node answers for nothing" : nil }
+    var problem: String? { isCutOff ? "isolated: \(silence), so this node announces nothing" : nil }
 
     /// The reason why this node takes itself for cut off.
     var silence: String {
-        guard !gateways.isEmpty else { return "no other node is heard, and no interface is up" }
+        guard !gateways.isEmpty else { return "no other node is reachable, and no interface is up" }
         let names = gateways.map(\.address.description).joined(separator: ", ")
-        return "no other node is heard, and the gateway \(names) does not answer"
+        return "no other node is reachable, and the gateway \(names) does not answer"
     }
 
     // MARK: What is due

@@ -19,19 +19,20 @@ extension Nodes {
         let unheard = unheard.sorted()
         if toldUnheard == Presence.everybody {
             problems.append(
-                "nothing of the other nodes arrives at this node's \(port), although \(Self.list(unheard)) "
-                    + "\(unheard.count == 1 ? "is" : "are") alive: see this node's firewall")
+                "no packets from other nodes arrive on \(port), although \(Self.list(unheard)) "
+                    + "\(unheard.count == 1 ? "is" : "are") alive: check this node's firewall")
         } else if !unheard.isEmpty {
             problems.append(
-                "nothing of \(Self.list(unheard)) arrives at this node's \(port), although \(unheard.count == 1 ? "it is" : "they are") "
-                    + "alive: see the firewalls of both")
+                "no packets from \(Self.list(unheard)) arrive on \(port), although "
+                    + "\(unheard.count == 1 ? "it is" : "they are") alive: check the firewall on both sides"
+            )
         }
         for (name, presence) in gossip.presences.sorted(by: { $0.key < $1.key })
         where !presence.hears(ownName) {
             problems.append(
                 presence.unheard == Presence.everybody
-                    ? "nothing of the other nodes arrives at the \(port) of \"\(name)\": see the firewall there"
-                    : "nothing of this node arrives at the \(port) of \"\(name)\": see the firewalls of both")
+                    ? "no packets from other nodes reach \"\(name)\" on \(port): check that node's firewall"
+                    : "no packets from this node reach \"\(name)\" on \(port): check the firewall on both nodes")
         }
         return problems
     }
@@ -46,8 +47,9 @@ extension Nodes {
         for name in live.unheard.subtracting(before.unheard).sorted() {
             turn.record(
                 .warning, .nodeSilent,
-                "node \"\(name)\" is alive, and nothing of it arrives at this node's UDP port \(gossip.port): see the firewalls of "
-                    + "both", node: name)
+                "node \"\(name)\" is alive, but no packets from it arrive on UDP port \(gossip.port): check the "
+                    + "firewall on both nodes",
+                node: name)
         }
     }
 }

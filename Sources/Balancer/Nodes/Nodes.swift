@@ -63,8 +63,9 @@ struct Nodes {
         if new.isExclusionIgnored, !election.isExclusionIgnored {
             turn.record(
                 .notice, .exclusionIgnored,
-                "every node that could answer has the label node.kubernetes.io/exclude-from-external-load-balancers: "
-                    + "it is ignored")
+                "every eligible node has the label node.kubernetes.io/exclude-from-external-load-balancers, so lbd "
+                    + "ignores the label"
+            )
         }
         if new != election { turn.markAll() }
         election = new
@@ -116,7 +117,7 @@ struct Nodes {
             turn.record(
                 // At a boot, kube-proxy is yet to start.
                 before == nil ? .notice : .warning, .proxySilent,
-                "kube-proxy does not answer on this node, or is not healthy: lbd prefers nodes with a healthy one",
+                "kube-proxy is unhealthy or not responding on this node: lbd prefers nodes with a healthy one",
                 node: ownName)
         } else if before == .silent {
             turn.record(.notice, .proxyHealthy, "kube-proxy is healthy on this node", node: ownName)
@@ -129,8 +130,9 @@ struct Nodes {
     /// That kube-proxy is silent on this node and healthy on another; nil if that is not so.
     var dataPathProblem: String? {
         guard dataPath.kubeProxy == .silent, hasKubeProxy else { return nil }
-        return "kube-proxy does not answer on this node, or is not healthy, so lbd prefers other nodes: see whether "
-            + "k3s, or the pod of kube-proxy, runs"
+        return
+            "kube-proxy is unhealthy or not responding on this node, so lbd prefers other nodes: check that k3s or the "
+            + "kube-proxy pod is running"
     }
 
     func overview(of cluster: Cluster) -> [Overview.Member] {

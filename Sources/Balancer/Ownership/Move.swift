@@ -26,18 +26,18 @@ public struct Move: Hashable, Sendable {
         /// Nothing is known against the old owner: the new one comes first in the order, or both had taken the address.
         case order
 
-        /// What is wrong with the old owner, in words that complete "… instead of it, which".
+        /// What is wrong with the old owner, in words that follow its name.
         fileprivate var words: String {
             switch self {
-            case .new, .unneeded: "has not got it"
+            case .new, .unneeded: "no longer has it"
             case .stopped: "was stopped"
-            case .silent: "is not heard any more"
+            case .silent: "is unreachable"
             case .network: "has lost its network"
-            case .barred: "is not to answer, as its Node object says"
+            case .barred: "is excluded by its Node object"
             case .kubeProxy: "has no healthy kube-proxy"
-            case .endpoint: "has no endpoint for it any more"
-            case .check: "fails its check"
-            case .order: "comes later in the order"
+            case .endpoint: "no longer has an endpoint for it"
+            case .check: "fails its health check"
+            case .order: "ranks lower in the election"
             }
         }
     }
@@ -62,9 +62,10 @@ public struct Move: Hashable, Sendable {
 
     /// The move in words.
     public var description: String {
-        guard let to else { return "no node answers for \(subject) any more: no Service has it" }
-        let answers = "\"\(to)\" answers for \(subject)"
-        return from.map { "\(answers) instead of \"\($0)\", which \(reason.words)" } ?? answers
+        guard let to else { return "stopped announcing \(subject): no Service uses it" }
+        guard let from else { return "\"\(to)\" announces \(subject)" }
+        let verb = [.new, .unneeded, .stopped, .order].contains(reason) ? "moved" : "failed over"
+        return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(reason.words)"
     }
 
     private var subject: String {

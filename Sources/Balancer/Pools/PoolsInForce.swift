@@ -233,8 +233,8 @@ struct PoolsInForce {
             orphans = Self.orphans(of: services ?? [], reserved, from: current, to: new)
             if let orphan = orphans.first, !mayOrphan(candidate, at: now) {
                 blocker = orphan.service
-                let problem = "\(orphan.address) of the Service \"\(orphan.service)\" would be in no pool any more"
-                return refuse(orphansDue == nil ? problem : problem + ", so they come into force a minute later")
+                let problem = "\(orphan.address) of the Service \"\(orphan.service)\" would no longer be in any pool"
+                return refuse(orphansDue == nil ? problem : problem + ", so the change is delayed by a minute")
             }
             // When MetalLB's definitions are deleted, the L2Advertisements may go before the pools.
             if case .resources = candidate.source, orphans.isEmpty,
@@ -242,8 +242,9 @@ struct PoolsInForce {
             {
                 blocker = muted.service
                 return refuse(
-                    "\(muted.address) of the Service \"\(muted.service)\" would have no L2Advertisement any more, so they come "
-                        + "into force a minute later")
+                    "\(muted.address) of the Service \"\(muted.service)\" would no longer have an L2Advertisement, so "
+                        + "the change is delayed by a minute"
+                )
             }
         }
         let isNew = written != candidate.pools
@@ -317,9 +318,9 @@ struct PoolsInForce {
         }
         let map = configMap.map { ResourceReference(kind: .configMap, metadata: $0) }
         for mistake in mistakes.takeUntold() { warn(mistake.object ?? map, mistake.problem) }
-        if let resourcesProblem { warn(mistaken.take(), "The pools stay as they were: \(resourcesProblem)") }
+        if let resourcesProblem { warn(mistaken.take(), "Keeping the previous pools: \(resourcesProblem)") }
         guard let refusal, !hasResources, let configMap, configMap != toldConfigMap else { return }
         toldConfigMap = configMap
-        warn(map, "The pools stay as they were: \(refusal)")
+        warn(map, "Keeping the previous pools: \(refusal)")
     }
 }

@@ -23,7 +23,7 @@ struct UnadvertisedPools {
             dueAt[name] = nil
             told.insert(name)
             guard let object = objects[name] else { continue }
-            let message = "No node answers for its addresses: no L2Advertisement or BGPAdvertisement is for this pool"
+            let message = "No L2Advertisement or BGPAdvertisement selects this pool, so its addresses are not announced"
             turn.tell(
                 EventRecord(
                     kind: .ipAddressPool, object: object, level: .warning, reason: "NotAdvertised", message: message))
@@ -33,6 +33,6 @@ struct UnadvertisedPools {
     var nextDeadline: Instant? { dueAt.values.min() }
 
     var problems: [String] {
-        told.sorted().map { "no L2Advertisement is for the pool \"\($0)\": no node answers for its addresses" }
+        told.sorted().map { "no L2Advertisement selects the pool \"\($0)\", so its addresses are not announced" }
     }
 }

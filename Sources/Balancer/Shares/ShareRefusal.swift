@@ -18,18 +18,19 @@ enum ShareRefusal: Error, Hashable, CustomStringConvertible {
 
     private var reason: String {
         switch self {
-        case .unknownValue(let value): "its value is \"\(value.prefix(40))\", and has to be \"\(Shares.value)\""
-        case .notAsked(by: let key): "\"\(key)\" has the same address, and lacks the annotation"
-        case .notOnLink: "the address is not answered for by ARP or neighbour discovery in the nodes' own network"
+        case .unknownValue(let value): "its value is \"\(value.prefix(40))\", but must be \"\(Shares.value)\""
+        case .notAsked(by: let key): "\"\(key)\" has the same address but lacks the annotation"
+        case .notOnLink: "the address is not announced by ARP or NDP on the nodes' own network"
         case .borne: "a host has the address on one of its interfaces"
         case .placement(on: let node):
-            "the kernel of \"\(node)\" would answer too: remove `placement` from its lbd.yaml"
-        case .ipvs(on: let node): "kube-proxy on \"\(node)\" is in IPVS mode without strictARP: see `lbd doctor` there"
-        case .speaker(on: let node): "a speaker of MetalLB's runs on \"\(node)\""
-        case .olderRelease(on: let node): "lbd on \"\(node)\" does not know of it: that takes 0.3 or newer"
+            "the kernel of \"\(node)\" would also answer ARP for it: remove `placement` from its lbd.yaml"
+        case .ipvs(on: let node): "kube-proxy on \"\(node)\" is in IPVS mode without strictARP: run `lbd doctor` there"
+        case .speaker(on: let node): "a MetalLB speaker is running on \"\(node)\""
+        case .olderRelease(on: let node): "lbd on \"\(node)\" is too old for it: upgrade to 0.3 or newer"
         case .tooFewCarriers:
-            "it takes two nodes with a cable, a healthy kube-proxy and, with externalTrafficPolicy: Local, a ready pod"
-        case .claimed(by: let station): "the host at \(station) keeps telling the clients that it has the address"
+            "it needs at least two wired nodes with a healthy kube-proxy and, with externalTrafficPolicy: "
+                + "Local, a ready pod"
+        case .claimed(by: let station): "the host at \(station) keeps announcing the address to clients"
         }
     }
 }

@@ -52,7 +52,7 @@ struct Answer: Hashable, Sendable {
     var problem: String {
         let message = StatusAnswer(body)?.message ?? ""
         let status = self.status ?? 0
-        return message.isEmpty ? "the API server answers with HTTP status \(status)" : String(message.prefix(512))
+        return message.isEmpty ? "the API server returned HTTP status \(status)" : String(message.prefix(512))
     }
 
     /// The outcome of the write that this answers.

@@ -241,7 +241,7 @@ public struct Client: Sendable {
 
     private mutating func checkTime(at now: Instant, using rng: inout PRNG) {
         if let probe, probe.sentAt.advanced(by: Limit.probe) <= now {
-            drop(reason: "the connection to the API server is silent", isDeliberate: false, at: now, using: &rng)
+            drop(reason: "the connection to the API server timed out", isDeliberate: false, at: now, using: &rng)
         }
         giveUpWrites(at: now)
         checkReflectors(at: now, using: &rng)

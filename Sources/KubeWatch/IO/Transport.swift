@@ -46,7 +46,7 @@ final class Transport {
     init(
         loop: Loop, credentials: Credentials, onEvent: @escaping (Client.Event) -> Void
     ) throws(ConnectionError) {
-        guard Self.isPrepared else { throw .library(action: "start", reason: "it does not say why") }
+        guard Self.isPrepared else { throw .library(action: "start", reason: "reason unknown") }
         self.loop = loop
         self.onEvent = onEvent
         self.credentials = credentials

@@ -167,12 +167,12 @@ public final class PlacementTransport {
         let name = Message.deviceName
         switch problem {
         case .noDevice(code: EOPNOTSUPP):
-            return "this kernel has no interfaces of the kind dummy, so lbd cannot create \(name): see whether "
-                + "`modprobe dummy` helps, or set placement to interface in lbd.yaml; addresses are answered for all "
-                + "the same"
+            return
+                "this kernel does not support dummy interfaces, so lbd cannot create \(name): try `modprobe dummy`, or "
+                + "set placement to interface in lbd.yaml; addresses are still announced"
         case .noDevice(let code):
             return
-                "\(Errno(code, "make the interface \(name)"))\(Self.advice(code)); addresses are answered for all the same"
+                "\(Errno(code, "create the interface \(name)"))\(Self.advice(code)); addresses are still announced"
         case .foreignDevice:
             return "there is an interface \(name) that lbd did not create: rename or remove it, or set placement to "
                 + "interface in lbd.yaml"
@@ -180,7 +180,7 @@ public final class PlacementTransport {
             return "\(interface) already has \(address), which lbd did not put there: remove it"
         case .refused(let address, on: let interface, let code):
             return
-                "\(Errno(code, "put \(address) on \(interface)"))\(Self.advice(code)); it is answered for all the same"
+                "\(Errno(code, "put \(address) on \(interface)"))\(Self.advice(code)); it is still announced"
         }
     }
 

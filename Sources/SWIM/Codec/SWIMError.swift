@@ -39,9 +39,9 @@ public enum SWIMError: Error, Hashable, Sendable, CustomStringConvertible {
         case .unknownMessage(let type):
             "the message type \(type) is unknown, or not allowed there"
         case .wrongChecksum:
-            "the checksum is wrong: the packet was damaged on its way"
+            "the checksum is wrong: the packet was corrupted in transit"
         case .malformedCompression:
-            "the compressed bytes are damaged"
+            "the compressed data is corrupt"
         case .tooLarge(let limitBytes):
             "the message is larger than \(limitBytes) bytes"
         case .tooManyMessages(let limit):
@@ -49,7 +49,7 @@ public enum SWIMError: Error, Hashable, Sendable, CustomStringConvertible {
         case .notEncrypted:
             "the sender does not encrypt; give all nodes the same gossip secret"
         case .isEncrypted:
-            "the sender encrypts and this node has no gossip secret; give all nodes the same"
+            "the sender encrypts and this node has no gossip secret; give all nodes the same secret"
         case .notDecryptable:
             "no key decrypts it; give all nodes the same gossip secret"
         case .notEncryptable(let reason):

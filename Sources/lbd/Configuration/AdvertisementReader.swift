@@ -45,7 +45,7 @@ extension PoolsReader {
         let blocks = ranges.filter { $0.family == family }.map { (range: $0, length: $0.shortestPrefix) }
         if let longest = blocks.max(by: { $0.length < $1.length }), length < longest.length {
             diagnostics.error(
-                "\(key) \(length) would announce more than \(longest.range), whose largest block has the length "
+                "\(key) \(length) would announce more than \(longest.range), whose largest block has the prefix length "
                     + "\(longest.length): use \(longest.length) to \(family.bitWidth)",
                 at: section[key]?.location ?? section.location)
         }
@@ -67,7 +67,7 @@ extension PoolsReader {
         }
         if max(standard.count, large.count) > BGP.Path.maximumCommunities {
             diagnostics.error(
-                "an advertisement has at most \(BGP.Path.maximumCommunities) communities of each kind",
+                "an advertisement can have at most \(BGP.Path.maximumCommunities) communities of each kind",
                 at: section["communities"]?.location ?? section.location)
         }
         advertisement.communities = standard.sorted()

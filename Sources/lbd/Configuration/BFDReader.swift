@@ -29,7 +29,7 @@ extension PoolsReader {
         guard let name = nameNode.text("name", &diagnostics) else { return }
         if profiles.updateValue(profile, forKey: name) != nil {
             diagnostics.error(
-                "another BFD profile has the name \(quoted(name)) already: each needs a name of its own",
+                "another BFD profile is already named \(quoted(name)): names must be unique",
                 at: nameNode.location)
         }
     }
@@ -54,7 +54,7 @@ extension PoolsReader {
         _ = section.integer("echo-interval", in: bounds, &diagnostics)
         if section.boolean("echo-mode", &diagnostics) == true {
             diagnostics.warn(
-                "echo-mode is ignored, since lbd does not have it: BFD watches the path with control packets alone",
+                "echo-mode is ignored, since lbd does not support it: BFD uses only control packets",
                 at: section.location(of: "echo-mode"))
         }
         return profile

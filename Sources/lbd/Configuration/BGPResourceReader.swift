@@ -10,7 +10,7 @@ extension PoolsReader {
         let isSet = { (key: String) in spec[key].map { $0.content != .sequence([]) } ?? false }
         guard let key = keys.first(where: isSet) else { return false }
         diagnostics.warn(
-            "the \(object.objectKind) \(quoted(object.objectName ?? "")) is left out: lbd does not support \(key)",
+            "the \(object.objectKind) \(quoted(object.objectName ?? "")) is ignored: lbd does not support \(key)",
             at: spec.location(of: key))
         return true
     }
@@ -137,7 +137,7 @@ extension PoolsReader {
                 }
                 guard reader.communities[name] == nil, reader.largeCommunities[name] == nil else {
                     reader.diagnostics.error(
-                        "another community has the name \(quoted(name)) already: each needs a name of its own",
+                        "another community is already named \(quoted(name)): names must be unique",
                         at: section.location)
                     continue
                 }

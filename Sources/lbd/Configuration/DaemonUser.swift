@@ -15,7 +15,8 @@ enum DaemonUser {
     /// the file is missing.
     static func objection(toReading path: String, as name: String = name) -> String? {
         guard isRefused(path, to: name) else { return nil }
-        return "the daemon, which runs as the user \(name), may not read it: run chown root:\(name) \(path) and "
+        return
+            "the daemon runs as the user \(name) and has no permission to read it: run chown root:\(name) \(path) and "
             + "chmod 640 \(path)"
     }
 

@@ -39,7 +39,7 @@ struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
         let omitted = sorted.count - Self.maximumDiagnostics
         diagnostics =
             sorted.prefix(Self.maximumDiagnostics)
-            + [Diagnostic(file: file, location: nil, message: "\(omitted) more mistakes are not shown")]
+            + [Diagnostic(file: file, location: nil, message: "\(omitted) more errors are not shown")]
     }
 
     /// The same mistakes, each as `place` gives it.

@@ -40,7 +40,8 @@ enum HostAddressReader {
         let addresses = nodes.compactMap { address($0, &known, &diagnostics) }
         if Set(addresses.map(\.family)).count < addresses.count {
             diagnostics.error(
-                "address must be one address, or one of IPv4 and one of IPv6: give each further one an entry of its own",
+                "address must be one address, or one IPv4 and one IPv6 address: put each further address in "
+                    + "its own entry",
                 at: value.location)
         }
         guard !addresses.isEmpty else { return nil }
@@ -53,7 +54,7 @@ enum HostAddressReader {
         guard let text = node.text("address", &diagnostics) else { return nil }
         guard let address = IPAddress(text), !address.isLoopback, !address.isMulticast, address.rawValue != 0 else {
             let hint = Prefix(text).map { ": write \($0.address)" } ?? ""
-            diagnostics.error("address must be an IP address of the LAN, not \(quoted(text))\(hint)", at: node.location)
+            diagnostics.error("address must be an IP address on the LAN, not \(quoted(text))\(hint)", at: node.location)
             return nil
         }
         guard known.insert(address).inserted else {

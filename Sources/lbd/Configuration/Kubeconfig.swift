@@ -106,7 +106,7 @@ struct Kubeconfig {
         for (key, instead) in [
             ("exec", "a token, a tokenFile or a client certificate"),
             ("auth-provider", "a token, a tokenFile or a client certificate"),
-            ("username", "a token or a client certificate; servers dropped passwords in 1.19"),
+            ("username", "a token or a client certificate; Kubernetes removed password authentication in 1.19"),
         ] where user[key] != nil {
             diagnostics.error("\(key) is not supported: use \(instead)", at: user.location(of: key))
         }

@@ -24,7 +24,7 @@ extension PoolsReader {
         guard let configMap = configMaps.first(where: { $0["data"]?["config"]?.string != nil }) ?? configMaps.first
         else {
             diagnostics.error(
-                "there are no pools in this Kubernetes object of the kind \(quoted(first.objectKind)): they are in a "
+                "there are no pools in this Kubernetes object of kind \(quoted(first.objectKind)): define them in a "
                     + "ConfigMap, or in an IPAddressPool with an L2Advertisement", at: first.location)
             return Pools()
         }

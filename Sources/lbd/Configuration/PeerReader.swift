@@ -103,8 +103,9 @@ extension PoolsReader {
         guard let node = section["password"], let text = node.text("password", &diagnostics) else { return "" }
         if text.utf8.count > Way.longestKeyBytes {
             diagnostics.error(
-                "the password is longer than the \(Way.longestKeyBytes) bytes that TCP MD5 takes: shorten it, on the "
-                    + "router as well", at: node.location)
+                "the password is longer than the \(Way.longestKeyBytes) bytes that TCP MD5 allows: shorten it here and "
+                    + "on the router",
+                at: node.location)
         }
         return text
     }
@@ -169,7 +170,7 @@ extension PoolsReader {
         // Fractions of a second are ignored, as in MetalLB.
         let seconds = nanoseconds / 1_000_000_000
         guard nanoseconds == 0 || (3...65535).contains(seconds) else {
-            diagnostics.error("hold-time \(quoted(text)) is out of bounds: \(right)", at: node.location)
+            diagnostics.error("hold-time \(quoted(text)) is out of range: \(right)", at: node.location)
             return nil
         }
         return UInt16(seconds)

@@ -70,7 +70,8 @@ struct PoolsReader {
                 throw ConfigurationError(
                     file: file,
                     message:
-                        "this is a template: have the program fill it in that \(quoted(mark)) is for, such as Helm or Ansible"
+                        "this is a template (it contains \(quoted(mark))): render it first, for example with "
+                        + "Helm or Ansible"
                 )
             }
             throw error
@@ -165,7 +166,7 @@ struct PoolsReader {
     mutating func pools(in root: YAML.Node, _ documents: inout YAML.Documents) -> Pools {
         if documents.next(&diagnostics) != nil {
             diagnostics.warn(
-                "what follows is left out, as MetalLB leaves it out: only the text before this \"---\" counts",
+                "everything after this \"---\" is ignored, as it is by MetalLB",
                 at: documents.start)
         }
         let root = inline(root) ?? root
@@ -215,7 +216,7 @@ extension PoolsReader {
             pool.ranges.allSatisfy({ $0.count <= 2 && !pool.contains($0.first) && !pool.contains($0.last) })
         {
             diagnostics.error(
-                "the pool has no addresses left: avoid-buggy-ips leaves out those that end in .0 or .255",
+                "the pool has no addresses left: avoid-buggy-ips excludes those that end in .0 or .255",
                 at: section.location(of: "avoid-buggy-ips"))
         }
         return pool
@@ -230,7 +231,7 @@ extension PoolsReader {
         let location = section["name"]?.location ?? section.location
         if let first = names[name] {
             diagnostics.error(
-                "the pool at line \(first.line) has the name \(quoted(name)) already: each needs a name of its own",
+                "the pool at line \(first.line) is already named \(quoted(name)): names must be unique",
                 at: location)
         } else {
             names[name] = location
@@ -300,10 +301,11 @@ extension PoolsReader {
     ) {
         if announcement == .bgp {
             diagnostics.error(
-                "\"dhcp\" needs protocol layer2: a DHCP server gives addresses of the nodes' own network", at: location)
+                "\"dhcp\" needs protocol layer2: a DHCP server leases addresses on the nodes' own network", at: location
+            )
         } else if ranges.contains(where: { $0.family == .ipv4 }) {
             diagnostics.error(
-                "a pool has \"dhcp\" or IPv4 addresses of its own, not both: make a second pool", at: location)
+                "a pool can have \"dhcp\" or fixed IPv4 addresses, not both: create a second pool", at: location)
         }
     }
 
@@ -317,7 +319,7 @@ extension PoolsReader {
             !interface.dropLast().contains("*")
         else {
             diagnostics.error(
-                "\(quoted(place.text)) must end with the name of an interface, or the beginning of one and \"*\": "
+                "\(quoted(place.text)) must end with an interface name, or a name prefix followed by \"*\": "
                     + example, at: place.location)
             return nil
         }
@@ -329,8 +331,9 @@ extension PoolsReader {
         }
         guard let host = HostRange(place.range, of: interface) else {
             diagnostics.error(
-                "\(quoted(place.text)) must name the lower 64 bits of IPv6 addresses alone, since the upper ones are the "
-                    + "interface's: \(example)", at: place.location)
+                "\(quoted(place.text)) must give only the lower 64 bits of IPv6 addresses, since the upper 64 come "
+                    + "from the interface: \(example)",
+                at: place.location)
             return nil
         }
         return host
@@ -352,7 +355,7 @@ extension PoolsReader {
         guard first.family == last.family else {
             diagnostics.error(
                 "the range \(quoted(text)) goes from \(first.family.rawValue) to \(last.family.rawValue): both ends "
-                    + "must be of one family", at: location)
+                    + "must be in the same address family", at: location)
             return nil
         }
         guard let range = AddressRange(first, last) else {
@@ -367,8 +370,8 @@ extension PoolsReader {
         if let prefix = Prefix(text) { return prefix.range }
         let hint =
             switch (text.contains("/"), IPAddress(text)) {
-            case (false, .some(let address)): "for this one address write \(address)/\(address.family.bitWidth)"
-            case (true, _): "the part before the slash is an IP address, the one after it 0 to 32, or to 128 for IPv6"
+            case (false, .some(let address)): "for a single address write \(address)/\(address.family.bitWidth)"
+            case (true, _): "write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
             case (false, nil) where Spelling.nearest(to: text, among: ["dhcp"]) != nil: "did you mean dhcp?"
             case (false, nil): "write a CIDR such as 192.168.2.128/25, or a range such as 192.168.2.128-192.168.2.254"
             }
@@ -387,7 +390,7 @@ extension PoolsReader {
                     earlier.element.pool == later.element.pool ? "" : " of the pool \(quoted(earlier.element.pool))"
                 diagnostics.error(
                     "\(quoted(later.element.text)) overlaps \(quoted(earlier.element.text))\(pool) at line "
-                        + "\(earlier.element.location.line): each address may appear in one pool, once",
+                        + "\(earlier.element.location.line): each address may appear only once, in one pool",
                     at: later.element.location)
             }
             if widest.map({ $0.element.range.last < current.element.range.last }) ?? true { widest = current }

@@ -28,7 +28,7 @@ extension PoolsReader {
         if let first = others.first {
             let kinds = Set(others.map(\.objectKind)).sorted().joined(separator: ", ")
             let subject = others.count == 1 ? "an object" : "\(others.count) objects"
-            diagnostics.warn("\(subject) that lbd does not need: \(kinds)", at: first.location)
+            diagnostics.warn("ignoring \(subject) that lbd does not need: \(kinds)", at: first.location)
         }
         var resources = Dictionary(grouping: ours, by: \.objectKind)
         func take(_ kind: String) -> [YAML.Node] { resources.removeValue(forKey: kind) ?? [] }
@@ -63,7 +63,7 @@ extension PoolsReader {
 
     private mutating func warnOfSilence(_ pool: Pool, at location: YAML.Location) {
         diagnostics.warn(
-            "no L2Advertisement is for the pool \(quoted(pool.name)), so no node answers for it: add "
+            "no L2Advertisement selects the pool \(quoted(pool.name)), so its addresses are not announced: add "
                 + "{apiVersion: metallb.io/v1beta1, kind: L2Advertisement, metadata: {name: all}}", at: location)
     }
 

@@ -53,7 +53,7 @@ struct RightPools {
     }
 
     private static func fate(of part: String, isKept: Bool) -> String {
-        isKept ? "\(part) stays as it was" : "\(part) is left out"
+        isKept ? "\(part) keeps its previous settings" : "\(part) is ignored"
     }
 
     // MARK: Custom resources

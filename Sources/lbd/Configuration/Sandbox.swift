@@ -17,15 +17,15 @@ enum Sandbox {
     static func objection(toReading path: String) -> String? {
         let folder = hidden.keys.sorted().first { isInside(path, $0) }
         return folder.flatMap { folder in
-            hidden[folder].map { "lbd.service does not see \(folder) (\($0)): put the file into /etc/lbd" }
+            hidden[folder].map { "lbd.service cannot access \(folder) (\($0)): put the file into /etc/lbd" }
         }
     }
 
     /// Why the daemon cannot write to the folder `path`; nil if it can. The unit lets it write to `own`.
     static func objection(toWriting path: String, own: String) -> String? {
         guard !isInside(path, own) else { return nil }
-        return objection(toReading: path).map { _ in "lbd.service does not see \(path): leave it at \(own)" }
-            ?? "lbd.service may write into \(own) alone: see ReadWritePaths in systemd.exec(5)"
+        return objection(toReading: path).map { _ in "lbd.service cannot access \(path): leave it at \(own)" }
+            ?? "lbd.service can write only to \(own): see ReadWritePaths in systemd.exec(5)"
     }
 
     private static func isInside(_ path: String, _ folder: String) -> Bool {

@@ -35,7 +35,7 @@ final class APIServerFlaw {
 
     /// What is wrong; nil if nothing is.
     var text: String? {
-        if patience.isOver { return "it lives, but does not reach its etcd" }
+        if patience.isOver { return "it is running, but cannot reach etcd" }
         let end = client?.certificate.flatMap { Certificate.end(ofPEM: $0) }
         return end.map { $0 < WallClock.now } ?? false ? "its certificate has expired" : nil
     }

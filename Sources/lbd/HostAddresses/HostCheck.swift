@@ -72,7 +72,7 @@ final class HostCheck {
         askedAt = loop.now
         timer?.arm(at: loop.now.advanced(by: pace.limit))
         if let host = target.host, !isOwn(host) {
-            return conclude(CheckResult(.fails, reason: "\(host) is no address of this host"))
+            return conclude(CheckResult(.fails, reason: "\(host) is not an address of this host"))
         }
         switch target {
         case .kubernetes:
@@ -129,7 +129,7 @@ final class HostCheck {
         case (.http, .status(200..<400)):
             conclude(CheckResult(.passes))
         case (_, .status(let status)):
-            conclude(CheckResult(.starting, reason: "it answers with the status \(status)"))
+            conclude(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
         }
     }
 

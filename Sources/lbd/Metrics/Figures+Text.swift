@@ -28,30 +28,31 @@ extension Figures {
                 "metallb_allocator_\(part)_total", .untyped, help,
                 pools.map { ([("pool", $0.name)], parts($0.status).reduce(0.0) { $0 + Double($1) }) })
         }
-        add("addresses", "Addresses of the pool that Services can have.") {
+        add("addresses", "Usable addresses in the pool.") {
             [$0.assignedIPv4, $0.assignedIPv6, $0.availableIPv4, $0.availableIPv6]
         }
-        add("ipv4_addresses", "The same for IPv4.") { [$0.assignedIPv4, $0.availableIPv4] }
-        add("ipv6_addresses", "The same for IPv6.") { [$0.assignedIPv6, $0.availableIPv6] }
-        add("addresses_in_use", "Addresses of the pool that Services have.") { [$0.assignedIPv4, $0.assignedIPv6] }
-        add("ipv4_addresses_in_use", "The same for IPv4.") { [$0.assignedIPv4] }
-        add("ipv6_addresses_in_use", "The same for IPv6.") { [$0.assignedIPv6] }
+        add("ipv4_addresses", "Usable IPv4 addresses in the pool.") { [$0.assignedIPv4, $0.availableIPv4] }
+        add("ipv6_addresses", "Usable IPv6 addresses in the pool.") { [$0.assignedIPv6, $0.availableIPv6] }
+        add("addresses_in_use", "Addresses assigned to Services.") { [$0.assignedIPv4, $0.assignedIPv6] }
+        add("ipv4_addresses_in_use", "IPv4 addresses assigned to Services.") { [$0.assignedIPv4] }
+        add("ipv6_addresses_in_use", "IPv6 addresses assigned to Services.") { [$0.assignedIPv6] }
     }
 
     private func addCluster(to metrics: inout MetricsText) {
         guard status.cluster ?? true else { return }
         metrics.add(
-            "metallb_k8s_client_updates_total", .counter, "Changes of Kubernetes objects that were taken in.",
+            "metallb_k8s_client_updates_total", .counter, "Kubernetes object updates processed.",
             Double(counts.updates))
         metrics.add(
             "metallb_k8s_client_update_errors_total", .counter, "Writes that the API server refused or did not answer.",
             Double(counts.failedWrites))
         metrics.add(
-            "metallb_k8s_client_config_loaded_bool", .gauge, "1 if there are pools in force.", isConfigured ? 1 : 0)
+            "metallb_k8s_client_config_loaded_bool", .gauge, "1 if a pool configuration is loaded.",
+            isConfigured ? 1 : 0)
         metrics.add(
-            "metallb_k8s_client_config_stale_bool", .gauge, "1 if newer pools were refused, and the old ones stay.",
+            "metallb_k8s_client_config_stale_bool", .gauge, "1 if the latest pool configuration was rejected.",
             isStale ? 1 : 0)
-        metrics.add("lbd_api_write_duration_seconds", "How long the API server took for a write.", counts.writes)
+        metrics.add("lbd_api_write_duration_seconds", "Latency of writes to the API server.", counts.writes)
     }
 
     private func addAddresses(to metrics: inout MetricsText) {
@@ -78,9 +79,9 @@ extension Figures {
                 "metallb_layer2_\(part)", .untyped, help,
                 counted.map { ([("ip", $0.key.description)], Double(value($0.value))) })
         }
-        add("requests_received", "Questions of ARP and neighbour discovery for the address.") { $0.requests }
-        add("responses_sent", "Answers to them.") { $0.replies }
-        add("gratuitous_sent", "Announcements of the address.") { $0.gratuitous }
+        add("requests_received", "ARP and NDP requests received for the address.") { $0.requests }
+        add("responses_sent", "ARP and NDP replies sent for the address.") { $0.replies }
+        add("gratuitous_sent", "Gratuitous ARP and unsolicited NDP packets sent for the address.") { $0.gratuitous }
     }
 
     private func addShares(to metrics: inout MetricsText) {
@@ -89,7 +90,7 @@ extension Figures {
             carried[address.address] = address.carriers?.first { $0.node == status.node }?.clients
         }
         metrics.add(
-            "lbd_carried_clients", .gauge, "Clients of an address with lbd.io/share that this node carries.",
+            "lbd_carried_clients", .gauge, "Clients of an address with lbd.io/share that this node serves.",
             carried.sorted { $0.key < $1.key }.prefix(Self.addressLimit).map { ([("ip", $0.key)], Double($0.value)) })
     }
 
@@ -100,40 +101,42 @@ extension Figures {
                 status.peers.map { ([("peer", $0.place)], value($0)) })
         }
         add("session_up", .gauge, "1 if the BGP session is established.") { $0.state == "Established" ? 1 : 0 }
-        add("announced_prefixes_total", .untyped, "Routes that the router was told.") { Double($0.announced) }
-        add("pending_prefixes_total", .untyped, "Routes that the router is to be told.") { Double($0.wanted) }
+        add("announced_prefixes_total", .untyped, "Routes advertised to the BGP peer.") { Double($0.announced) }
+        add("pending_prefixes_total", .untyped, "Routes that should be advertised to the BGP peer.") {
+            Double($0.wanted)
+        }
         metrics.add(
             "metallb_bgp_updates_total", .counter, "UPDATE messages sent.",
             bgpUpdates.sorted { $0.key < $1.key }.map { ([("peer", $0.key.description)], Double($0.value)) })
         let watched = status.peers.filter { $0.bfd != nil }
         metrics.add(
-            "lbd_bfd_session_up", .gauge, "1 if both sides hear each other by BFD.",
+            "lbd_bfd_session_up", .gauge, "1 if the BFD session is up.",
             watched.map { ([("peer", $0.place)], $0.bfd == "Up" ? 1 : 0) })
     }
 
     private func addOwnership(to metrics: inout MetricsText) {
-        metrics.add("lbd_problems", .gauge, "What lbd status lists as a problem.", Double(status.problems.count))
+        metrics.add("lbd_problems", .gauge, "Problems that lbd status lists.", Double(status.problems.count))
         metrics.add(
-            "lbd_answered_addresses", .gauge, "Addresses that this node answers for by ARP or neighbour discovery.",
+            "lbd_answered_addresses", .gauge, "Addresses that this node announces by ARP or NDP.",
             Double(tallies.count))
         if status.leader == status.node {
             let addresses = status.services.flatMap(\.addresses)
             metrics.add(
-                "lbd_services", .gauge, "Services of type LoadBalancer that lbd serves; told by the leader alone.",
+                "lbd_services", .gauge, "Services of type LoadBalancer that lbd serves; reported only by the leader.",
                 Double(status.services.count))
             metrics.add(
-                "lbd_services_without_address", .gauge, "Those without an address; told by the leader alone.",
+                "lbd_services_without_address", .gauge, "Services without an address; reported only by the leader.",
                 Double(status.services.count { $0.addresses.isEmpty }))
             metrics.add(
                 "lbd_unanswered_addresses", .gauge,
-                "Addresses of Services that no node answers for; told by the leader alone.",
+                "Service addresses that no node announces; reported only by the leader.",
                 Double(addresses.count { $0.owner == nil && $0.advertisers.isEmpty }))
             metrics.add(
-                "lbd_contested_addresses", .gauge, "Addresses of pools that other hosts use; told by the leader alone.",
+                "lbd_contested_addresses", .gauge, "Pool addresses that other hosts use; reported only by the leader.",
                 Double(status.pools.reduce(0) { $0 + $1.conflicts.count }))
         }
         metrics.add(
-            "lbd_nodes_alive", .gauge, "Nodes whose lbd is alive, as this one sees it.",
+            "lbd_nodes_alive", .gauge, "Nodes whose lbd is alive, as seen from this node.",
             Double(status.members.count { $0.isAlive }))
         metrics.add(
             "lbd_takeovers_total", .counter, "Addresses that this node took over from another one, by reason.",
@@ -142,15 +145,16 @@ extension Figures {
             })
         metrics.add(
             "lbd_takeover_duration_seconds",
-            "How long no node had heard an owner when this one took its addresses over.", counts.silences)
+            "Time from the previous owner's last heartbeat to the failover to this node.", counts.silences)
         metrics.add(
-            "lbd_beats_missed_total", .counter, "How often two beats in a row of another node were missing.",
+            "lbd_beats_missed_total", .counter, "Times that two consecutive heartbeats from another node were missed.",
             Double(missedBeats))
         metrics.add(
             "lbd_address_conflicts_total", .counter,
-            "Frames of other hosts that gave an address of this node's as their own.", Double(conflicts))
+            "ARP and NDP packets in which another host claimed an address that this node announces.", Double(conflicts))
         metrics.add(
-            "lbd_host_address_check_passes", .gauge, "1 if this node's check for the address of hostAddresses passes.",
+            "lbd_host_address_check_passes", .gauge,
+            "1 if this node's health check for the hostAddresses entry passes.",
             (status.hostAddresses ?? []).flatMap { host in
                 host.checks.filter { $0.node == status.node }.map {
                     ([("ip", host.address.address)], $0.result == "passes" ? 1 : 0)
@@ -161,10 +165,10 @@ extension Figures {
     private func addProcess(to metrics: inout MetricsText) {
         metrics.add("lbd_build_info", .gauge, "The version, as a label.", [([("version", status.version)], 1)])
         metrics.add(
-            "lbd_dropped_total", .counter, "Packets, messages and objects that were dropped as not valid.",
+            "lbd_dropped_total", .counter, "Packets, messages and objects that were dropped as invalid.",
             dropped.sorted { $0.key < $1.key }.map { ([("protocol", $0.key)], Double($0.value)) })
         metrics.add(
-            "lbd_memory_anonymous_bytes", .gauge, "Memory of the process without its program and libraries.",
+            "lbd_memory_anonymous_bytes", .gauge, "Anonymous memory of the process, which excludes code and libraries.",
             Double(usage.anonymousBytes))
         metrics.add(
             "process_resident_memory_bytes", .gauge, "Resident memory size in bytes.", Double(usage.residentBytes))

@@ -23,10 +23,10 @@ struct FrontDoor {
         func words(isOne: Bool) -> String {
             switch self {
             case .notRunning:
-                isOne ? "does not run: none of its programs is ready" : "do not run: none of their programs is ready"
+                isOne ? "is down: it has no ready pods" : "are down: they have no ready pods"
             case .noAddress: "cannot be reached: \(isOne ? "it has" : "they have") no address"
-            case .unanswered: "cannot be reached: no node answers for \(isOne ? "it" : "them")"
-            case .slight: "can be reached, but not quite as asked for"
+            case .unanswered: "cannot be reached: no node announces \(isOne ? "its address" : "their addresses")"
+            case .slight: "can be reached, but with a warning"
             }
         }
     }
@@ -43,14 +43,14 @@ struct FrontDoor {
             let place = link.url.split(separator: "/").dropFirst().joined()
             return """
                 <li class="\(isUp ? "up" : "down")"><a href="\(link.url)"><b>Open \(link.title)</b> \
-                <span>\(isUp ? place : "does not work now")</span></a></li>
+                <span>\(isUp ? place : "currently down")</span></a></li>
                 """
         }
         let rest = Array(items.dropFirst(Self.fewLinks))
         let more: Markup =
             rest.isEmpty ? .none : "<details><summary>and \(rest.count) more</summary><ul>\(rest)</ul></details>"
         return
-            "<section id=\"open\"><h2>What is here</h2><ul>\(Array(items.prefix(Self.fewLinks)))</ul>\(more)</section>"
+            "<section id=\"open\"><h2>Web apps</h2><ul>\(Array(items.prefix(Self.fewLinks)))</ul>\(more)</section>"
     }
 
     /// The problems: what each means, then its cause. Alike ones are one line.

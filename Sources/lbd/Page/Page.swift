@@ -23,7 +23,7 @@ struct Page {
 
     /// The whole document.
     var html: String {
-        let title = troubles.isEmpty ? "All is well" : "\(Self.count(troubles.count, "thing")) to look at"
+        let title = troubles.isEmpty ? "All is well" : "\(Self.count(troubles.count, "problem"))"
         let page: Markup = """
             <!DOCTYPE html>
             <html lang="en">
@@ -37,8 +37,8 @@ struct Page {
             <style>\(PageAssets.style)</style>
             </head>
             <body>
-            <p id="lost" role="alert" hidden><strong>\(status.node) does not answer any more.</strong> You see how things
-            stood at <time id="seen"></time>. Another node may know more: \(links)</p>
+            <p id="lost" role="alert" hidden><strong>\(status.node) is unreachable.</strong> This page shows the state
+            at <time id="seen"></time>. Try another node: \(links)</p>
             <main id="main">
             <header><p>lbd \(status.version) on <strong>\(status.node)</strong>\(neighbours)</p></header>
             \(summary(title))\(FrontDoor(services: status.services).section)\(nodes)\
@@ -57,7 +57,7 @@ struct Page {
     /// What needs a person: first what people at home notice.
     private var troubles: [Markup] {
         let dead = known.filter { !$0.isAlive }.map {
-            "The node \($0.name) does not answer: it is off or cut off, or its lbd has stopped."
+            "Node \($0.name) is unreachable: it is powered off or disconnected, or its lbd has stopped."
         }
         // The leader also counts the Services that wait for an address.
         let others = status.problems.filter { $0 != shortage }
@@ -97,7 +97,7 @@ struct Page {
 
     private var links: [Markup] { pages.map { "<a href=\"\($0.url)\">\($0.node)</a> " } }
 
-    private var neighbours: Markup { pages.isEmpty ? .none : " · the same from <span>\(links)</span>" }
+    private var neighbours: Markup { pages.isEmpty ? .none : " · other nodes: <span>\(links)</span>" }
 
     /// The nodes, and whether they are heard. The gossip knows that before their Leases end.
     private var known: [(name: String, isAlive: Bool, problem: String?)] {
@@ -115,14 +115,14 @@ struct Page {
         let cards = known.map { node -> Markup in
             let state =
                 node.isAlive
-                ? (node.name == status.leader ? "alive, gives out the addresses" : "alive") : "does not answer"
+                ? (node.name == status.leader ? "alive, leader" : "alive") : "unreachable"
             return """
                 <li class="card \(node.isAlive ? "alive" : "dead")"><h3>\(node.name)</h3><p>\(state)</p>\
-                \(node.problem.map { "<p>Answers for nothing: \($0)</p>" } ?? .none)\(list(served[node.name] ?? []))</li>
+                \(node.problem.map { "<p>Cannot announce: \($0)</p>" } ?? .none)\(list(served[node.name] ?? []))</li>
                 """
         }
         return """
-            <section id="nodes"><h2>Which node answers for what</h2><ul class="cards">\(cards)</ul>\
+            <section id="nodes"><h2>Nodes and their addresses</h2><ul class="cards">\(cards)</ul>\
             \((status.notes ?? []).map { "<p class=\"note\">Note: \($0)</p>" as Markup })</section>
             """
     }
@@ -139,7 +139,7 @@ struct Page {
                 served[node, default: []].append((address.address, owner))
             }
         }
-        for host in status.hostAddresses ?? [] { add(host.address, "the hosts") }
+        for host in status.hostAddresses ?? [] { add(host.address, "host address") }
         for service in status.services {
             for address in service.addresses { add(address, "\(service.namespace)/\(service.name)") }
         }
@@ -147,7 +147,7 @@ struct Page {
     }
 
     private func list(_ served: [(address: String, owner: String)]) -> Markup {
-        guard !served.isEmpty else { return "<p>Answers for no address.</p>" }
+        guard !served.isEmpty else { return "<p>Announces no addresses.</p>" }
         let lines = served.prefix(500).map { "<li><b>\($0.address)</b> \($0.owner)</li>" as Markup }
         let few = 12
         guard lines.count > few else { return "<ul>\(lines)</ul>" }
@@ -170,9 +170,9 @@ struct Page {
                 """
         }
         return """
-            <section id="routers"><h2>Routers, as \(status.node) sees them</h2><div class="wide"><table>
-            <thead><tr><th scope="col">Router</th><th scope="col">BGP</th><th scope="col">BFD</th><th scope="col">Routes told</th>\
-            <th scope="col">Why not</th></tr></thead><tbody>\(rows)</tbody></table></div></section>
+            <section id="routers"><h2>BGP peers of \(status.node)</h2><div class="wide"><table>
+            <thead><tr><th scope="col">Router</th><th scope="col">BGP</th><th scope="col">BFD</th><th scope="col">Routes advertised</th>\
+            <th scope="col">Last error</th></tr></thead><tbody>\(rows)</tbody></table></div></section>
             """
     }
 
@@ -191,7 +191,7 @@ struct Page {
                 """
         }
         let list: Markup = lines.isEmpty ? "<p>Nothing.</p>" : "<ol>\(lines)</ol>"
-        return "<section id=\"past\"><h2>What happened in the last day</h2>\(list)</section>"
+        return "<section id=\"past\"><h2>Events in the last 24 hours</h2>\(list)</section>"
     }
 
     static func count(_ number: Int, _ noun: String) -> String {

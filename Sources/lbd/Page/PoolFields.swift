@@ -27,7 +27,7 @@ struct PoolFields {
             let free =
                 isLeased
                 ? "more from the router's DHCP server"
-                : pool.free < 1_000_000 ? "\(pool.free) free" : "more free than there are Services"
+                : pool.free < 1_000_000 ? "\(pool.free) free" : "over a million free"
             let ranges = isLeased ? "Leased" : pool.addresses.joined(separator: ", ")
             return """
                 <li class="pool"><h3>\(pool.name)</h3><p>\(ranges): \(pool.used) used, \(free)</p>\
@@ -35,9 +35,9 @@ struct PoolFields {
                 """
         }
         return """
-            <section id="pools"><h2>Which addresses are free</h2><ul class="pools">\(fields)</ul>\
-            <p class="legend"><span class="used">7</span> a Service has it <span class="free">7</span> free \
-            <span class="foreign">×</span> another host uses it <span class="reserved">–</span> reserved</p></section>
+            <section id="pools"><h2>Address pools</h2><ul class="pools">\(fields)</ul>\
+            <p class="legend"><span class="used">7</span> assigned to a Service <span class="free">7</span> free \
+            <span class="foreign">×</span> used by another host <span class="reserved">–</span> reserved</p></section>
             """
     }
 

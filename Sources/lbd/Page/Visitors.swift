@@ -27,7 +27,8 @@ struct Visitors {
         guard admits(request.client) else {
             return .refused(
                 403,
-                "lbd answers hosts in the networks of its node and of the pods. To answer others, set metrics.listen in lbd.yaml."
+                "lbd accepts requests only from the node's networks and the pod network. To allow others, set "
+                    + "metrics.listen in lbd.yaml."
             )
         }
         // A page elsewhere could have its own name lead here, and read along (DNS rebinding).
@@ -35,16 +36,16 @@ struct Visitors {
             let name = names.min() ?? "localhost"
             return .refused(
                 421,
-                "This is \(name), and it does not know the name in the request. Use its address, or its name \(name).")
+                "Unknown host name in the request. Use this node's IP address, or the name \(name).")
         }
         guard ["GET", "HEAD"].contains(request.method) else {
-            return .refused(405, "Nothing can be changed here: use GET.")
+            return .refused(405, "This page is read-only: use GET.")
         }
         switch request.path {
         case "/": return .page
         case "/metrics": return .metrics
         case "/status.json": return .status
-        default: return .refused(404, "There are / and /metrics and /status.json here.")
+        default: return .refused(404, "Not found. Try /, /metrics or /status.json.")
         }
     }
 

@@ -82,12 +82,15 @@ final class WebServer {
     private func open() {
         do throws(Errno) {
             server = try listen()
-            if trouble != nil { report.inform("the page and the metrics are at port \(settings.address.port) now") }
+            if trouble != nil {
+                report.inform("the web page and metrics are now served on port \(settings.address.port)")
+            }
             trouble = nil
             tellURL()
         } catch {
             let text =
-                "\(error): no page and no metrics; lbd tries again (metrics.listen in lbd.yaml can name another port)"
+                "\(error): the web page and metrics are unavailable; trying again (to use another port, set "
+                + "metrics.listen in lbd.yaml)"
             if text != trouble { report.warn(text, .webPortUnusable) }
             trouble = text
             timer?.arm(at: loop.now.advanced(by: Self.retryPeriod))

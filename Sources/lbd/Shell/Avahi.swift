@@ -64,10 +64,10 @@ final class Avahi {
             call("GetAPIVersion") { [unowned self] reply in
                 guard let error = reply.error else { return report(.available) }
                 guard error.hasSuffix(".NameHasNoOwner") else { return disconnect("Avahi does not answer: \(error)") }
-                report(.unavailable("Avahi does not run; `sudo apt install avahi-daemon` brings it"))
+                report(.unavailable("Avahi is not running; install it with `sudo apt install avahi-daemon`"))
             }
         } catch {
-            disconnect("\(error); `sudo apt install avahi-daemon` brings it, and Avahi")
+            disconnect("\(error); install D-Bus and Avahi with `sudo apt install avahi-daemon`")
         }
     }
 
@@ -138,7 +138,7 @@ final class Avahi {
         busy.remove(name)
         stale.insert(name)
         guard let error else { return work() }
-        error.hasSuffix(".CollisionError") ? giveWay(name) : disconnect("Avahi refuses them: \(error)")
+        error.hasSuffix(".CollisionError") ? giveWay(name) : disconnect("Avahi rejected them: \(error)")
     }
 
     private func stateChanged(_ signal: SystemBus.Message) {

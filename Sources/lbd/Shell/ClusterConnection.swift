@@ -66,7 +66,7 @@ final class ClusterConnection {
             }
         } catch {
             // No problem that lasts: the kubeconfig is read every `lookPeriod` in any case.
-            report.warn("\(error): a new kubeconfig is noticed up to a minute late")
+            report.warn("\(error): it may take up to a minute to detect a new kubeconfig")
         }
         look = try? loop.timer(slack: Self.lookSlack) { [unowned self] in read() }
         joiner = try? Joiner(loop: loop) { [unowned self] answer in
@@ -109,7 +109,7 @@ final class ClusterConnection {
             isAbsent = true
             return joiner.begin(after: .zero, anew: true)
         }
-        let advice = advice ?? "put there what `lbd enroll` prints where kubectl works"
+        let advice = advice ?? "run `lbd enroll` on a host where kubectl works, and save its output at this path"
         report.problem(.kubeconfig, "no kubeconfig at \(path): \(advice)")
     }
 

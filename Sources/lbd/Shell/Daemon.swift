@@ -95,7 +95,7 @@ final class Daemon {
             let gossip = try startGossip()
             self.gossip = gossip
             clients = ClientKeeper(network.announcer, gossip, kept: state.clients, loop: loop) { [unowned self] in
-                keep($0, at: state.clientsPath, "which clients use an address is")
+                keep($0, at: state.clientsPath, "the list of clients is")
             }
             peers = try Peers(
                 loop: loop, listenAt: configuration.bgpListen, report: report, isRestart: handover != nil,
@@ -158,7 +158,8 @@ final class Daemon {
         watchdog = try Watchdog(
             loop: loop, limit: limit, feed: ServiceManager.feedWatchdog,
             onChange: { [unowned self] stuck in
-                let text = "no progress in \(stuck.joined(separator: ", ")): systemd restarts lbd unless it goes on"
+                let text =
+                    "no progress in \(stuck.joined(separator: ", ")): systemd will restart lbd unless it recovers"
                 report.problem(.progress, stuck.isEmpty ? nil : text)
             })
     }
@@ -173,7 +174,7 @@ final class Daemon {
             report.problem(.statusSocket, nil)
         } catch {
             report.problem(
-                .statusSocket, "\(error); `lbd status` cannot reach the daemon: see the key `runtime` in lbd.yaml")
+                .statusSocket, "\(error); `lbd status` cannot reach the daemon: check `runtime` in lbd.yaml")
         }
     }
 
@@ -223,7 +224,7 @@ final class Daemon {
         try Gossip(
             configuration, number: number, kept: state.gossip, loop: loop, report: report,
             save: { [unowned self] contents in
-                keep(contents, at: state.gossipPath, "the gossip's members and secret are")
+                keep(contents, at: state.gossipPath, "the gossip members and secret are")
             },
             secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in handle(event) })
@@ -283,7 +284,7 @@ final class Daemon {
             report.problem(.settings, nil)
         } catch {
             let first = error.diagnostics.first?.description ?? "\(error)"
-            report.problem(.settings, "the previous settings stay in force: \(first)")
+            report.problem(.settings, "keeping the previous settings: \(first)")
         }
         openStatus()
         poolsFile?.read(again: true)
@@ -364,13 +365,13 @@ final class Daemon {
             if dhcp == nil {
                 let client = try DHCP.ClientTransport(loop: loop) { [unowned self] report in handle(.dhcp(report)) }
                 client.onProblem = { [report] error in
-                    report.problem(.dhcp, error.map { "\($0): no DHCP server can be asked for addresses" })
+                    report.problem(.dhcp, error.map { "\($0): cannot request DHCP leases" })
                 }
                 dhcp = client
             }
             dhcp?.handle(event)
         } catch {
-            report.problem(.dhcp, "\(error): no DHCP server can be asked for addresses")
+            report.problem(.dhcp, "\(error): cannot request DHCP leases")
         }
     }
 
@@ -382,12 +383,12 @@ final class Daemon {
         do {
             try runtime.leave(handover)
         } catch {
-            report.warn("\(error); after the restart, no address is answered for until the API server responds")
+            report.warn("\(error); after the restart, no address is announced until the API server responds")
         }
     }
 
     private func save(_ saved: Saved) {
-        keep(StateFolder.encode(saved), at: state.savedPath, "what is announced is")
+        keep(StateFolder.encode(saved), at: state.savedPath, "the list of announced addresses is")
     }
 
     /// Writes a file of the state folder. `subject` names the contents in the message about a failure.
@@ -395,7 +396,7 @@ final class Daemon {
         guard state.problem == nil else { return }
         files.write(path: path, contents: contents, mode: 0o600) { [unowned self] result in
             if case .failure(let error) = result {
-                report.problem(.state, "\(error); \(subject) lost at a restart")
+                report.problem(.state, "\(error); \(subject) lost on restart")
             } else {
                 report.problem(.state, nil)
             }

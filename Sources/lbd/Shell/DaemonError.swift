@@ -22,7 +22,8 @@ enum DaemonError: Error, CustomStringConvertible {
         case .system(let error):
             "\(error)"
         case .alreadyRunning(let path):
-            "another lbd uses the state folder \(path); stop it first, or give this one its own by the key `state`"
+            "another lbd uses the state directory \(path); stop it first, or set `state` in lbd.yaml to "
+                + "another directory"
         }
     }
 }

@@ -131,13 +131,13 @@ final class Gossip {
         guard settings.isEncrypted, let path = settings.secretFile else { return }
         do throws(Errno) {
             guard let file = SecretFile(try File.read(path, limit: SecretRotation.maximumLength)) else {
-                return report.problem(.gossipSecret, "\(path) is empty: write the gossip's secret into it")
+                return report.problem(.gossipSecret, "\(path) is empty: write the gossip secret into it")
             }
             otherForms = file.otherForms
             fileSecret = file.secret
             adopt(file.secret)
         } catch {
-            report.problem(.gossipSecret, "\(error): the previous gossip secret stays in force")
+            report.problem(.gossipSecret, "\(error): keeping the previous gossip secret")
         }
     }
 
@@ -151,7 +151,7 @@ final class Gossip {
         case .upserted(.secret(let secret)):
             guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
                 let problem =
-                    "the Secret \(secretName) has no key \"secretkey\": the previous gossip secret stays in force"
+                    "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
                 return report.problem(.gossipSecret, problem)
             }
             guard settings.isEncrypted else { return }
@@ -368,7 +368,7 @@ final class Gossip {
             let kind = families.count == 1 && families[0] == .ipv4 ? "IPv4 address" : "address"
             report.problem(
                 .gossipPort,
-                "no gossip: this host has no \(kind) that the other nodes can use; see the key `bind` in lbd.yaml")
+                "no gossip: this host has no \(kind) that the other nodes can use; check `bind` in lbd.yaml")
         }
     }
 
@@ -377,7 +377,8 @@ final class Gossip {
         guard let transport else { return }
         for host in unreadable.note(transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now) {
             report.inform(
-                "\(unreadableText(host)); that host is not a node of this cluster, and does no harm", .gossipUnreadable)
+                "\(unreadableText(host)); that host is not a node of this cluster, so this is harmless",
+                .gossipUnreadable)
         }
         report.problem(.gossipUnreadable, unreadable.member.map(unreadableText))
     }
@@ -385,8 +386,8 @@ final class Gossip {
     private func unreadableText(_ host: IPAddress) -> String {
         let reason =
             settings.isEncrypted
-            ? "it is not encrypted, or with another secret than here"
-            : "it is encrypted, and here `gossip.encrypted` is false"
+            ? "it is unencrypted, or encrypted with a different secret"
+            : "it is encrypted, but `gossip.encrypted` is false on this node"
         return "the gossip from \(host) cannot be read: \(reason)"
     }
 }

@@ -210,13 +210,13 @@ final class LocalNetwork {
 
     private func tellWhatPlacingMeans() {
         let warning =
-            "if lbd is killed or hangs, this node's kernel goes on answering ARP for its addresses for up to "
+            "if lbd is killed or hangs, this node's kernel keeps answering ARP for its addresses for up to "
             + "\(Placement.lifetimeSeconds) s, while their new owner answers too"
         switch mode {
         case .none where hostAddresses.isEmpty:
             break
         case _ where !PlacementTransport.isSupported:
-            report.problem(.placement, "placement needs Linux 5.18 or newer: nothing is placed")
+            report.problem(.placement, "placement needs Linux 5.18 or newer: no address is added to an interface")
         case .interface, .none:
             report.inform("\(warning): see placement in lbd.yaml(5)", .placedAnswers)
         case .dummy:
@@ -229,7 +229,7 @@ final class LocalNetwork {
         guard !errors.isEmpty else { return nil }
         return errors.sorted { $0.key < $1.key }.map { index, error in
             let name = interfaces?.first { $0.index == index }?.name ?? "interface \(index)"
-            return "cannot answer requests on \(name): \(error)"
+            return "cannot answer ARP or NDP requests on \(name): \(error)"
         }.joined(separator: "; ")
     }
 }

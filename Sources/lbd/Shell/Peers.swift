@@ -61,8 +61,8 @@ final class Peers {
         passwords = try PeerPasswords(
             loop: loop, read: readSecret, onChange: { [unowned self] in speak() },
             onMissing: { name in
-                let advice = "see that it exists, and run `lbd enroll` again"
-                let problem = name.map { "the Secret \"\($0)\" with a router's password cannot be read: \(advice)" }
+                let advice = "check that it exists, and run `lbd enroll` again"
+                let problem = name.map { "the Secret \"\($0)\" with a BGP password cannot be read: \(advice)" }
                 report.problem(.peerPassword, problem)
             })
     }

@@ -81,7 +81,8 @@ final class PoolsFile {
     private func putBack() {
         guard let mirrored else { return }
         report.warn(
-            "\(path) mirrors the \(mirrored.origin), where edits belong; the file has been restored", .poolsFilePutBack)
+            "\(path) mirrors the \(mirrored.origin), so make your edits there; the file has been restored",
+            .poolsFilePutBack)
         write(mirrored.bytes)
     }
 
@@ -171,7 +172,7 @@ final class PoolsFile {
             switch result {
             case .success: report.problem(.pools, watchProblem)
             case .failure(let error):
-                report.problem(.pools, "\(error): the cluster's pools are in force, but not mirrored")
+                report.problem(.pools, "\(error): the cluster's pools are active, but not mirrored to the file")
             }
         }
     }

@@ -44,7 +44,7 @@ final class StateFolder {
             if error.code == EWOULDBLOCK { throw .alreadyRunning(path: path) }
             lock = nil
             installationID = Self.hex((try? Random.seed()) ?? UInt64(getpid()))
-            problem = "\(error); all state is lost at a restart: see the key `state` in lbd.yaml"
+            problem = "\(error); all state is lost on restart: check `state` in lbd.yaml"
         }
         saved = Self.load("\(path)/saved.json")
         let bytes = try? System.File.read("\(path)/gossip.json", limit: 1 << 20)

@@ -77,7 +77,7 @@ extension YAML {
             guard length <= maximumLength else {
                 throw SyntaxError(
                     location: .start,
-                    message: "the text has \(length) bytes, but may have at most \(maximumLength)")
+                    message: "the text has \(length) bytes, but the limit is \(maximumLength)")
             }
             while true {
                 let event = try parser.next()

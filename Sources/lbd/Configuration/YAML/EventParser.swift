@@ -149,10 +149,10 @@ extension YAML {
                     "indent with spaces, never with tabs, and quote text that begins with @ or `"
                 ),
                 ("tab", "indent with spaces"),
-                ("mapping values are not allowed", "a line before may lack its colon or differ in its indentation"),
-                ("did not find expected '-' indicator", "all items of a list begin in the same column"),
-                ("did not find expected key", "all keys of a mapping begin in the same column"),
-                ("could not find expected ':'", "a key is followed by a colon and a space"),
+                ("mapping values are not allowed", "an earlier line may lack its colon or be indented differently"),
+                ("did not find expected '-' indicator", "all items of a list must begin in the same column"),
+                ("did not find expected key", "all keys of a mapping must begin in the same column"),
+                ("could not find expected ':'", "a key must be followed by a colon and a space"),
                 ("control characters are not allowed", "remove the character"),
                 ("UTF-8", "save the file as UTF-8"),
             ]
