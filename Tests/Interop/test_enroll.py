@@ -281,7 +281,7 @@ def test_the_rights_are_where_lbd_yaml_needs_them(lone: Lone, tmp_path: Path) ->
         lone.node.pools.unlink(missing_ok=True)
         mark = lone.start(kubernetes={**lone.node.settings["kubernetes"], **places})
         line = lone.node.wait_for_line("cannot read ConfigMaps: ", 25, mark)
-        assert line.endswith("; give lbd its permissions with `lbd enroll` on a node with the same lbd.yaml")
+        assert line.endswith("; grant lbd its RBAC permissions with `lbd enroll` on a node with the same lbd.yaml")
         admin = str(lone.control.kubeconfig_for("admin"))
         told = lone.control.enroll("--kubeconfig", admin, "--config", str(settings)).stderr
         assert "Role metallb/lbd: created" in told and "Role leases/lbd: created" in told
@@ -356,7 +356,7 @@ def test_a_missing_permission_is_told(lone: Lone, role: dict[str, Any], resource
     for problem in expected:
         line = lone.node.wait_for_line(problem, 25, mark)
         assert f'cannot {verb} resource "{resource}"' in line
-        assert line.endswith("; give lbd its permissions with `lbd enroll`")
+        assert line.endswith("; grant lbd its RBAC permissions with `lbd enroll`")
         if verb != "delete":
             lone.wait_for_status(line)
     if resource in ("pods", "events", "secrets"):

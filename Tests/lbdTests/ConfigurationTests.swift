@@ -51,12 +51,12 @@ import Wire
         ("192.168.2.10", "3:3: error: an item of hostAddresses must be like"),
         (
             "{address: 192.168.2.10/24}",
-            "3:13: error: address must be an IP address of the LAN, not \"192.168.2.10/24\": write 192.168.2.10"
+            "3:13: error: address must be an IP address on the LAN, not \"192.168.2.10/24\": write 192.168.2.10"
         ),
-        ("{address: 127.0.0.1}", "3:13: error: address must be an IP address of the LAN"),
+        ("{address: 127.0.0.1}", "3:13: error: address must be an IP address on the LAN"),
         ("{address: 192.168.2.10, check: kubernets}", "did you mean \"kubernetes\"?"),
         ("{address: 192.168.2.10, check: \"tcp://pihole:53\"}", "names are not resolved"),
-        ("{address: [192.168.2.10, 192.168.2.11]}", "address must be one address, or one of IPv4 and one of IPv6"),
+        ("{address: [192.168.2.10, 192.168.2.11]}", "address must be one address, or one IPv4 and one IPv6 address"),
         ("{adress: 192.168.2.10}", "did you mean \"address\"?"),
         ("{check: none}", "the host address has no address: add one such as 192.168.2.10"),
         ("{address: 192.168.2.9}", "192.168.2.9 is in hostAddresses twice: remove one"),

@@ -21,11 +21,14 @@ import Testing
 
     /// The words are libcurl's and OpenSSL's.
     @Test(arguments: [
-        ("SSL certificate problem: unable to get local issuer certificate", "run lbd enroll anew"),
-        ("SSL certificate problem: self-signed certificate in certificate chain", "run lbd enroll anew"),
+        ("SSL certificate problem: unable to get local issuer certificate", "run lbd enroll again"),
+        ("SSL certificate problem: self-signed certificate in certificate chain", "run lbd enroll again"),
         ("SSL certificate problem: certificate is not yet valid", "clock is behind"),
-        ("Could not resolve host: raspberrypi.local", "write the server's address into the kubeconfig"),
-        ("Failed to connect to 127.0.0.1 port 6443: Couldn't connect to server", "this host itself"),
+        ("Could not resolve host: raspberrypi.local", "in the kubeconfig to the server's IP address"),
+        (
+            "Failed to connect to 127.0.0.1 port 6443: Couldn't connect to server",
+            "No API server is listening on this host"
+        ),
         ("Failed to connect to 192.168.2.11 port 6443: Couldn't connect to server", "Check that it is running"),
     ]) func whatHelpsAgainstAFailureIsSaid(reason: String, advice: String) {
         let way = ClusterCheck.Way.unreachable(server: "https://a", reason: reason)
