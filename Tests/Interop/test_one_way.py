@@ -49,7 +49,7 @@ def test_a_deaf_node_without_an_address_is_named(cluster: Cluster) -> None:
     with cluster.sniffer.move(settle=5, returns=True):
         with without_gossip(deaf.host):
             for node in cluster.nodes.values():
-                port = "this node's UDP port 7946" if node is deaf else f'UDP port 7946 of "{deaf.name}"'
+                port = "arrive on UDP port 7946" if node is deaf else f'reach "{deaf.name}" on UDP port 7946'
                 eventually(f"{node.name} names it", lambda: port in " ".join(node.status()["problems"]))
             _watch(cluster, [address], 3)
         eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()))

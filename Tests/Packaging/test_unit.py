@@ -52,7 +52,7 @@ def test_what_it_hides_is_told(booted: Booted, package: Package, tmp_path: Path)
     booted.run("dpkg", "--install", f"/mnt/{package.path.name}")
     assert "warning" not in booted.run("lbd", "check")
     booted.run("bash", "-euc", "mkdir /home/pi; echo '{}' >/home/pi/kubeconfig; ln -s /home/pi/kubeconfig /etc/lbd")
-    told = "lbd.service does not see /home (ProtectHome): put the file into /etc/lbd"
+    told = "lbd.service cannot access /home (ProtectHome): put the file into /etc/lbd"
     warning = f"/etc/lbd/lbd.yaml: warning: kubernetes.kubeconfig: {told}"
     assert warning in booted.run("lbd", "check", check=False)
     booted.run("bash", "-euc", "echo 'kubernetes: {kubeconfig: /home/pi/kubeconfig}' >/etc/lbd/lbd.yaml")
