@@ -1,21 +1,36 @@
-"""README's commands, as a newcomer runs them: on a small Debian 12 or 13 that has had `apt install sudo git make`."""
+"""README's commands, as a newcomer runs them: as an ordinary user on a bare Debian 12 or 13 with sudo, git and make."""
 
 from __future__ import annotations
 
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from debian import REPOSITORY, SUITES, debian_root, run
+from debian import REPOSITORY, SUITES, debian_root, run, version
+from lab.fixtures import running
+from lab.kube import KubeControlPlane
 
 _TIMEOUT_SECONDS = 3600
 """For one command; a build takes minutes."""
+
+_USER_PATH = "/usr/local/bin:/usr/bin:/bin"
+"""Debian's PATH for users other than root."""
+
+_SUDO_WITH_PATH = 'sudo env PATH="$PATH"'
+
+_ADD_USER = """
+useradd --create-home pi
+echo 'pi ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/pi
+chown --recursive pi: /srv/lbd
+"""
 
 _AT_BOOT = "find /etc/systemd /etc/rc2.d -type l ! -name 'K*' | sort"
 """Shows what starts at boot: links of systemd's, and of init scripts."""
@@ -26,7 +41,7 @@ _KEEP_NETWORK = 'cd "$1/etc/apt/apt.conf.d"; test ! -e 99mmdebstrap || cp 99mmde
 _ENTER = r"""
 mount --types overlay overlay --options "lowerdir=$base,upperdir=$disk/upper,workdir=$disk/work" "$disk/root"
 exec systemd-nspawn --quiet --register=no --keep-unit --as-pid2 --console=pipe --capability=all --hostname=localhost \
-  --directory="$disk/root" --bind="$disk/lbd:/root/lbd" --chdir=/root/lbd "$@"
+  --directory="$disk/root" --bind="$disk/lbd:/srv/lbd" --chdir=/srv/lbd "$@"
 """
 
 
@@ -40,6 +55,15 @@ class Newcomer:
         for part in ("upper", "work", "root"):
             (disk / part).mkdir()
         run("git", "clone", "--quiet", REPOSITORY, disk / "lbd")
+        self.run(_ADD_USER)
+
+    def enter(self, command: str, *options: str, check: bool = True, path: str = _USER_PATH) -> str:
+        """Like `run`, but as the user. Prints how long it took, which is where README's times come from."""
+        started = time.monotonic()
+        as_user = ["runuser", "--user=pi", "--", "env", f"PATH={path}", "bash", "-euc", command]
+        output = self.run(shlex.join(as_user), *options, check=check)
+        print(f"{self.suite}: {time.monotonic() - started:.0f} s for {command}")
+        return output
 
     def run(self, command: str, *options: str, check: bool = True) -> str:
         """What a command of the shell prints; `options` are systemd-nspawn's."""
@@ -70,44 +94,60 @@ def newcomer(suite: str) -> Iterator[Newcomer]:
         yield Newcomer(suite, base, Path(disk))
 
 
-@pytest.fixture(scope="module")
-def commands() -> dict[str, str]:
-    """README's commands, by the target of make."""
-    found = re.findall(r"^```\n(sudo make (\S+))\n```$", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
-    assert [target for _, target in found] == ["install", "demo", "check"], found
-    return {target: command for command, target in found}
+def _readme_commands() -> list[str]:
+    """The make and sudo commands in README's code blocks, without their comments."""
+    blocks = re.findall(r"^```\n(.*?)^```$", (REPOSITORY / "README.md").read_text(), re.MULTILINE | re.DOTALL)
+    return re.findall(r"^((?:sudo|make) [^#\n]*?) *(?:#.*)?$", "".join(blocks), re.MULTILINE)
 
 
-def _try(newcomer: Newcomer, commands: dict[str, str], *options: str) -> None:
-    """The demo runs to its end. Of what `make check` installs first nothing starts, and then it can build."""
-    assert "Every step held" in newcomer.run(commands["demo"], *options)
-    before = newcomer.run(_AT_BOOT)
-    newcomer.run(commands["check"].replace("check", "packages-check"), *options)
-    assert newcomer.run(_AT_BOOT) == before
-    newcomer.run(commands["check"].replace("check", "build"), *options)
+def _enroll(newcomer: Newcomer, command: str, tmp_path: Path) -> None:
+    """Against a real API server, with the admin's kubeconfig where k3s keeps it."""
+    with running(lambda namespace: KubeControlPlane(namespace, tmp_path / "control", is_enrolled=False)) as control:
+        output = newcomer.enter(
+            command, f"--network-namespace-path=/run/netns/{control.namespace.name}",
+            f"--bind-ro={control.kubeconfig_for('admin')}:/etc/rancher/k3s/k3s.yaml",
+        )
+        assert "kubectl expose" in output and "token:" not in output
+        assert "dhcp" in control.kubectl("get", "configmaps,ipaddresspools", "-n", "metallb-system", "-o", "yaml")
 
 
-@pytest.mark.parametrize("suite", ["trixie"], indirect=True)
-def test_they_work_on_debian_13(newcomer: Newcomer, commands: dict[str, str]) -> None:
-    _try(newcomer, commands)
-
-
-@pytest.mark.parametrize("suite", ["bookworm"], indirect=True)
-def test_they_ask_for_swift_on_debian_12(newcomer: Newcomer, commands: dict[str, str]) -> None:
-    """With the toolchain that this machine has on its PATH they work."""
-    for target in ("demo", "check"):
-        assert "https://www.swift.org/install/linux/" in newcomer.run(commands[target], check=False)
-
+def _toolchain() -> Path:
     swift = shutil.which("swift")
     assert swift, "no swift on the PATH: get the toolchain for Debian 12 from https://www.swift.org/install/linux/"
-    toolchain = Path(swift).resolve().parents[1]
-    _try(
-        newcomer, {target: command.replace("sudo", 'sudo env PATH="$PATH"') for target, command in commands.items()},
-        f"--bind-ro={toolchain}:/opt/swift", "--setenv=PATH=/usr/sbin:/usr/bin:/opt/swift/bin",
-    )
+    return Path(swift).resolve().parents[1]
 
 
 @pytest.mark.parametrize("suite", SUITES, indirect=True)
-def test_the_package_is_installed(newcomer: Newcomer, commands: dict[str, str]) -> None:
-    newcomer.run(commands["install"])
+def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) -> None:
+    demo, install, enroll, install_packages, check_quick, check, _ = _readme_commands()
+
+    for command in (demo, install, check):
+        refusal = newcomer.enter(command.removeprefix("sudo "), check=False)
+        assert refusal.startswith(f"This needs root. Run: {command}\n")
+
+    assert "The demo succeeded" in newcomer.enter(demo)
+
+    assert enroll in newcomer.enter(install)
     assert newcomer.run("systemctl is-enabled lbd").splitlines()[0] == "enabled"
+    _enroll(newcomer, enroll, tmp_path)
+
+    sudo, options, path = "sudo", [], _USER_PATH
+    if newcomer.suite == "bookworm":
+        # Debian 12 has no Swift. The command says where to get it; this machine's toolchain stands for that download.
+        advice = newcomer.enter(install_packages, check=False)
+        assert "https://www.swift.org/install/linux/" in advice and _SUDO_WITH_PATH in advice
+        sudo, options, path = _SUDO_WITH_PATH, [f"--bind-ro={_toolchain()}:/opt/swift"], f"{path}:/opt/swift/bin"
+    newcomer.enter(install_packages.replace("sudo", sudo), *options, path=path)
+    assert "runs are the same in two processes" in newcomer.enter(check_quick, *options, path=path)
+
+    # The release check has just run the whole check. What is new on a bare system is the packages that it installs:
+    # they exist, and none of their services starts.
+    before = newcomer.run(_AT_BOOT)
+    newcomer.enter(check.replace("sudo", sudo).replace("check", "packages-check lint"), *options, path=path)
+    assert newcomer.run(_AT_BOOT) == before
+
+
+@pytest.mark.parametrize("suite", ["trixie"], indirect=True)
+def test_the_package_for_a_pi_is_built_on_a_pc(newcomer: Newcomer) -> None:
+    newcomer.enter(_readme_commands()[-1])
+    assert newcomer.enter(f"dpkg-deb --field dist/lbd_{version()}_arm64.deb Architecture").splitlines()[0] == "arm64"
