@@ -49,7 +49,7 @@ def test_an_owner_whose_kubernetes_has_died_is_replaced(cluster: Cluster, proxie
         heir = cluster.node_with(packet.sender_mac)
         assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
     _wait_for_health(cluster, {owner.name: "silent", heir.name: "healthy"})
-    assert any("kube-proxy does not answer" in problem for problem in owner.status()["problems"])
+    assert any("kube-proxy is unhealthy or not responding" in problem for problem in owner.status()["problems"])
     proxies.start(owner.name)
     _wait_for_health(cluster, {owner.name: "healthy"})
     time.sleep(3)

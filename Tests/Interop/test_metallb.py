@@ -17,7 +17,7 @@ from lab.waiting import eventually
 
 PODS = "/api/v1/namespaces/metallb-system/pods"
 ROLE = "/apis/rbac.authorization.k8s.io/v1/namespaces/metallb-system/roles/lbd"
-YIELDED = r"MetalLB's controller runs \(pod metallb-system/controller-65db86ddc6-x7k2p\) and keeps giving addresses"
+YIELDED = r"MetalLB's controller is running \(pod metallb-system/controller-65db86ddc6-x7k2p\) and still assigns"
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def test_a_controller_keeps_the_allocating_until_it_ends(lone: Lone, controller:
     mark = lone.start()
     lone.service("web")
     lone.node.wait_for_line(YIELDED, since=mark)
-    lone.wait_for_status("MetalLB's controller keeps giving the addresses (pod metallb-system/controller-")
+    lone.wait_for_status("MetalLB's controller still assigns the addresses (pod metallb-system/controller-")
     # What it gives is taken as it is.
     status = {"status": {"loadBalancer": {"ingress": [{"ip": "192.168.2.200"}]}}}
     lone.service("theirs")
@@ -55,7 +55,7 @@ def test_a_controller_keeps_the_allocating_until_it_ends(lone: Lone, controller:
     assert lone.control.ingress("web") == []
 
     end(lone, controller)
-    lone.node.wait_for_line("MetalLB's controller is gone: lbd gives Services their addresses", since=mark)
+    lone.node.wait_for_line("MetalLB's controller is gone: lbd now assigns addresses to Services", since=mark)
     assert lone.control.address("web") == "192.168.2.128"
     assert lone.control.ingress("theirs") == ["192.168.2.200"]
     lone.wait_for_status("MetalLB", is_there=False)
@@ -103,7 +103,7 @@ def test_custom_resources_are_the_pools_while_they_are_there(single: LbdNode) ->
     assert single.control.address("web") == "192.168.2.128"
 
     single.control.kubectl("apply", "-f", "-", stdin=HOME)
-    single.wait_for_line("pools in force: home; the ConfigMap metallb-system/config does not count beside them")
+    single.wait_for_line("active pools: home; the ConfigMap metallb-system/config is ignored")
     eventually("the mirror", lambda: "mirrors the IPAddressPools" in single.pools.read_text())
     checked = subprocess.run([lbd_binary(), "check", single.pools], stdout=subprocess.PIPE, text=True, check=False)
     assert checked.stdout == f"{single.pools}: ok: 1 pool, 73 addresses\n"
@@ -123,12 +123,12 @@ def test_custom_resources_are_the_pools_while_they_are_there(single: LbdNode) ->
         'IPAddressPool metallb-system/home: warning: unknown key "priority" in the spec of an IPAddressPool is ignored'
     )
     single.control.api("PATCH", path, {"spec": {"addresses": ["192.168.2.9-192.168.2.1"]}})
-    single.wait_for_line("write 192.168.2.1-192.168.2.9: it stays as it was")
+    single.wait_for_line("write 192.168.2.1-192.168.2.9: it keeps its previous settings")
     assert [pool["name"] for pool in single.status()["pools"]] == ["home"]
 
     mark = single.process.mark()
     single.control.delete(path)
-    single.wait_for_line("pools in force: address-pool-1", since=mark)
+    single.wait_for_line("active pools: address-pool-1", since=mark)
     assert single.control.ingress("web") == ["192.168.2.128"]
 
 
@@ -189,7 +189,7 @@ def test_pools_and_advertisements_choose_by_labels(single: LbdNode) -> None:
     single.settings.update(UNPROBED)
     single.write_settings()
     single.start()
-    single.wait_for_line("pools in force: everybody, team")
+    single.wait_for_line("active pools: everybody, team")
     for namespace, expected in {"shop": "192.168.2.140", "default": "192.168.2.128"}.items():
         single.control.apply(objects.service("web", namespace), objects.endpoints("web", [single.name], namespace))
         assert single.control.address("web", namespace) == expected
@@ -218,7 +218,7 @@ def test_a_cluster_enrolled_by_an_older_release_lacks_a_permission(lone: Lone) -
         lone.service("web")
         lone.control.address("web")
         line = lone.node.wait_for_line("cannot read IPAddressPools: ", 25, mark)
-        assert line.endswith("; give lbd its permissions with `lbd enroll`")
+        assert line.endswith("; grant lbd its RBAC permissions with `lbd enroll`")
         lone.wait_for_status("cannot read IPAddressPools: ")
     finally:
         lone.control.enroll("--kubeconfig", str(lone.control.kubeconfig_for("admin")))
