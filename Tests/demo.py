@@ -144,7 +144,10 @@ class Demo(Scope):
         else:
             say("that each run lbd and a web server pod. Kubernetes is a stand-in (KUBE=real runs the real one).")
         self.lan = self._open.enter_context(Lan())
-        self.router = self._open.enter_context(Dnsmasq(self.lan, self.directory, "192.168.2.100", "192.168.2.199"))
+        self.router = Dnsmasq(self.lan, self.directory, "192.168.2.100", "192.168.2.199")
+        # A ping before each offer blocks dnsmasq for 3 s, and lbd doctor may then miss its reply.
+        self.router.options = ("--no-ping",)
+        self._open.enter_context(self.router)
         plane = KubeControlPlane if self.is_real else StandInControlPlane
         self.control: ControlPlane = plane(self.lan.control, self.directory / "control")
         self._open.callback(self.control.close)

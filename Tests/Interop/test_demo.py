@@ -69,7 +69,7 @@ def test_the_commands_that_hold_prints_work(tmp_path: Path) -> None:
         report = subprocess.check_output(f"{commands[0]} --json", shell=True, timeout=LIMIT_SECONDS)
         # The clock is this machine's, so a hint about it is true.
         findings = [each for each in json.loads(report)["findings"] if each["topic"] != "clock"]
-        assert {each["level"] for each in findings} == {"fine"}, findings
+        assert findings and [f"{each['topic']}: {each['what']}" for each in findings if each["level"] != "fine"] == []
 
         (port,) = re.findall(r"http://127\.0\.0\.1:(\d+)/", text)
         listening = subprocess.check_output(["ss", "-Hltn", f"sport = :{port}"], text=True)

@@ -67,6 +67,9 @@ class Server(Scope):
 class Dnsmasq(Server):
     """As most home routers have it, or as a node has it with Pi-hole. It is the LAN's DNS server too."""
 
+    options: tuple[str, ...] = ()
+    """More command-line options."""
+
     def __init__(self, lan: Lan, folder: Path, first: str, last: str, node: Host | None = None) -> None:
         super().__init__(lan, folder, first, last)
         self.node = node
@@ -78,7 +81,7 @@ class Dnsmasq(Server):
             "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--user=root",
             "--pid-file=", f"--interface={interface}", "--bind-interfaces", "--domain=home", "--expand-hosts",
             "--dhcp-authoritative", f"--dhcp-range={self.range[0]},{self.range[1]},255.255.255.0,1h", "--log-dhcp",
-            "--log-facility=-", f"--dhcp-leasefile={self.file}",
+            "--log-facility=-", f"--dhcp-leasefile={self.file}", *self.options,
         ]
         namespace = self.node.namespace if self.node else self.lan.switch
         return Process("dnsmasq", namespace, argv, self.folder / "dhcp.log")
