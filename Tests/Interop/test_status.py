@@ -250,7 +250,8 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
         heard = manager.wait_for("READY=1")
         assert any(line.startswith("STATUS=") for line in heard), "it was ready before it said how it stands"
         status = manager.wait_for_status(
-            f"^no kubeconfig at {kubeconfig}: put there what `lbd enroll` prints where kubectl works; "
+            f"^no kubeconfig at {kubeconfig}: run `lbd enroll` on a host where kubectl works, "
+            "and save its output at this path; "
             "waiting for the API server; no usable interface: plug in a cable, or check `interfaces` in lbd.yaml; "
             "no pools: create an IPAddressPool and an L2Advertisement, or run `lbd enroll --dhcp`; "
             "announcing no services yet"
@@ -261,7 +262,9 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
         kubeconfig.write_text("current-context: nowhere\n")
         manager.wait_for_status(f'^{kubeconfig}:1:1: error: there is no "nowhere" in contexts; ')
         kubeconfig.write_text(control.kubeconfig_for("lbd").read_text())
-        manager.wait_for_status("^(waiting for the API server|no API server: [^;]+); no usable interface")
+        manager.wait_for_status(
+            "^(waiting for the API server|the API server is unreachable: [^;]+); no usable interface"
+        )
         node.wait_for_line(f"^solved: {kubeconfig}:1:1: error: ")
         for interface in ("eth0", "mgmt0"):
             lan.set_link("gooseberry", True, interface)
@@ -270,7 +273,7 @@ def test_a_fresh_node_is_ready_and_says_what_is_missing(
 
         # A server that is away is no lack of progress.
         control.stop()
-        manager.wait_for_status("^no API server: ")
+        manager.wait_for_status("^the API server is unreachable: ")
         for _ in range(8):
             manager.wait_for("WATCHDOG=1", manager.mark())
         # A daemon that does not turn is.
@@ -289,7 +292,7 @@ def test_a_daemon_without_its_socket_says_so_and_works(nodes: dict[str, LbdNode]
     node.write_settings(runtime=str(node.config / "run"))
     with ServiceManager(node.process, tmp_path) as manager:
         node.start()
-        manager.wait_for_status("`lbd status` cannot reach the daemon: see the key `runtime` in lbd.yaml; ")
+        manager.wait_for_status("`lbd status` cannot reach the daemon: check `runtime` in lbd.yaml; ")
         manager.wait_for_status("; announcing no services yet; pool address-pool-1 0/128 used; 1 node alive$")
 
 
@@ -302,7 +305,7 @@ def test_a_daemon_that_cannot_start_says_why(nodes: dict[str, LbdNode], tmp_path
     wrong.write_text("nod: gooseberry\n")
     for config, status, errno, reason in (
         (wrong, 78, 22, f"{wrong}:1:1: error: "),
-        (node.config, 69, 16, "another lbd uses the state folder "),
+        (node.config, 69, 16, "another lbd uses the state directory "),
     ):
         argv = [str(lbd_binary()), "run", "--config", str(config)]
         process = Process("a second lbd", node.host.namespace, argv, tmp_path / "second.log")

@@ -102,8 +102,8 @@ import Wire
         #expect(
             findings[2].what
                 == "the pool \"home\" contains 192.168.2.1, which is the default gateway's address: no Service gets it")
-        #expect(findings[3].what.contains("192.168.2.11, which is the node \"gooseberry\"'s own address"))
-        #expect(findings[4].what.contains("192.168.2.12, which is the node \"blackberry\"'s own address"))
+        #expect(findings[3].what.contains("192.168.2.11, which is the address of node \"gooseberry\""))
+        #expect(findings[4].what.contains("192.168.2.12, which is the address of node \"blackberry\""))
     }
 
     @Test func thePoolOfANetworkThatIsNotUsedSaysWhy() throws {
@@ -111,8 +111,8 @@ import Wire
         let other = link(2, "eth0", "10.0.0.1/8")
         for (bad, reason) in [
             (link(3, "eth1", "192.168.2.11/24", isExcluded: true), "it is excluded by `interfaces` in lbd.yaml"),
-            (link(3, "eth1", "192.168.2.11/24", isUp: false), "it is down, or has no cable"),
-            (link(3, "eth1", "192.168.2.11/24", master: 2), "it is a part of eth0"),
+            (link(3, "eth1", "192.168.2.11/24", isUp: false), "it is down, or has no link"),
+            (link(3, "eth1", "192.168.2.11/24", master: 2), "it is part of eth0"),
         ] {
             let findings = pools([home], [other, bad])
             #expect(findings.map(\.level) == [.error] && findings[0].what.hasSuffix(reason))
