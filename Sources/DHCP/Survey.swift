@@ -14,6 +14,9 @@ public struct Survey: Sendable {
     /// How long the first offer on an interface is awaited, counted from the first question. Servers check for three
     /// seconds whether an address is in use.
     public static let patience = Duration.milliseconds(4_500)
+    /// The same where silence would be reported as an error. dnsmasq does those checks one after the other, up to six
+    /// in a row, so other clients' requests can delay ours.
+    public static let longPatience = Duration.seconds(20)
     /// How long offers are awaited on an interface that has one, counted from the first question.
     public static let limit = Duration.milliseconds(7_500)
     /// How long other offers are awaited once every client on an interface has one: there may be a second server.
@@ -54,6 +57,7 @@ public struct Survey: Sendable {
         var hasOffer = false
     }
 
+    private let patience: Duration
     private var stations: [UInt32: MACAddress] = [:]
     private var clients: [Client] = []
     private var sentCounts: [UInt32: Int] = [:]
@@ -66,8 +70,8 @@ public struct Survey: Sendable {
     /// When the last offer came, by interface.
     private var offeredAt: [UInt32: Instant] = [:]
 
-    /// A survey that has not begun.
-    public init() {}
+    /// A survey that has not begun. If it `needsServer`, it waits for `longPatience` until some interface has an offer.
+    public init(needsServer: Bool = false) { patience = needsServer ? Self.longPatience : Self.patience }
 
     /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
@@ -113,7 +117,9 @@ public struct Survey: Sendable {
 
     /// Until when offers are awaited on an interface.
     private func end(on index: UInt32, begunAt: Instant) -> Instant {
-        guard let offeredAt = offeredAt[index] else { return begunAt.advanced(by: Self.patience) }
+        guard let offeredAt = offeredAt[index] else {
+            return begunAt.advanced(by: offers.isEmpty ? patience : Self.patience)
+        }
         let isWhole = nextRoundAt == nil && clients.allSatisfy { $0.hasOffer || $0.interfaceIndex != index }
         let latest = begunAt.advanced(by: Self.limit)
         return isWhole ? min(offeredAt.advanced(by: Self.settlingTime), latest) : latest

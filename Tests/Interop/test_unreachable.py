@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import json
+import signal
 import subprocess
+import time
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -12,13 +14,13 @@ from typing import Any
 
 from lab.bird import Bird
 from lab.cluster import Cluster
+from lab.dhcp import Dnsmasq
 from lab.node import LbdNode, lbd_binary
 from lab.pools import POOL
 from lab.routers import ROUTER, peers_with, pools, told_by
 from lab.shares import SHARE, wait_for_carriers
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
-HANG_SECONDS = 120
 Finding = dict[str, str]
 
 
@@ -113,6 +115,20 @@ def test_a_dhcp_pool_without_a_server(cluster: Cluster) -> None:
     for findings in examine(cluster.nodes.values(), status=1):
         assert "no DHCP server" in unreachable(findings)["web"]
         assert [each["level"] for each in findings if each["topic"] == "dhcp"] == ["error"]
+
+
+def test_a_busy_dhcp_server_is_not_reported_as_missing(cluster: Cluster, tmp_path: Path) -> None:
+    """dnsmasq answers nobody while it pings the addresses that it is about to offer to other clients."""
+    cluster.pools("address-pools:\n- {name: home, protocol: layer2, addresses: [dhcp]}\n")
+    node = cluster.nodes["gooseberry"]
+    eventually("the pool", lambda: [pool["name"] for pool in node.status()["pools"]] == ["home"])
+    with Dnsmasq(cluster.lan, tmp_path, "192.168.2.100", "192.168.2.120") as router, ThreadPoolExecutor() as threads:
+        router.process.signal(signal.SIGSTOP)
+        run = threads.submit(examine, [node], status=0)
+        time.sleep(8)
+        router.process.signal(signal.SIGCONT)
+        (findings,) = run.result()
+    assert any(each["topic"] == "dhcp" and "would hand out" in each["what"] for each in findings)
 
 
 def test_each_cause_is_named_on_every_node(cluster: Cluster) -> None:

@@ -24,19 +24,20 @@ public final class SurveyTransport {
 
     private let loop: Loop
     private let onEnd: (Result) -> Void
-    private var survey = Survey()
+    private var survey: Survey
     private var rng: PRNG
     private var timer: Timer?
     private var cleaner: Deferred?
     private var ports: [UInt32: Port] = [:]
     private var error: Errno?
 
-    /// A survey that has asked nothing yet. `onEnd` gets its outcome, once.
+    /// A survey that has asked nothing yet. `onEnd` gets its outcome, once. `needsServer` is as in `Survey`.
     ///
     /// - Throws: `Errno` if the kernel has no random numbers, or the loop takes no timer.
-    public init(loop: Loop, onEnd: @escaping (Result) -> Void) throws(Errno) {
+    public init(loop: Loop, needsServer: Bool = false, onEnd: @escaping (Result) -> Void) throws(Errno) {
         self.loop = loop
         self.onEnd = onEnd
+        survey = Survey(needsServer: needsServer)
         rng = PRNG(seed: try Random.seed())
         timer = try loop.timer { [unowned self] in handle(.timer) }
         // Deferred, because the survey may end in a handler of one of these ports.

@@ -8,7 +8,7 @@ import System
 import Wire
 
 /// Gathers the evidence for the checks of `lbd doctor`. The slow parts run at the same time, for some ten seconds at
-/// most.
+/// most, or twenty while a DHCP server is needed and none answers.
 final class Examination {
     /// How long all questions to other hosts may take together.
     private static let limit = Duration.milliseconds(9_500)
@@ -46,7 +46,8 @@ final class Examination {
             node: configuration.node, links: links, others: addresses(of: status), gateways: gateways(links))
         let usable = surroundings.usable
 
-        let survey = try SurveyTransport(loop: loop) { [unowned self] result in offers = result }
+        let needsServer = self.leasing(source.pools, status, hasAddresses: false)?.hasLeases == false
+        let survey = try SurveyTransport(loop: loop, needsServer: needsServer) { [unowned self] in offers = $0 }
         survey.start(
             on: Dictionary(
                 uniqueKeysWithValues: usable.compactMap { link in
@@ -70,6 +71,7 @@ final class Examination {
             inquiry.start(orphans, from: addresses.stations)
         }
         try wait(until: begun.advanced(by: Self.limit)) { offers != nil && contacts.isDone && inquiry.isDone }
+        if needsServer { try wait(until: begun.advanced(by: DHCP.Survey.longPatience + Self.limit)) { offers != nil } }
 
         let nodeServices = nodeServices(visit, status, links)
         let pooled = Set(
@@ -78,7 +80,8 @@ final class Examination {
         let hostAddresses = configuration.hostAddresses.flatMap(\.addresses)
         let offered = offers ?? SurveyTransport.Result(offers: [], unasked: usable.map(\.interface.index))
         let names = Dictionary(uniqueKeysWithValues: usable.map { ($0.interface.index, $0.interface.name) })
-        let leasing = leasing(source.pools, status, visit)
+        let hasAddresses = visit.ingresses?.values.contains { !$0.isEmpty } ?? true
+        let leasing = self.leasing(source.pools, status, hasAddresses: hasAddresses)
         let (answers, peers) = (addresses.evidence(inquiry), group.evidence(contacts))
         let unanswered =
             answers.answers.filter { $0.owner != configuration.node && $0.stations == [] }.map(\.address)
@@ -143,12 +146,11 @@ final class Examination {
     }
 
     /// The pool that needs a DHCP server, if there is one.
-    private func leasing(_ pools: [Pool], _ status: NodeStatus?, _ visit: ClusterVisit) -> DHCPCheck.Leasing? {
+    private func leasing(_ pools: [Pool], _ status: NodeStatus?, hasAddresses: Bool) -> DHCPCheck.Leasing? {
         guard configuration.kubernetes.isEnabled else { return nil }
         if let pool = status?.pools.first(where: { $0.addresses.first == "dhcp" }) {
             return DHCPCheck.Leasing(pool: pool.name, hasLeases: pool.used > 0)
         }
-        let hasAddresses = visit.ingresses?.values.contains { !$0.isEmpty } ?? true
         return pools.first(where: \.isLeased).map { DHCPCheck.Leasing(pool: $0.name, hasLeases: hasAddresses) }
     }
 
