@@ -146,7 +146,7 @@ def test_the_doctor_tells_before_metallb_is_removed(home: Lone) -> None:
     def is_told() -> bool:
         argv = [str(lbd_binary()), "doctor", "--config", str(home.node.config), "--json"]
         found = json.loads(home.node.host.namespace.run(*argv, check=False).stdout)["findings"]
-        return any("lbd enroll," in (finding.get("advice") or "") for finding in found)
+        return any("uninstalling MetalLB" in finding["what"] for finding in found)
 
     home.start()
     home.control.kubectl("apply", "-f", "-", stdin=f"{POOL}---{ADVERTISEMENT}")
