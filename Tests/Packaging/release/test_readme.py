@@ -138,7 +138,12 @@ def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) ->
         assert "https://www.swift.org/install/linux/" in advice and _SUDO_WITH_PATH in advice
         sudo, options, path = _SUDO_WITH_PATH, [f"--bind-ro={_toolchain()}:/opt/swift"], f"{path}:/opt/swift/bin"
     newcomer.enter(install_packages.replace("sudo", sudo), *options, path=path)
-    assert "runs are the same in two processes" in newcomer.enter(check_quick, *options, path=path)
+    if newcomer.suite == "bookworm":
+        # make check has run the same tests with this toolchain. What is new is the bare system's libraries.
+        assert "https://www.swift.org/install/linux/" in newcomer.enter(check_quick, check=False)
+        newcomer.enter("make", *options, path=path)
+    else:
+        assert "runs are the same in two processes" in newcomer.enter(check_quick)
 
     # The release check has just run the whole check. What is new on a bare system is the packages that it installs:
     # they exist, and none of their services starts.
