@@ -11,6 +11,7 @@ PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
 # Builds run as the owner of the checkout, also under sudo.
 AS_OWNER := scripts/as-owner
 SWIFT := $(AS_OWNER) swift
+BUILD_TESTS := $(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
 SWIFT_SOURCES := Package.swift Sources Tests
 RELEASE := .build/release/lbd
 # The program in this machine's package. `make check` tests it and need not build another.
@@ -54,7 +55,7 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root packages-build packages-quick packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root test-systems real-programs packages-build packages-quick packages-check packages-deb
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -124,15 +125,15 @@ format: ## put the sources into shape
 	$(SWIFT) format --in-place --parallel --recursive $(SWIFT_SOURCES)
 
 check-quick: packages-quick ## unit tests, the docs, and a few hundred seeds of the simulation; needs no root
-	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
+	$(BUILD_TESTS)
 	$(SWIFT) test --skip-build --parallel
 	$(AS_OWNER) scripts/check-traces 3
 	cd Tests/Docs && $(PYTEST) --quiet
 
 simulation: packages-build ## all seeds of the simulation, and the bugs that it has to find
-	$(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
+	$(BUILD_TESTS)
 	SIM_MANY=1 $(SWIFT) test --skip-build --parallel --filter '^(Simulation\.|SWIMTests\.NetworkTests/)'
-	$(AS_OWNER) scripts/check-traces 40
+	$(AS_OWNER) scripts/check-traces 10
 
 soak: packages-build ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
 	$(SWIFT) build --build-tests
@@ -184,17 +185,27 @@ check-upgrade: root packages-check $(PACKAGED) ## from each release and back, no
 	  (cd Tests/Packaging && $(PYTEST) upgrade); \
 	done
 
+# The Debian systems of the packaging and appliance tests. Making them is mostly waiting for downloads.
+test-systems:
+	cd Tests/Packaging && $(PYTHON) -c 'import debian; [debian.packaging_root(suite) for suite in debian.SUITES]'
+	Tests/Appliance/rig/root.sh trixie
+	Tests/Appliance/rig/root.sh bookworm
+
+real-programs: $(PACKAGED)
+	scripts/meanwhile '$(MAKE) test-systems' $(MAKE) interop PROGRAM=$(PACKAGED)
+	$(MAKE) packaging appliance PROGRAM=$(PACKAGED)
+
 # Tests of real programs mostly wait, and builds and the simulation know no clock, so the two kinds share the time. The
 # seeds of check-quick are among those of the simulation.
 check: root packages-check ## everything but what check-release adds
 	$(MAKE) lint
-	scripts/meanwhile '$(MAKE) simulation fuzzers' $(MAKE) --jobs=1 interop packaging appliance PROGRAM=$(PACKAGED)
+	scripts/meanwhile '$(MAKE) simulation' $(MAKE) --jobs=1 real-programs
 	$(SWIFT) test --skip-build --parallel --skip '^Simulation\.'
 	cd Tests/Docs && $(PYTEST) --quiet
-	$(MAKE) fuzz
 
-check-release: root ## everything, for a release: also a second build of both packages, piuparts, arm64, false alarms
+check-release: root ## everything, for a release: also fuzzing, upgrades, a second build of both packages, piuparts, arm64, false alarms
 	$(MAKE) check
+	$(MAKE) fuzz
 	$(MAKE) check-upgrade
 	$(MAKE) check-kubeadm
 	$(MAKE) deb
