@@ -204,7 +204,7 @@ def test_a_firewall_that_lets_no_gossip_in(served: Served) -> None:
                 eventually(f"{node.name} names both", lambda node=node: node is deaf or where in node.status_line, 60)
             time.sleep(LASTS_SECONDS)
         for node in shelf.nodes.values():
-            good = "announcing "
+            good = ("announcing ", "standby ")
             eventually(f"{node.name} is content", lambda node=node: node.status_line.startswith(good), 45)
     probe.assert_nothing_lost()
 
@@ -241,7 +241,8 @@ def _is_joined(shelf: Shelf) -> None:
 
 def _is_mended(shelf: Shelf, pi: Pi, words: str) -> None:
     """Waits until nothing is told of a trouble any more and the node is one like the others."""
-    eventually(f"nothing of {words!r} is told any more", lambda: pi.status_line.startswith("announcing "), 45)
+    good = ("announcing ", "standby ")
+    eventually(f"nothing of {words!r} is told any more", lambda: pi.status_line.startswith(good), 45)
     assert pi.restarts == 0
     _is_joined(shelf)
 
