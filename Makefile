@@ -55,7 +55,7 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root test-systems real-programs packages-build packages-quick packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -157,14 +157,15 @@ interop: root packages-check $(PROGRAM) ## the daemon among real peers, in netwo
 packaging: root packages-check $(DEB) ## the Debian package, looked at and installed
 	cd Tests/Packaging && $(PYTEST) --durations=5 --ignore=release --ignore=upgrade
 
-appliance: root packages-check $(PROGRAM) $(DEB) ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
+appliance: appliance-trixie appliance-bookworm ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
+
+appliance-trixie: APPLIANCE_TESTS := --durations=10 --ignore=arm64 --ignore=kubeadm
+appliance-bookworm: APPLIANCE_TESTS := $(ON_DEBIAN_12)
+appliance-trixie appliance-bookworm: appliance-%: root packages-check $(PROGRAM) $(DEB)
 	Tests/lab/kube_build.sh >/dev/null
-	Tests/Appliance/rig/root.sh trixie >/dev/null
-	Tests/Appliance/rig/root.sh bookworm >/dev/null
-	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTEST) --durations=10 --ignore=arm64 --ignore=kubeadm
-	cd Tests/Appliance && LBD_SUITE=bookworm LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTEST) $(ON_DEBIAN_12)
+	Tests/Appliance/rig/root.sh $* >/dev/null
+	cd Tests/Appliance && LBD_SUITE=$* LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
+	  $(PYTEST) $(APPLIANCE_TESTS)
 
 check-arm64: root packages-check release $(DEB_ARM64) ## an arm64 machine that boots, emulated: Debian's kernel, systemd, lbd
 	@scripts/install-packages $(ARM64_PACKAGES)
@@ -191,9 +192,10 @@ test-systems:
 	Tests/Appliance/rig/root.sh trixie
 	Tests/Appliance/rig/root.sh bookworm
 
+# appliance-trixie takes longer than the two targets beside it together, so it is also the last to restore the sysctls.
 real-programs: $(PACKAGED)
 	scripts/meanwhile '$(MAKE) test-systems' $(MAKE) interop PROGRAM=$(PACKAGED)
-	$(MAKE) packaging appliance PROGRAM=$(PACKAGED)
+	$(MAKE) --jobs=2 --output-sync=target appliance-trixie packaging appliance-bookworm PROGRAM=$(PACKAGED)
 
 # Tests of real programs mostly wait, and builds and the simulation know no clock, so the two kinds share the time. The
 # seeds of check-quick are among those of the simulation.
