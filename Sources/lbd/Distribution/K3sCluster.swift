@@ -43,7 +43,8 @@ struct K3sCluster: Hashable {
         }
     }
 
-    /// Whether ServiceLB is known to run on no server. A server without a kubelet has no Node: only its own `role` tells.
+    /// Whether ServiceLB is known to run on no server. A server without a kubelet has no Node: only its own `role`
+    /// tells.
     func isServiceLBGone(role: K3s.Role) -> Bool {
         guard isK3s, enabledServers.isEmpty else { return false }
         return switch role {

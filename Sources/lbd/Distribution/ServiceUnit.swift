@@ -94,8 +94,8 @@ extension ServiceUnit {
 }
 
 extension [String] {
-    /// The values that this command line gives the option with these `names`: `--name VALUE` or `--name=VALUE`, with one
-    /// or two hyphens.
+    /// The values that this command line gives the option with these `names`: `--name VALUE` or `--name=VALUE`, with
+    /// one or two hyphens.
     func values(ofOption names: String...) -> [String] {
         indices.filter { self[$0].hasPrefix("-") }.compactMap { index in
             let parts = self[index].drop { $0 == "-" }.split(

@@ -18,8 +18,8 @@ extension Enrollment {
             if !pools.isEmpty {
                 tell(
                     "warning: there are IPAddressPools in several namespaces, \(pools.sorted().joined(separator: ", ")): "
-                        + "lbd uses those in \(settings.namespace); to use others, set `kubernetes.namespace` in lbd.yaml"
-                )
+                        + "lbd uses those in \(settings.namespace); to use others, "
+                        + "set `kubernetes.namespace` in lbd.yaml")
             }
             return settings
         }

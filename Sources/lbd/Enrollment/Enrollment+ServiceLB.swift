@@ -9,8 +9,8 @@ extension Enrollment {
     /// How old the Lease of a running cloud controller may be, with time for a restart.
     private static let leaseLimitSeconds = 600.0
 
-    /// Removes the finalizer where that is safe. Returns the warning if ServiceLB is enabled. `role` is that of this host,
-    /// whose name is `node`.
+    /// Removes the finalizer where that is safe. Returns the warning if ServiceLB is enabled. `role` is that of this
+    /// host, whose name is `node`.
     func settleServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> Finding? {
         let deadline = loop.now.advanced(by: Self.restartLimit)
         var nodes = try objects(at: "/api/v1/nodes", "Nodes")

@@ -18,8 +18,8 @@ extension Enrollment {
         }
         guard isToBeRemoved else {
             return tell(
-                "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: remove it "
-                    + "with `lbd enroll --remove-metallb-webhook`")
+                "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: "
+                    + "remove it with `lbd enroll --remove-metallb-webhook`")
         }
         _ = try send(.delete, Self.path, to: "delete the \(name)", mayLack: true)
         tell("\(name): removed, because MetalLB's controller is gone")

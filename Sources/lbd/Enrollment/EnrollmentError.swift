@@ -39,7 +39,8 @@ enum EnrollmentError: Error, CustomStringConvertible {
         case .unauthorized(let file, let server, let message):
             "the API server at \(server) does not accept the credentials in \(file): \(message)"
         case .forbidden(let file, let action, let message):
-            "cannot \(action): \(message); \(file) lacks admin permissions: use --kubeconfig FILE with an admin kubeconfig"
+            "cannot \(action): \(message); \(file) lacks admin permissions: "
+                + "use --kubeconfig FILE with an admin kubeconfig"
         case .refused(let action, let message): "cannot \(action): \(message)"
         case .noToken(let secret, let seconds):
             "the cluster has not put a token into the Secret \(secret) within \(seconds) s: check that the controller "
