@@ -17,6 +17,7 @@ import pytest
 from debian import REPOSITORY, SUITES, debian_root, run, version
 from lab.fixtures import running
 from lab.kube import KubeControlPlane
+from lab.waiting import eventually
 
 _TIMEOUT_SECONDS = 3600
 """For one command; a build takes minutes."""
@@ -103,6 +104,8 @@ def _readme_commands() -> list[str]:
 def _enroll(newcomer: Newcomer, command: str, tmp_path: Path) -> None:
     """Against a real API server, with the admin's kubeconfig where k3s keeps it."""
     with running(lambda namespace: KubeControlPlane(namespace, tmp_path / "control", is_enrolled=False)) as control:
+        control.kubectl("create", "deployment", "web", "--image=nginx")
+        eventually("the controller manager runs", lambda: control.kubectl("get", "replicasets", "--output=name"))
         output = newcomer.enter(
             command, f"--network-namespace-path=/run/netns/{control.namespace.name}",
             f"--bind-ro={control.kubeconfig_for('admin')}:/etc/rancher/k3s/k3s.yaml",
