@@ -123,6 +123,7 @@ def test_a_busy_dhcp_server_is_not_reported_as_missing(cluster: Cluster, tmp_pat
     node = cluster.nodes["gooseberry"]
     eventually("the pool", lambda: [pool["name"] for pool in node.status()["pools"]] == ["home"])
     with Dnsmasq(cluster.lan, tmp_path, "192.168.2.100", "192.168.2.120") as router, ThreadPoolExecutor() as threads:
+        router.process.wait_for_line("DHCP, IP range")
         router.process.signal(signal.SIGSTOP)
         run = threads.submit(examine, [node], status=0)
         time.sleep(8)
