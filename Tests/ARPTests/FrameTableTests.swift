@@ -61,7 +61,7 @@ private let table: [String: [UInt8]] = {
         let prefixes = ["192.168.2.50/24", "fd00:2::50/64"].compactMap { Prefix($0) }
         let station = Resolver.Station(asker, addresses: prefixes)
         let questions = Self.addresses.compactMap { Frame.question(who: $0, from: station) }
-        #expect(announced(asked: questions) == (try named("arp-reply", "ndp-answer")))
+        #expect(try announced(asked: questions) == named("arp-reply", "ndp-answer"))
         // To this node alone, and by one who has no address yet.
         let sixth = try #require(IPv6Address("fd00:2::1000"))
         let alone = NeighborFrame(
@@ -69,7 +69,7 @@ private let table: [String: [UInt8]] = {
             destinationAddress: sixth,
             message: .solicitation(NeighborSolicitation(target: sixth, sourceHardwareAddress: asker)))
         let probe = Frame.probe(for: .v6(sixth), from: asker)
-        #expect(announced(asked: [.ndp(alone), probe]) == (try named("ndp-answer", "ndp-announcement")))
+        #expect(try announced(asked: [.ndp(alone), probe]) == named("ndp-answer", "ndp-announcement"))
     }
 
     @Test func notices() throws {
@@ -80,7 +80,7 @@ private let table: [String: [UInt8]] = {
                 to: Client(Client.ID(of: address, host: host), at: asker, heardAt: .zero, belief: .zero, toldAt: .zero),
                 station: Self.own)
         }
-        #expect(sent.map { written($0) } == (try named("arp-notice-request", "arp-notice-reply", "ndp-notice")))
+        #expect(try sent.map { written($0) } == named("arp-notice-request", "arp-notice-reply", "ndp-notice"))
     }
 
     @Test func probes() throws {
@@ -97,7 +97,7 @@ private let table: [String: [UInt8]] = {
             now = now.advanced(by: .milliseconds(10))
             directives = prober.handle(.timer, at: now, using: &rng)
         }
-        #expect(sent == (try named("arp-probe", "ndp-probe")))
+        #expect(try sent == named("arp-probe", "ndp-probe"))
     }
 
     @Test func questions() throws {
@@ -106,6 +106,6 @@ private let table: [String: [UInt8]] = {
         _ = resolver.handle(.interfaces([2: Resolver.Station(Self.own, addresses: prefixes)]), at: .zero)
         let directives = Self.others.flatMap { resolver.handle(.ask(ScopedAddress($0, on: 2)), at: .zero) }
         let sent = directives.compactMap { if case .send(let frame, for: _) = $0 { written(frame) } else { nil } }
-        #expect(sent == (try named("arp-question", "ndp-question")))
+        #expect(try sent == named("arp-question", "ndp-question"))
     }
 }

@@ -49,7 +49,7 @@ import Wire
         #expect(answers(rig) == Self.names.count)
         // A later word of the gossip holds again.
         rig.send(Group.returned("pi2", sequence: 2))
-        #expect(Set(rig.node.nodes.live.byName["pi2"]?.prefixes ?? []) == [Prefix("192.168.1.12/24")])
+        #expect(rig.node.nodes.live.byName["pi2"]?.prefixes.map(\.description) == ["192.168.1.12/24"])
         #expect(share < Self.names.count)
     }
 

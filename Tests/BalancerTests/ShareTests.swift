@@ -38,7 +38,8 @@ import Wire
         #expect(carriers(rig) == nil && rig.node.presence.offer == nil && rig.answered.count == 1)
     }
 
-    @Test(arguments: [
+    // Swift 6.0.3 crashes on string interpolation inside @Test.
+    static let refusals: [(String, String, String)] = [
         ("kube-proxy", "clients", "lbd on \"pi2\" is too old"),
         ("kube-proxy,share/later,\(station)", "clients", "lbd on \"pi2\" is too old"),
         ("kube-proxy,share/placement,\(station)", "clients", "`placement`"),
@@ -47,7 +48,9 @@ import Wire
         ("!kube-proxy,share,\(station)", "clients", "two wired nodes"),
         ("share,\(station)", "clients", "two wired nodes"),
         (able, "true", "must be \"clients\""),
-    ])
+    ]
+
+    @Test(arguments: refusals)
     func aRefusalIsToldOnceAndTheServiceIsServed(words: String, value: String, reason: String) {
         let rig = pair(words, value: value)
         #expect(carriers(rig) == nil && rig.answered.count == 1)

@@ -79,7 +79,7 @@ import Wire
         #expect(
             handle(.received(try offer("192.168.2.131", to: question)[...], on: 2), at: 3_000)
                 == [.wake(at: at(7_500))])
-        #expect(handle(.timer, at: 7_500) == [.ended(offers: [try offered("192.168.2.131")], unasked: [])])
+        #expect(try handle(.timer, at: 7_500) == [.ended(offers: [offered("192.168.2.131")], unasked: [])])
     }
 
     /// Where nobody answers on one interface, the other is not waited for longer than it takes.
@@ -93,7 +93,7 @@ import Wire
             _ = handle(.received(try offer("192.168.2.131", to: question)[...], on: 2), at: 500)
         }
         #expect(handle(.timer, at: 1_500) == [.wake(at: at(4_500))])
-        #expect(handle(.timer, at: 4_500) == [.ended(offers: [try offered("192.168.2.131")], unasked: [])])
+        #expect(try handle(.timer, at: 4_500) == [.ended(offers: [offered("192.168.2.131")], unasked: [])])
     }
 
     @Test mutating func whatIsNoAnswerToUsIsDropped() throws {

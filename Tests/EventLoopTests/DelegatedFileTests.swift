@@ -65,12 +65,15 @@ import Testing
         #expect(codes == [EACCES])
     }
 
-    /// Only the file that the server is for, and only whole.
-    @Test(arguments: [
+    // Swift 6.0.3 crashes on string interpolation inside @Test.
+    static let requests: [(String, String, String)] = [
         ("PATH\0new\n\0", "0\0", "new\n"), ("/etc/shadow\0new\n\0", "\(EPERM)\0", "old\n"),
         ("PATH\0half", "\(ECONNRESET)\0", "old\n"),
         ("PATH\0\(String(repeating: "long", count: 100))\0", "\(EFBIG)\0", "old\n"),
-    ])
+    ]
+
+    /// Only the file that the server is for, and only whole.
+    @Test(arguments: requests)
     func aRequestIsServed(request: String, answer: String, contents: String) throws {
         let folder = try FileWriterTests.folder()
         defer { try? FileManager.default.removeItem(at: folder) }

@@ -57,7 +57,7 @@ import Wire
             let pieces = try StreamDecoder.read(stream.bytes.map { [$0] }, capture.codec)
             #expect(pieces.last == message)
             let written = try Codec().encode(message, nonce: [])
-            #expect(written == Self.withoutEmptyTexts(try Self.inflated(stream.bytes[...])))
+            #expect(try written == Self.withoutEmptyTexts(Self.inflated(stream.bytes[...])))
         }
     }
 

@@ -217,7 +217,7 @@ import Wire
         #expect(beat == Beat(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
     }
 
-    @Test(arguments: Release.all.filter { $0.isAtLeast("0.3") }) func clientMessagesOpen(_ release: Release) throws {
+    @Test(arguments: Release.since("0.3")) func clientMessagesOpen(_ release: Release) throws {
         #expect(try payload("clients-wanted", of: release).bytes == ClientMessage.wanted.bytes(at: Self.now))
         let bytes = try payload("clients", of: release).bytes
         let message = try ClientMessage(bytes, at: Self.now)

@@ -14,6 +14,8 @@ struct Release: CustomTestStringConvertible {
     static let all = ((try? FileManager.default.contentsOfDirectory(atPath: samples.path)) ?? []).map(Release.init)
         .sorted { !$0.isAtLeast($1.name) }
 
+    static func since(_ name: String) -> [Release] { all.filter { $0.isAtLeast(name) } }
+
     /// The last byte of each node's addresses.
     static let nodes: [String: UInt8] = ["gooseberry": 11, "blackberry": 12, "raspberry": 13]
 

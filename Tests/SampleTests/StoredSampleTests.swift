@@ -83,7 +83,7 @@ import Wire
         }
     }
 
-    @Test(arguments: Release.all.filter { $0.isAtLeast("0.2") }) func theHistoryOpens(_ release: Release) throws {
+    @Test(arguments: Release.since("0.2")) func theHistoryOpens(_ release: Release) throws {
         let stored = try release.bytes("state/history/0.json")
         var history = History(files: [stored])
         #expect(history.entries.first?.kind == .notice)

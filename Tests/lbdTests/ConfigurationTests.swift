@@ -61,10 +61,12 @@ import Wire
         ("{check: none}", "the host address has no address: add one such as 192.168.2.10"),
         ("{address: 192.168.2.9}", "192.168.2.9 is in hostAddresses twice: remove one"),
     ]) func aMistakeInHostAddressesIsTold(item: String, said: String) {
-        let error = #expect(throws: ConfigurationError.self) {
-            try Self.read("hostAddresses:\n- address: 192.168.2.9\n- \(item)\n")
+        do {
+            _ = try Self.read("hostAddresses:\n- address: 192.168.2.9\n- \(item)\n")
+            Issue.record("\(item) was accepted")
+        } catch {
+            #expect("\(error)".contains(said))
         }
-        #expect(error?.description.contains(said) == true, "\(error?.description ?? "")")
     }
 
     @Test func everyKeyIsRead() throws {

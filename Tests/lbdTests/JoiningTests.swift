@@ -42,28 +42,30 @@ import Testing
     private static let renewed = Joining.mark + "\napiVersion: v1\n# with another token\n"
     private static let theirs = "apiVersion: v1\n"
 
-    @Test(
-        arguments: [
-            (nil, .success(ours), false, .write(ours)),
-            (nil, .failure(.noKubelet), false, .tell("\(JoiningError.noKubelet)")),
-            (ours, .success(renewed), false, .write(renewed)),
-            (ours, .success(ours), false, .rest),
-            // The cluster is away.
-            (ours, .failure(.unusable(file: kubeadm, reason: "no answer")), false, .rest),
-            (ours, .failure(.notEnrolled), true, .rest),
-            (
-                ours, .failure(.notEnrolled), false,
-                .tell("the cluster no longer accepts /etc/lbd/kubeconfig: \(JoiningError.notEnrolled)")
-            ),
-            (theirs, .success(ours), true, .rest),
-            (
-                theirs, .success(ours), false,
-                .tell(
-                    "/etc/lbd/kubeconfig does not work, and lbd did not create it: delete it, and lbd fetches a new one"
-                )
-            ),
-            (theirs, .failure(.notEnrolled), false, .rest),
-        ] as [(String?, Result<String, JoiningError>, Bool, Joining.Step)])
+    // Swift 6.0.3 crashes on string interpolation inside @Test.
+    static let replacements: [(String?, Result<String, JoiningError>, Bool, Joining.Step)] = [
+        (nil, .success(ours), false, .write(ours)),
+        (nil, .failure(.noKubelet), false, .tell("\(JoiningError.noKubelet)")),
+        (ours, .success(renewed), false, .write(renewed)),
+        (ours, .success(ours), false, .rest),
+        // The cluster is away.
+        (ours, .failure(.unusable(file: kubeadm, reason: "no answer")), false, .rest),
+        (ours, .failure(.notEnrolled), true, .rest),
+        (
+            ours, .failure(.notEnrolled), false,
+            .tell("the cluster no longer accepts /etc/lbd/kubeconfig: \(JoiningError.notEnrolled)")
+        ),
+        (theirs, .success(ours), true, .rest),
+        (
+            theirs, .success(ours), false,
+            .tell(
+                "/etc/lbd/kubeconfig does not work, and lbd did not create it: delete it, and lbd fetches a new one"
+            )
+        ),
+        (theirs, .failure(.notEnrolled), false, .rest),
+    ]
+
+    @Test(arguments: replacements)
     func onlyWhatIsOursIsReplaced(
         present: String?, fetched: Result<String, JoiningError>, isAccepted: Bool, expected: Joining.Step
     ) {
