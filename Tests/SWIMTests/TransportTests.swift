@@ -186,7 +186,8 @@ import Wire
         let first = try group.add("a")
         var idle: [Connection] = []
         for _ in 0..<TransportLimit.acceptedFromOne + 3 { idle.append(try Connection(to: first)) }
-        try group.wait { group.members["a"]?.counters.refusedConnections == 3 }
+        // Swift 6.0.3 would close them right after their last use.
+        try withExtendedLifetime(idle) { try group.wait { group.members["a"]?.counters.refusedConnections == 3 } }
         idle = []
         try group.add("b")
         group.members["b"]?.handle(.join([first]))
