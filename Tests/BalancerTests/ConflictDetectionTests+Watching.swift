@@ -70,9 +70,9 @@ extension ConflictDetectionTests {
     }
 
     /// A router with proxy ARP.
-    @Test func aHostThatAnswersForEverythingIsToldOnce() {
+    @Test func aHostThatAnswersForEverythingIsToldOnce() throws {
         var rig = Rig.leader()
-        for last in 240...250 { rig.stations[IPAddress("192.168.1.\(last)")!] = Self.foreigner }
+        for last in 240...250 { rig.stations[try #require(IPAddress("192.168.1.\(last)"))] = Self.foreigner }
         rig.pass(.seconds(3_700))
         rig.clear()
         rig.put(.named("web"))

@@ -236,7 +236,7 @@ import Wire
 
     // MARK: Answering
 
-    @Test func eachAddressIsAnsweredFor() {
+    @Test func eachAddressIsAnsweredFor() throws {
         let links = [Rig.link(2, "eth0", "192.168.1.11/24"), Rig.link(3, "eth1", "fd00::1/64")]
         var rig = Rig(links: links)
         rig.send(.pools(Self.dual, from: .file))
@@ -247,7 +247,8 @@ import Wire
         rig.pass(.seconds(1))
         let taken = rig.networkDirectives.compactMap { if case .take(let claim) = $0 { claim } else { nil } }
         let expected = [
-            ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_01F0)), on: 2), ScopedAddress(IPAddress("fd00::10")!, on: 3),
+            ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_01F0)), on: 2),
+            ScopedAddress(try #require(IPAddress("fd00::10")), on: 3),
         ]
         #expect(Set(taken) == Set(expected))
         #expect(rig.node.announcer.serviceCount == 1, "it is one Service")

@@ -325,8 +325,8 @@ import Wire
     // MARK: A router that says nothing
 
     /// While the router restarts, a client shows that the network is there.
-    @Test func aClientThatAnswersShowsThatTheNodeIsNotCutOff() {
-        let client = ScopedAddress(IPAddress("192.168.1.77")!, on: 2)
+    @Test func aClientThatAnswersShowsThatTheNodeIsNotCutOff() throws {
+        let client = ScopedAddress(try #require(IPAddress("192.168.1.77")), on: 2)
         for isThere in [true, false] {
             var rig = group()
             rig.hosts = [client]

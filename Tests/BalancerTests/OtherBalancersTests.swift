@@ -43,15 +43,15 @@ import Wire
         rig.pass(.seconds(28))
         #expect(rig.status?.contains("no services yet") == true)
         rig.pass(.seconds(4))
-        #expect(rig.address(of: "web") == "192.168.1.245" && rig.answered.contains(IPAddress("192.168.1.245")!))
+        #expect(rig.address(of: "web") == "192.168.1.245" && rig.answered.contains { "\($0)" == "192.168.1.245" })
     }
 
     /// Operators, Terraform and `kubectl replace` remove what they have not written.
-    @Test func aServiceThatWasTakenOverIsServedWithoutItsAnnotationToo() {
+    @Test func aServiceThatWasTakenOverIsServedWithoutItsAnnotationToo() throws {
         var rig = Rig.leader(services: [Self.service("web", class: "kube-vip.io/kube-vip-class")])
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(32))
-        let address = IPAddress("192.168.1.240")!
+        let address = try #require(IPAddress("192.168.1.240"))
         for _ in 0..<3 {
             rig.clear()
             rig.change("web") { $0.annotations = [:] }
