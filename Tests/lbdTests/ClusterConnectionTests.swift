@@ -10,7 +10,7 @@ import Testing
         var settings = Configuration.Kubernetes()
         settings.kubeconfig = "/nonexistent/lbd/kubeconfig"
         let loop = try Loop()
-        let report = Report(loop: loop)
+        let report = Reporter(loop: loop)
         let cluster = ClusterConnection(
             settings, allocation: .auto, watchesSecret: false, loop: loop, report: report, onChange: { _ in },
             onOutcome: { _, _ in })

@@ -82,7 +82,7 @@ struct K3sTests {
 
     @Test func theAdviceIsTheOneCommandWhereThatHelps() throws {
         func warning(_ setting: K3s.Setting) throws -> Finding {
-            try #require(ServiceLBCheck.warning(.init(role: .server(setting))))
+            try #require(ServiceLBCheck.warning(role: .server(setting), cluster: nil))
         }
         let overridden = try warning(.overridden(in: Self.main, by: Self.dropIn + "traefik.yaml"))
         #expect(overridden.what.contains("`disable:` in \(Self.dropIn)traefik.yaml replaces the list in \(Self.main)"))

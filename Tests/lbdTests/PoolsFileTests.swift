@@ -25,9 +25,9 @@ import Testing
 
     @Test func aFileThatCanBeReadAgainIsNoProblemAnyMore() throws {
         let path = try Self.path()
-        defer { try? FileManager.default.removeItem(atPath: Path.split(path).folder) }
+        defer { try? FileManager.default.removeItem(atPath: FilePath.split(path).folder) }
         let loop = try Loop()
-        let report = Report(loop: loop)
+        let report = Reporter(loop: loop)
         var pools: [Pools] = []
         let file = PoolsFile(
             path, mirroring: "metallb-system/config", loop: loop, files: try FileWriter(loop: loop), report: report,
@@ -45,11 +45,11 @@ import Testing
     /// Also once the file can be read, or is not there.
     @Test func aFolderThatCannotBeWatchedStaysAProblem() throws {
         let path = try Self.path()
-        let folder = Path.split(path).folder
+        let folder = FilePath.split(path).folder
         defer { try? FileManager.default.removeItem(atPath: folder) }
         try FileManager.default.removeItem(atPath: folder)
         let loop = try Loop()
-        let report = Report(loop: loop)
+        let report = Reporter(loop: loop)
         let file = PoolsFile(
             path, mirroring: "metallb-system/config", loop: loop, files: try FileWriter(loop: loop), report: report,
             deliver: { _ in })

@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct ReportTests {
     @Test func problemsStandInFrontTheWorstFirstUntilTheyAreMended() throws {
-        let report = Report(loop: try Loop())
+        let report = Reporter(loop: try Loop())
         report.status("announcing 1 of 1 service")
         report.problem(.state, "no state")
         report.problem(.kubeconfig, "no kubeconfig")
@@ -19,13 +19,13 @@ import Testing
 
     /// What an API server says may hold anything, also what would read as another assignment of sd_notify(3).
     @Test func theStatusIsOneLine() throws {
-        let report = Report(loop: try Loop())
+        let report = Reporter(loop: try Loop())
         report.status("a\nMAINPID=1")
         #expect(report.shown == #"a\u{a}MAINPID=1"#)
     }
 
     @Test func theLastWarningOrErrorIsKept() throws {
-        let report = Report(loop: try Loop())
+        let report = Reporter(loop: try Loop())
         #expect(report.lastError == nil)
         report.record(Record(.warning, .allocationFailed, "no address"))
         report.record(Record(.info, .addressTaken, "answering"))
@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test func anErrorIsForgottenOnceItsCauseIsGone() throws {
-        let report = Report(loop: try Loop())
+        let report = Reporter(loop: try Loop())
         report.record(Record(.error, .readRefused, "cannot read Services"))
         report.status("cannot read Services; 1 node alive")
         report.status("cannot read Services; 2 nodes alive")

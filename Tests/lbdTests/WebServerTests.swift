@@ -29,7 +29,7 @@ import Wire
         var metrics = Configuration.Metrics()
         metrics.address = SocketAddress(Self.loopback, port: port)
         return try WebServer(
-            metrics, node: "gooseberry", loop: loop, worker: Worker(loop: loop), report: Report(loop: loop),
+            metrics, node: "gooseberry", loop: loop, worker: Worker(loop: loop), report: Reporter(loop: loop),
             networks: { (own: [], pods: []) }, served: { [] },
             figures: {
                 {

@@ -1,4 +1,5 @@
 internal import Glibc
+import Wire
 
 /// `lbd enroll`: prepares a cluster, so that its nodes with lbd join. Depending on its `Destination`, standard
 /// output gets a kubeconfig, for nodes that do not join by themselves.
@@ -68,9 +69,9 @@ enum Enroll {
             $0.level == .hint || $0.level.isWrong
         }
         do throws(EnrollmentError) {
-            if let enabled = try enrollment.settleServiceLB(role: K3s.role(), node: configuration.node) {
-                findings.append(enabled)
-            }
+            let role = K3s.role()
+            let cluster = try enrollment.settleServiceLB(role: role, node: configuration.node)
+            if let enabled = ServiceLBCheck.warning(role: role, cluster: cluster) { findings.append(enabled) }
         } catch {
             Console.error("warning: cannot check for k3s's ServiceLB: \(error)")
         }

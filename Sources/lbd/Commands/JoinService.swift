@@ -8,8 +8,6 @@ import System
 /// credentials, which are root's alone, it fetches the token of lbd's account and writes the kubeconfig. Standard
 /// output is a connection to the daemon, which hears why nothing was written.
 enum JoinService {
-    /// Where lbd-join.socket listens, for the daemon alone.
-    static let socketPath = "/run/lbd-join"
     /// What the daemon's unit may read and nobody else.
     private static let mode: UInt32 = 0o640
     /// The longest wait for an answer.

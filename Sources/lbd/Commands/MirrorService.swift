@@ -4,8 +4,6 @@ import System
 /// `lbd mirror`: lbd-mirror@.service runs it as root for each text that the daemon mirrors. The daemon itself may not
 /// write to /etc, and pools.yaml belongs to root like the files beside it.
 enum MirrorService {
-    /// Where lbd-mirror.socket listens, for the daemon alone.
-    static let socketPath = "/run/lbd-mirror"
     /// The most bytes of a mirror: the longest text that the daemon reads, and a comment above it.
     private static let maximumLength = YAML.maximumLength + 4096
 

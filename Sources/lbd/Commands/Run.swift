@@ -1,6 +1,7 @@
 import Balancer
 import EventLoop
 internal import Glibc
+import Wire
 
 /// `lbd run`: the daemon.
 enum Run {

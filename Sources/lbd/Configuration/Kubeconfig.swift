@@ -28,7 +28,7 @@ struct Kubeconfig {
     ///
     /// - Throws: `ConfigurationError` with all mistakes.
     static func read(_ bytes: [UInt8], file: String) throws(ConfigurationError) -> Credentials {
-        var reader = Kubeconfig(diagnostics: Diagnostics(file: file), folder: Path.split(file).folder)
+        var reader = Kubeconfig(diagnostics: Diagnostics(file: file), folder: FilePath.split(file).folder)
         let credentials = reader.credentials(bytes)
         try reader.diagnostics.check()
         guard let credentials else {

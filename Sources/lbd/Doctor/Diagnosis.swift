@@ -1,3 +1,5 @@
+import Wire
+
 /// All that `lbd doctor` found.
 struct Diagnosis: Codable, Hashable {
     /// The node's name in Kubernetes.

@@ -1,17 +1,18 @@
 import FoundationEssentials
 internal import Glibc
 import KubeWatch
+import Wire
 
-/// Deals with k3s's ServiceLB: warns while it is enabled, and removes its finalizer once it is disabled.
+/// Deals with k3s's ServiceLB: removes its finalizer once it is disabled.
 extension Enrollment {
     /// How long a k3s server that was just restarted may take to update its Node.
     private static let restartLimit = Duration.seconds(20)
     /// How old the Lease of a running cloud controller may be, with time for a restart.
     private static let leaseLimitSeconds = 600.0
 
-    /// Removes the finalizer where that is safe. Returns the warning if ServiceLB is enabled. `role` is that of this
+    /// Removes the finalizer where that is safe. Returns what the Nodes show of ServiceLB. `role` is that of this
     /// host, whose name is `node`.
-    func settleServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> Finding? {
+    func settleServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> K3sCluster {
         let deadline = loop.now.advanced(by: Self.restartLimit)
         var nodes = try objects(at: "/api/v1/nodes", "Nodes")
         var isTold = false
@@ -27,7 +28,7 @@ extension Enrollment {
         if cluster.isServiceLBGone(role: role) {
             try removeFinalizers(K3sCluster(nodes: nodes, services: try services()))
         }
-        return ServiceLBCheck.warning(.init(role: role, nodeServices: nil, cluster: cluster))
+        return cluster
     }
 
     /// All Services, read in pages, because the size of an answer is limited.
@@ -45,7 +46,7 @@ extension Enrollment {
 
     private func removeFinalizers(_ cluster: K3sCluster) throws(EnrollmentError) {
         guard !cluster.finalized.isEmpty else { return }
-        let names = { (keys: [ObjectKey]) in ServiceLBCheck.list(keys.map { "\($0)" }) }
+        let names = { (keys: [ObjectKey]) in quotedList(keys.map { "\($0)" }) }
         if let other = try otherCloudController(cluster) {
             return tell(
                 "kept the finalizer \(K3sCluster.finalizer) on \(names(cluster.finalized)): another cloud controller "

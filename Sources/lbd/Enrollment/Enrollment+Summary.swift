@@ -5,7 +5,7 @@ import KubeWatch
 /// What a person at a terminal wants to know after `lbd enroll`.
 extension Enrollment {
     /// How long to wait for the nodes: each asks for its kubeconfig again and again.
-    private static let joiningLimit = Joiner.period + .seconds(10)
+    private static let joiningLimit = RootServices.joinPeriod + .seconds(10)
 
     /// Tells what was done, which nodes have joined, which pools there are, and what comes next. If the nodes do not
     /// join by themselves, says how they do. `programs` are those of MetalLB that run.

@@ -1,4 +1,5 @@
 import System
+import Wire
 
 /// What `lbd status --history` prints for people.
 enum HistoryText {

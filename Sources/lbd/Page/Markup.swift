@@ -1,3 +1,5 @@
+import Wire
+
 /// A piece of HTML. A text that is interpolated is shown as it is written, whatever it holds.
 struct Markup: Hashable, ExpressibleByStringInterpolation {
     /// The HTML itself.

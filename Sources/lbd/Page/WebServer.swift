@@ -38,7 +38,7 @@ final class WebServer {
 
     private let settings: Configuration.Metrics
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     private let names: Set<String>
     private let networks: () -> (own: [Prefix], pods: [Prefix])
     private let served: () -> [IPAddress]
@@ -61,7 +61,7 @@ final class WebServer {
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
     init(
-        _ settings: Configuration.Metrics, node: String, loop: Loop, worker: Worker, report: Report,
+        _ settings: Configuration.Metrics, node: String, loop: Loop, worker: Worker, report: Reporter,
         networks: @escaping () -> (own: [Prefix], pods: [Prefix]), served: @escaping () -> [IPAddress],
         figures: @escaping () -> @Sendable () -> Figures, history: @escaping () -> [HistoryEntry]
     ) throws(Errno) {

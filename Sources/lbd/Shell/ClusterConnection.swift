@@ -24,7 +24,7 @@ final class ClusterConnection {
 
     private let path: String
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     private var settings: Configuration.Kubernetes
     private let allocation: AllocationPolicy
     private let watchesSecret: Bool
@@ -47,7 +47,7 @@ final class ClusterConnection {
     /// cluster go to `onChange`, and the outcomes of writes to `onOutcome`.
     init(
         _ settings: Configuration.Kubernetes, allocation: AllocationPolicy, watchesSecret: Bool, loop: Loop,
-        report: Report,
+        report: Reporter,
         onChange: @escaping (Change) -> Void, onOutcome: @escaping (UInt64, Outcome) -> Void
     ) {
         self.settings = settings
@@ -58,7 +58,7 @@ final class ClusterConnection {
         self.report = report
         self.onChange = onChange
         self.onOutcome = onOutcome
-        let (folder, name) = Path.split(path)
+        let (folder, name) = FilePath.split(path)
         do {
             settled = try loop.timer { [unowned self] in read() }
             watch = try loop.watch(folder: folder) { [unowned self] changed in

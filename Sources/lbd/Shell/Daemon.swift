@@ -11,7 +11,7 @@ import Wire
 /// gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
 final class Daemon {
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     private let state: StateFolder
     private let runtime: RuntimeFolder
     private let files: FileWriter
@@ -59,7 +59,7 @@ final class Daemon {
         } catch {
             throw .system(error)
         }
-        report = Report(loop: loop)
+        report = Reporter(loop: loop)
         state = try StateFolder(configuration.state)
         runtime = RuntimeFolder(configuration.runtime)
         do throws(Errno) {

@@ -30,7 +30,7 @@ final class Gossip {
     private let nameSecret: () -> ObjectKey
     private var secretName: ObjectKey { nameSecret() }
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     private let save: ([UInt8]) -> Void
     private let deliver: (Balancer.Event) -> Void
     private let startedAt: Instant
@@ -86,7 +86,7 @@ final class Gossip {
     ///
     /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
     init(
-        _ configuration: Configuration, number: UInt64, kept: KeptGossip, loop: Loop, report: Report,
+        _ configuration: Configuration, number: UInt64, kept: KeptGossip, loop: Loop, report: Reporter,
         save: @escaping ([UInt8]) -> Void, secretName: @escaping () -> ObjectKey,
         deliver: @escaping (Balancer.Event) -> Void
     ) throws(Errno) {

@@ -4,8 +4,6 @@ import Wire
 
 /// Has lbd-join@.service fetch a kubeconfig, again and again while this node needs one.
 final class Joiner {
-    /// How long after an answer the next question follows. `lbd enroll` waits for the nodes a little longer.
-    static let period = Duration.seconds(15)
     private static let timeoutSeconds = 60
     private static let maximumAnswerLength = 4096
 
@@ -22,9 +20,7 @@ final class Joiner {
     /// `onAnswer` gets the reason each time that no kubeconfig was written; nil if there is nothing to say.
     ///
     /// - Throws: `Errno` if the kernel gives no descriptor.
-    init(
-        loop: Loop, socket: String = JoinService.socketPath, onAnswer: @escaping (String?) -> Void
-    ) throws(Errno) {
+    init(loop: Loop, socket: String = RootServices.joinSocket, onAnswer: @escaping (String?) -> Void) throws(Errno) {
         self.loop = loop
         self.socket = socket
         self.onAnswer = onAnswer
@@ -54,7 +50,7 @@ final class Joiner {
         } completion: { [unowned self] answer in
             isAsking = false
             guard isNeeded else { return }
-            timer?.arm(at: loop.now.advanced(by: Self.period))
+            timer?.arm(at: loop.now.advanced(by: RootServices.joinPeriod))
             onAnswer(answer)
         }
     }

@@ -14,7 +14,7 @@ final class LocalNetwork {
     }
 
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     private let deliver: (Balancer.Event) -> Void
     private let mode: Placement.Mode
     private let hostAddresses: Set<IPAddress>
@@ -32,7 +32,7 @@ final class LocalNetwork {
     ///
     /// - Throws: `Errno` if the kernel gives no socket, or the loop cannot add a source.
     init(
-        _ configuration: Configuration, loop: Loop, report: Report, deliver: @escaping (Balancer.Event) -> Void
+        _ configuration: Configuration, loop: Loop, report: Reporter, deliver: @escaping (Balancer.Event) -> Void
     ) throws(Errno) {
         self.loop = loop
         self.report = report
@@ -129,7 +129,7 @@ final class LocalNetwork {
             try? OwnConnections.abort(to: claim.address)
         case .share(let address, let share): announcer.share(address, share)
         case .checkKernel:
-            deliver(.kernel(isAnswering: KernelFacts.answersForServices(patterns.look(at: interfaces ?? []))))
+            deliver(.kernel(isAnswering: KernelSettings.answersForServices(patterns.look(at: interfaces ?? []))))
         case .answer(let isOn): answer(isOn)
         case .answerWaiting: announcer.answerWaiting()
         case .announceAll: announcer.announceAll()

@@ -8,7 +8,7 @@ import Wire
 /// The BGP sessions of this node: keeps those that the Balancer wants, and announces its routes to the peers.
 final class Peers {
     private let loop: Loop
-    private let report: Report
+    private let report: Reporter
     /// Whether a daemon has just ended whose routes the peers may have kept; false once routes are announced anew.
     private var isRestart: Bool
     private let deliver: (PeeringReport) -> Void
@@ -41,7 +41,7 @@ final class Peers {
     ///
     /// - Throws: `Errno` if the loop cannot add a source.
     init(
-        loop: Loop, listenAt address: SocketAddress?, report: Report, isRestart: Bool,
+        loop: Loop, listenAt address: SocketAddress?, report: Reporter, isRestart: Bool,
         handovers: [IPAddress: BFD.Handover], readSecret: @escaping (String) -> Void,
         deliver: @escaping (PeeringReport) -> Void
     ) throws(Errno) {

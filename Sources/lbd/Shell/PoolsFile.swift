@@ -12,7 +12,7 @@ final class PoolsFile {
     static let mode: UInt32 = 0o644
 
     private let path: String
-    private let report: Report
+    private let report: Reporter
     private let files: FileWriter
     private let deliver: (Balancer.Event) -> Void
     private var watch: FolderSource?
@@ -36,7 +36,7 @@ final class PoolsFile {
     /// `configMapName` is the `NAMESPACE/NAME` of the ConfigMap that the file at `path` mirrors. The pools go to
     /// `deliver`.
     init(
-        _ path: String, mirroring configMapName: String, loop: Loop, files: FileWriter, report: Report,
+        _ path: String, mirroring configMapName: String, loop: Loop, files: FileWriter, report: Reporter,
         deliver: @escaping (Balancer.Event) -> Void
     ) {
         self.path = path
@@ -44,7 +44,7 @@ final class PoolsFile {
         self.files = files
         self.report = report
         self.deliver = deliver
-        let (folder, name) = Path.split(path)
+        let (folder, name) = FilePath.split(path)
         do {
             watch = try loop.watch(folder: folder) { [unowned self] changed in
                 if changed == name { read(again: false) }
@@ -167,7 +167,7 @@ final class PoolsFile {
     private func write(_ bytes: [UInt8]) {
         contents = bytes
         files.write(
-            path: path, contents: bytes, mode: Self.mode, delegate: MirrorService.socketPath
+            path: path, contents: bytes, mode: Self.mode, delegate: RootServices.mirrorSocket
         ) { [unowned self] result in
             switch result {
             case .success: report.problem(.pools, watchProblem)

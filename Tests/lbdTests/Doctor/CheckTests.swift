@@ -142,13 +142,13 @@ import Wire
 
     private func settings(
         ignores: Int = 0, announces: Int = 0, filters: Int = 0, isProxy: Bool = false, hasIPv6: Bool = true
-    ) -> KernelCheck.Settings {
-        KernelCheck.Settings(
+    ) -> KernelSettings {
+        KernelSettings(
             name: "eth0", ignoresARP: ignores, announcesARP: announces, filtersReversePath: filters, isProxy: isProxy,
             hasIPv6: hasIPv6)
     }
 
-    private func kernel(_ settings: KernelCheck.Settings, _ change: (inout KernelCheck.Evidence) -> Void) -> [Finding] {
+    private func kernel(_ settings: KernelSettings, _ change: (inout KernelCheck.Evidence) -> Void) -> [Finding] {
         var evidence = KernelCheck.Evidence(interfaces: [settings])
         evidence.forwards = true
         change(&evidence)

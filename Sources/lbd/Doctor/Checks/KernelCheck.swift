@@ -1,29 +1,9 @@
 /// Whether the kernel's own ARP and routing leave lbd's addresses alone.
 enum KernelCheck {
-    /// The settings in force for an interface, from its own values and those for `all` (ip-sysctl in the kernel's
-    /// documentation).
-    struct Settings: Hashable {
-        /// The interface.
-        var name: String
-        /// `arp_ignore`: the larger value.
-        var ignoresARP: Int
-        /// `arp_announce`: the larger value.
-        var announcesARP: Int
-        /// `rp_filter`: the larger value.
-        var filtersReversePath: Int
-        /// `proxy_arp`: whether either is set.
-        var isProxy: Bool
-        /// Whether `disable_ipv6` is 0.
-        var hasIPv6: Bool
-
-        /// Whether ARP on it names the interface's own addresses alone: kube-proxy's strictARP.
-        var isStrict: Bool { ignoresARP >= 1 && announcesARP >= 2 }
-    }
-
     /// The settings of the kernel that matter.
     struct Evidence {
         /// The settings of the interfaces on which the node answers, ascending by index.
-        var interfaces: [Settings]
+        var interfaces: [KernelSettings]
         /// The interfaces whose settings could not be read.
         var unread: [String] = []
         /// Whether `kube-ipvs0` exists, kube-proxy's interface with the addresses of all Services.
@@ -83,7 +63,7 @@ enum KernelCheck {
         ]
     }
 
-    private static func findings(_ settings: Settings, _ evidence: Evidence) -> [Finding] {
+    private static func findings(_ settings: KernelSettings, _ evidence: Evidence) -> [Finding] {
         let name = settings.name
         var findings: [Finding] = []
         if settings.ignoresARP >= 8 {

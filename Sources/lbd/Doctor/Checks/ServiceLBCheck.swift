@@ -21,24 +21,19 @@ enum ServiceLBCheck {
         let leftovers = leftovers(evidence)
         if let services = evidence.nodeServices, !services.isEmpty {
             let what =
-                "the status of \(list(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves such a "
-                + "Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
+                "the status of \(quotedList(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves "
+                + "such a Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
             return [.error(.serviceLB, what, advice: advice(evidence.role))] + leftovers
         }
-        if let warning = warning(evidence) { return [warning] }
+        if let warning = warning(role: evidence.role, cluster: evidence.cluster) { return [warning] }
         return leftovers.isEmpty ? [otherwise(evidence)] : leftovers
     }
 
     /// The warning that ServiceLB is enabled, on this node or another; nil if nothing shows that.
-    static func warning(_ evidence: Evidence) -> Finding? {
-        cause(evidence).map {
-            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice(evidence.role))
+    static func warning(role: K3s.Role, cluster: K3sCluster?) -> Finding? {
+        cause(Evidence(role: role, cluster: cluster)).map {
+            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice(role))
         }
-    }
-
-    /// `"a", "b" and 7 more`.
-    static func list(_ names: [String]) -> String {
-        names.prefix(5).map(quoted).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
     }
 
     private static func cause(_ evidence: Evidence) -> String? {
@@ -49,7 +44,7 @@ enum ServiceLBCheck {
         case .server(.enabled): return "k3s's ServiceLB is enabled on this server"
         case .server(.disabled), .server(.unknown), .agent, .none:
             guard let servers = evidence.cluster?.enabledServers, !servers.isEmpty else { return nil }
-            return "k3s on \(list(servers)) was started with ServiceLB enabled"
+            return "k3s on \(quotedList(servers)) was started with ServiceLB enabled"
         }
     }
 
@@ -75,8 +70,8 @@ enum ServiceLBCheck {
             !cluster.finalized.isEmpty
         else { return [] }
         let what =
-            "ServiceLB has left the finalizer \(K3sCluster.finalizer) on \(list(cluster.finalized.map { "\($0)" })): "
-            + "`kubectl delete` hangs for such a Service"
+            "ServiceLB has left the finalizer \(K3sCluster.finalizer) on "
+            + "\(quotedList(cluster.finalized.map { "\($0)" })): `kubectl delete` hangs for such a Service"
         return [.warning(.serviceLB, what, advice: "Run `sudo lbd enroll` on a k3s server to remove it.")]
     }
 

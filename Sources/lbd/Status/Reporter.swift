@@ -3,7 +3,7 @@ import EventLoop
 import Wire
 
 /// What users see of the daemon: lines in the journal, and the one line that `systemctl status` shows.
-final class Report {
+final class Reporter {
     private let loop: Loop
     private let journal = Journal()
     /// The status line that the service manager has.

@@ -1,5 +1,5 @@
 /// Paths as text.
-enum Path {
+enum FilePath {
     /// Splits an absolute path into its folder and its last name.
     static func split(_ path: String) -> (folder: String, name: String) {
         guard let slash = path.lastIndex(of: "/") else { return (".", path) }

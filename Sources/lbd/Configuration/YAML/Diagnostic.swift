@@ -1,3 +1,5 @@
+import Wire
+
 /// A mistake in a file, or an ignored part, in a form that editors understand: `FILE:LINE:COLUMN: error: MESSAGE`.
 struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     /// The file, or another source: `ConfigMap metallb-system/config`.
@@ -128,17 +130,7 @@ func quoted(_ text: String) -> String {
     return text.unicodeScalars.count > 80 ? "\"\(shown)…\"" : "\"\(shown)\""
 }
 
-/// `text` on one line and without control characters, which could steer a terminal.
-func printable(_ text: String) -> String {
-    // Nearly all texts, among them the status line, which follows many events.
-    if text.utf8.allSatisfy({ (0x20..<0x7f).contains($0) }) { return text }
-    var result = ""
-    for scalar in text.unicodeScalars {
-        switch scalar.properties.generalCategory {
-        case .control, .format, .lineSeparator, .paragraphSeparator:
-            result += "\\u{\(String(scalar.value, radix: 16))}"
-        default: result.unicodeScalars.append(scalar)
-        }
-    }
-    return result
+/// `"a", "b" and 7 more`.
+func quotedList(_ names: [String]) -> String {
+    names.prefix(5).map(quoted).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
 }
