@@ -55,18 +55,41 @@ let package = Package(
             name: "Balancer",
             dependencies: ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch"],
             swiftSettings: optimized),
+        .target(name: "YAMLParser", dependencies: ["Wire", "CYAML"]),
+        .target(
+            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"]),
+        .target(
+            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"]),
+        .target(
+            name: "Web",
+            dependencies: [
+                "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
+            ],
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")]),
+        .target(
+            name: "ClusterSetup", dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
+            // Links to files in kubernetes/, so that a bare program can apply them.
+            resources: [.embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml")]),
+        .target(
+            name: "DoctorChecks",
+            dependencies: [
+                "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Balancer",
+                "YAMLParser", "Config", "Reporting", "ClusterSetup",
+            ]),
+        .target(
+            name: "Shell",
+            dependencies: [
+                "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
+                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "Web",
+            ]),
         .executableTarget(
             name: "lbd",
             dependencies: [
-                "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
-                "Heartbeat", "Balancer", "Varlink", "HTTP", "CYAML", "CLinux",
-            ],
-            resources: [
-                // Links to files in kubernetes/, so that a bare program can apply them.
-                .embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml"),
-                .embedInCode("Page/page.css"), .embedInCode("Page/page.js"),
+                "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting",
+                "ClusterSetup", "DoctorChecks", "Shell", "CLinux",
             ]),
 
+        .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/TestStatus"),
         .target(name: "TestClock", dependencies: ["Wire"], path: "Tests/TestClock"),
         .testTarget(name: "WireTests", dependencies: ["Wire", "Crypto"]),
         .testTarget(name: "VarlinkTests", dependencies: ["Varlink", "Wire"]),
@@ -82,15 +105,42 @@ let package = Package(
         .testTarget(name: "HouseTests"),
         .testTarget(name: "SystemTests", dependencies: ["System", "Wire"]),
         .testTarget(name: "EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),
+        .testTarget(name: "YAMLParserTests", dependencies: ["YAMLParser"]),
         .testTarget(
-            name: "lbdTests",
+            name: "ConfigTests",
+            dependencies: ["Wire", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser", "Config"]),
+        .testTarget(
+            name: "ReportingTests",
+            dependencies: ["Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestStatus"]),
+        .testTarget(
+            name: "WebTests",
             dependencies: [
-                "lbd", "ARP", "Balancer", "BGP", "DHCP", "KubeWatch", "NetLink", "SWIM", "Varlink", "EventLoop",
-                "System", "Wire",
+                "Wire", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting", "Web",
+                "TestStatus",
             ]),
         .testTarget(
+            name: "ClusterSetupTests", dependencies: ["Wire", "System", "KubeWatch", "Config", "ClusterSetup"]),
+        .testTarget(
+            name: "DoctorChecksTests",
+            dependencies: [
+                "Wire", "NetLink", "DHCP", "KubeWatch", "Balancer", "Config", "Reporting", "ClusterSetup",
+                "DoctorChecks", "TestStatus",
+            ]),
+        .testTarget(
+            name: "ShellTests",
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer",
+                "Config", "Reporting", "Shell",
+            ]),
+        .testTarget(
+            name: "lbdTests",
+            dependencies: ["lbd"]),
+        .testTarget(
             name: "SampleTests",
-            dependencies: ["lbd", "ARP", "Balancer", "BGP", "Heartbeat", "KubeWatch", "SWIM", "Wire"]),
+            dependencies: [
+                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Config", "Reporting",
+                "ClusterSetup", "Shell",
+            ]),
         .testTarget(name: "NetLinkTests", dependencies: ["NetLink", "Wire"]),
         .testTarget(name: "ARPTests", dependencies: ["ARP", "System", "Wire", "TestClock"]),
         .testTarget(name: "DHCPTests", dependencies: ["DHCP", "Wire", "TestClock"]),
@@ -100,7 +150,7 @@ let package = Package(
             dependencies: ["Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
         .testTarget(
             name: "Simulation",
-            dependencies: ["lbd", "Balancer", "BGP", "SWIM", "Heartbeat", "ARP", "KubeWatch", "NetLink", "Wire"],
+            dependencies: ["Wire", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Shell"],
             swiftSettings: optimized),
     ],
     swiftLanguageModes: [.v6]

@@ -1,6 +1,7 @@
 import Balancer
 internal import CLinux
 internal import Glibc
+import YAMLParser
 
 /// A parsed command line.
 enum Arguments: Hashable {

@@ -1,4 +1,5 @@
 internal import Glibc
+import Reporting
 
 @main
 enum Main {

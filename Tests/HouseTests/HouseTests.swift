@@ -4,7 +4,7 @@ import Testing
 /// The rules of the house that the compiler does not know: what a folder may import, and what pure code may not call.
 @Suite struct HouseTests {
     /// What each module of ours may import of ours: arrows point down and never in a circle. `Balancer` takes the pure
-    /// parts of its neighbours; `lbd` alone imports everything.
+    /// parts of its neighbours.
     static let arrows: [String: Set<String>] = [
         "Crypto": [],
         "Wire": [],
@@ -20,6 +20,25 @@ import Testing
         "HTTP": ["Wire", "System", "EventLoop"],
         "KubeWatch": ["Wire", "System", "EventLoop"],
         "Balancer": ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch"],
+        "YAMLParser": ["Wire"],
+        "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
+        "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
+        "Web": [
+            "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
+        ],
+        "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
+        "DoctorChecks": [
+            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Balancer", "YAMLParser",
+            "Config", "Reporting", "ClusterSetup",
+        ],
+        "Shell": [
+            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
+            "Balancer", "YAMLParser", "Config", "Reporting", "Web",
+        ],
+        "lbd": [
+            "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
+            "DoctorChecks", "Shell",
+        ],
     ]
 
     /// The folders that decide and do no I/O; in those marked true, a folder `IO` is the shell.
@@ -40,9 +59,7 @@ import Testing
     static let allFiles: [SourceFile] = SourceFile.all()
 
     @Test func theTreeIsFound() {
-        for module in Self.arrows.keys {
-            #expect(Self.allFiles.contains { $0.module == module }, "Sources/\(module) holds no Swift file")
-        }
+        #expect(Set(Self.allFiles.map(\.module)) == Set(Self.arrows.keys), "each module needs a row in `arrows`")
     }
 
     @Test func arrowsPointDown() {

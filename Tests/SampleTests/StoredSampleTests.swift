@@ -5,8 +5,11 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterSetup
+@testable import Config
 @testable import KubeWatch
-@testable import lbd
+@testable import Reporting
+@testable import Shell
 
 /// The present program reads all that each release stored on a node and in the cluster, and writes it the same way, so
 /// that a downgrade works too.
@@ -127,11 +130,11 @@ import Wire
 
     /// As shipped, and with every setting uncommented.
     @Test(arguments: Release.all) func theShippedSettingsOpen(_ release: Release) throws {
-        func read(_ text: String) throws -> lbd.Configuration {
+        func read(_ text: String) throws -> Config.Configuration {
             try ConfigurationReader.read(Array(text.utf8), file: "lbd.yaml", hostname: "pi")
         }
         let shipped = try release.text("etc/lbd.yaml")
-        #expect(try read(shipped) == lbd.Configuration(hostname: "pi"))
+        #expect(try read(shipped) == Config.Configuration(hostname: "pi"))
         let uncommented = try read(shipped.replacing(#/(?m)^#(?=\w|  )/#, with: ""))
         #expect(uncommented.node == "raspberrypi")
         #expect(uncommented.kubernetes.loadBalancerClass == "example.org/lbd")

@@ -7,7 +7,7 @@ import SWIM
 import Wire
 
 @testable import Balancer
-@testable import lbd
+@testable import Shell
 
 /// One node: its daemon, which is the Balancer, its part in the gossip, its beats and its ARP announcer, and what the
 /// Shell and the connections of that daemon would know.

@@ -2,8 +2,6 @@ import Heartbeat
 import SWIM
 import Wire
 
-@testable import lbd
-
 /// What the nodes send each other, counted as their network cards would: encrypted, headers included.
 struct Traffic {
     /// What it is sent for.

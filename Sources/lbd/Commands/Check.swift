@@ -1,7 +1,9 @@
 import Balancer
+import Config
 internal import Glibc
-import System
+import Reporting
 import Wire
+import YAMLParser
 
 /// `lbd check`: finds mistakes before the daemon does.
 enum Check {
@@ -71,22 +73,10 @@ enum Check {
                 // As a shell leaves it when the command before the ">" has failed.
                 if text.isEmpty { Console.error("\(text.files[0]): warning: the file is empty") }
                 let subject = text.files.count == 1 ? text.files[0] : "\(text.files.count) files"
-                return "\(subject): ok: \(summary(of: pools))"
+                return "\(subject): ok: \(pools.summary)"
             }
         }
         return isReadable && results.allSatisfy { $0 }
-    }
-
-    /// `1 pool, 128 addresses`.
-    static func summary(of pools: Pools) -> String {
-        let counts = pools.pools.flatMap { pool in pool.ranges.map(\.count) + pool.hosts.map(\.count) }
-        let addresses = counts.reduce(into: UInt128(0)) { sum, count in
-            sum = sum.addingReportingOverflow(count).overflow ? .max : sum + count
-        }
-        let peers = pools.peers.isEmpty ? "" : ", \(pools.peers.count) peer\(pools.peers.count == 1 ? "" : "s")"
-        let leased = pools.pools.contains(where: \.isLeased) ? " plus addresses from DHCP" : ""
-        return "\(pools.pools.count) pool\(pools.pools.count == 1 ? "" : "s"), "
-            + "\(addresses) address\(addresses == 1 ? "" : "es")\(leased)\(peers)"
     }
 
     private static func report(_ check: () throws(ConfigurationError) -> String?) -> Bool {

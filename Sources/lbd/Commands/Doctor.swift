@@ -1,3 +1,6 @@
+import Config
+import DoctorChecks
+import Reporting
 import System
 
 /// `lbd doctor`: looks at this node, its network and the cluster, and says what is wrong and what to do about it.

@@ -1,5 +1,10 @@
+import ClusterSetup
+import Config
+import DoctorChecks
 internal import Glibc
+import Reporting
 import Wire
+import YAMLParser
 
 /// `lbd enroll`: prepares a cluster, so that its nodes with lbd join. Depending on its `Destination`, standard
 /// output gets a kubeconfig, for nodes that do not join by themselves.

@@ -1,8 +1,12 @@
+import ClusterSetup
+import Config
 import EventLoop
 import FoundationEssentials
 internal import Glibc
 import KubeWatch
+import Reporting
 import System
+import YAMLParser
 
 /// `lbd join`: lbd-join@.service runs it as root when the daemon has no kubeconfig that works. With the kubelet's
 /// credentials, which are root's alone, it fetches the token of lbd's account and writes the kubeconfig. Standard

@@ -1,5 +1,9 @@
+import Config
 internal import Glibc
+import Reporting
+import Shell
 import System
+import YAMLParser
 
 /// `lbd mirror`: lbd-mirror@.service runs it as root for each text that the daemon mirrors. The daemon itself may not
 /// write to /etc, and pools.yaml belongs to root like the files beside it.

@@ -1,6 +1,9 @@
 import Balancer
+import Config
 import EventLoop
 internal import Glibc
+import Reporting
+import Shell
 import Wire
 
 /// `lbd run`: the daemon.

@@ -1,3 +1,6 @@
+import Config
+import Reporting
+
 /// `lbd status`: asks the daemon on this node for its status.
 enum Status {
     /// How long the daemon may take for each step.

@@ -1,0 +1,47 @@
+import KubeWatch
+
+/// Lets the nodes fetch their kubeconfig themselves.
+extension Enrollment {
+    private static let role = "lbd-join"
+
+    /// Gives the kubelets of all nodes the right to read the Secret with the token of lbd's account, and nothing else;
+    /// or takes that right away, if they are not to join.
+    package func permitJoining(_ isPermitted: Bool) throws(EnrollmentError) {
+        let secret = AccountSecret.key
+        let metadata = "metadata: {namespace: \(secret.namespace), name: \(Self.role)}"
+        let documents = try documents(
+            in: """
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: Role
+                \(metadata)
+                rules:
+                  - {apiGroups: [""], resources: [secrets], resourceNames: [\(secret.name)], verbs: [get]}
+                ---
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: RoleBinding
+                \(metadata)
+                roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: \(Self.role)}
+                subjects:
+                  - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}
+
+                """)
+        for document in documents {
+            if isPermitted {
+                try apply(document)
+            } else if try send(.delete, document.path, to: "delete the \(document.name)", mayLack: true).status != 404 {
+                tell("\(document.name): deleted")
+            }
+        }
+    }
+
+    /// Notes at the Secret where MetalLB is, for the nodes that fetch their kubeconfig. An earlier `lbd enroll`, which
+    /// does not know the note, leaves it in place.
+    package func note(_ place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
+        let secret = try send(.get, AccountSecret.path, to: "read the Secret \(AccountSecret.key)")
+        guard AccountSecret(secret.body)?.metalLB != place else { return }
+        let text = place.map { "\($0.namespace)/\($0.secret)" }
+        let change: JSONValue = ["metadata": ["annotations": [AccountSecret.metalLBAnnotation: JSONValue(text)]]]
+        let body = Request.Body(contentType: "application/merge-patch+json", bytes: change.bytes)
+        _ = try send(.patch, AccountSecret.path, body: body, to: "write the Secret \(AccountSecret.key)")
+    }
+}

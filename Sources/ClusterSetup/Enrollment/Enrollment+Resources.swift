@@ -1,0 +1,116 @@
+import Config
+import KubeWatch
+import YAMLParser
+
+/// Keeps MetalLB's custom resources over its removal: `helm uninstall` deletes their definitions, and all resources
+/// with them.
+extension Enrollment {
+    /// The resources in the namespace of `settings`.
+    func resources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> [CustomResource] {
+        var found: [CustomResource] = []
+        for kind in Kind.custom {
+            guard let path = CustomResource.path(of: kind, in: settings.namespace) else { continue }
+            let reply = try send(.get, path, to: "read the \(kind.rawValue)s", mayLack: true)
+            if reply.status != 404 { found += CustomResource.list(of: kind, in: reply.body) ?? [] }
+        }
+        return found
+    }
+
+    private static let name = "metallb-resources"
+    private static let key = "resources.yaml"
+
+    private func path(_ settings: Configuration.Kubernetes) -> String {
+        "/api/v1/namespaces/\(settings.leaseNamespace)/configmaps/\(Self.name)"
+    }
+
+    /// Saves the resources in a ConfigMap beside lbd's Leases. Without any, what was saved before stays.
+    package func saveResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        let resources = try resources(settings)
+        guard !resources.isEmpty else { return tell("there are no MetalLB custom resources to save") }
+        let text = """
+            apiVersion: v1
+            kind: ConfigMap
+            metadata:
+              namespace: \(settings.leaseNamespace.quotedForYAML)
+              name: \(Self.name)
+            data:
+              \(Self.key): \(resources.text.quotedForYAML)
+
+            """
+        try apply(text)
+        tell(
+            "saved \(resources.count) of MetalLB's custom resources: if they get deleted, `lbd enroll` restores them"
+        )
+    }
+
+    /// Brings back each saved resource that is missing, once MetalLB is gone: then the definitions are lbd's. What was
+    /// saved is deleted when all are there.
+    package func restoreResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        let saved = try send(.get, path(settings), to: "read the ConfigMap \(Self.name)", mayLack: true)
+        guard saved.status != 404, let text = JSONValue(parsing: saved.body)?["data"]?[Self.key]?.string
+        else { return }
+        try awaitDefinitions(settings)
+        // One that the server refuses keeps none of the others away.
+        var refusal: EnrollmentError?
+        // A pool comes last: without its advertisement no node would answer for its addresses.
+        let documents = try documents(in: text)
+        let isPool = { (document: Manifest.Document) in document.name.hasPrefix("IPAddressPool ") }
+        for document in documents.filter({ !isPool($0) }) + documents.filter(isPool) {
+            do throws(EnrollmentError) {
+                let present = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
+                if present.status == 404 { try apply(document) }
+            } catch {
+                refusal = refusal ?? error
+            }
+        }
+        if let refusal { throw refusal }
+        _ = try send(.delete, path(settings), to: "delete the ConfigMap \(Self.name)", mayLack: true)
+    }
+
+    /// The namespace of the saved resources; nil if there are none.
+    func savedNamespace(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> String? {
+        let saved = try send(.get, path(settings), to: "read the ConfigMap \(Self.name)", mayLack: true)
+        guard saved.status != 404, let text = JSONValue(parsing: saved.body)?["data"]?[Self.key]?.string else {
+            return nil
+        }
+        var diagnostics = Diagnostics(file: Self.name)
+        return YAML.compose(Array(text.utf8), &diagnostics)?["metadata"]?["namespace"]?.string
+    }
+
+    /// Lets lbd read the Secrets with passwords of routers that BGPPeers name, and no others.
+    package func permitPasswords(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        var names: Set<String> = []
+        for peer in try resources(settings) where peer.kind == .bgpPeer {
+            var diagnostics = Diagnostics(file: "")
+            let spec = YAML.compose(Array(peer.manifest.utf8), &diagnostics)?["spec"]
+            if let name = spec?["passwordSecret"]?["name"]?.string { names.insert(name) }
+        }
+        guard !names.isEmpty else { return }
+        let metadata = "metadata: {namespace: \(settings.namespace.quotedForYAML), name: lbd-passwords}"
+        let list = names.sorted().map(\.quotedForYAML).joined(separator: ", ")
+        try apply(
+            """
+            apiVersion: rbac.authorization.k8s.io/v1
+            kind: Role
+            \(metadata)
+            rules:
+              - {apiGroups: [""], resources: [secrets], resourceNames: [\(list)], verbs: [get]}
+            ---
+            apiVersion: rbac.authorization.k8s.io/v1
+            kind: RoleBinding
+            \(metadata)
+            roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: lbd-passwords}
+            subjects:
+              - {kind: ServiceAccount, namespace: lbd-system, name: lbd}
+
+            """)
+    }
+
+    func apply(_ text: String) throws(EnrollmentError) {
+        for document in try documents(in: text) { try apply(document) }
+    }
+
+    func documents(in text: String) throws(EnrollmentError) -> [Manifest.Document] {
+        do { return try Manifest.documents(in: Array(text.utf8)) } catch { throw .file(error) }
+    }
+}

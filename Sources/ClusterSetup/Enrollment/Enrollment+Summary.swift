@@ -1,0 +1,67 @@
+import Config
+import FoundationEssentials
+internal import Glibc
+import KubeWatch
+
+/// What a person at a terminal wants to know after `lbd enroll`.
+extension Enrollment {
+    /// How long to wait for the nodes: each asks for its kubeconfig again and again.
+    private static let joiningLimit = RootServices.joinPeriod + .seconds(10)
+
+    /// Tells what was done, which nodes have joined, which pools there are, and what comes next. If the nodes do not
+    /// join by themselves, says how they do. `programs` are those of MetalLB that run.
+    package func summarize(
+        _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool
+    ) throws(EnrollmentError) {
+        try token()
+        tell("lbd's service account and RBAC rules are in place")
+        if joins {
+            tell(try awaitNodes(settings).text)
+        } else {
+            tell(
+                "the nodes will not join automatically: run sudo lbd enroll --no-join > kubeconfig, and install it on "
+                    + "each node as /etc/lbd/kubeconfig, owned by root:lbd, with mode 0640")
+        }
+        let pools = try poolNames(settings)
+        tell(
+            pools.isEmpty
+                ? "there are no pools yet: sudo lbd enroll --dhcp gets addresses from your router; to choose "
+                    + "your own, see man lbd-pools.yaml"
+                : "pools: \(pools.joined(separator: ", "))")
+        if try !tellNextStep(programs, settings), !pools.isEmpty {
+            tell("next: kubectl expose deployment NAME --type=LoadBalancer --port=80")
+        }
+    }
+
+    /// The cluster's nodes, when all have joined or the time is over.
+    private func awaitNodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
+        let deadline = loop.now.advanced(by: Self.joiningLimit)
+        var nodes = try nodes(settings)
+        if !nodes.missing.isEmpty { tell("waiting for the nodes to join") }
+        while !nodes.missing.isEmpty, loop.now < deadline {
+            usleep(4 * Self.pauseMicroseconds)
+            nodes = try self.nodes(settings)
+        }
+        return nodes
+    }
+
+    private func nodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
+        let nodes = try objects(at: "/api/v1/nodes", "Nodes").compactMap { $0["metadata"]?["name"]?.string }
+        let path = "/apis/coordination.k8s.io/v1/namespaces/\(settings.leaseNamespace)/leases"
+        let reply = try send(.get, path, to: "read the Leases")
+        let now = Date(timeIntervalSince1970: Double(reply.dateSeconds ?? 0))
+        let leases = JSONValue(parsing: reply.body)?["items"]?.elements ?? []
+        return JoinedNodes(nodes: nodes, leases: leases, now: now)
+    }
+
+    private func poolNames(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> [String] {
+        let pools = try resources(settings).filter { $0.kind == .ipAddressPool }
+        guard pools.isEmpty else { return pools.map(\.metadata.key.name).sorted() }
+        let path = "/api/v1/namespaces/\(settings.namespace)/configmaps/\(settings.configMap)"
+        let reply = try send(.get, path, to: "read the ConfigMap \(settings.configMapName)", mayLack: true)
+        guard let text = JSONValue(parsing: reply.body)?["data"]?["config"]?.string else { return [] }
+        // The daemon says what is wrong with it.
+        return (try? PoolsReader.readRight(Array(text.utf8), file: settings.configMapName))?.pools.pools.map(\.name)
+            ?? []
+    }
+}

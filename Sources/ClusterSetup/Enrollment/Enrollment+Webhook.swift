@@ -1,0 +1,48 @@
+import KubeWatch
+
+/// MetalLB's webhook, which judges each change of its custom resources. If it stays behind when MetalLB is removed,
+/// Kubernetes refuses each change.
+extension Enrollment {
+    private static let webhook = "metallb-webhook-configuration"
+    private static let path =
+        "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/\(webhook)"
+
+    /// Looks whether the webhook has outlived MetalLB's controller. If so, removes it, or says how to.
+    package func settleWebhook(isToBeRemoved: Bool) throws(EnrollmentError) {
+        let name = "ValidatingWebhookConfiguration \(Self.webhook)"
+        let found = try send(.get, Self.path, to: "read the \(name)", mayLack: true)
+        guard found.status != 404, let service = Self.service(askedBy: found.body) else { return }
+        guard try !isServed(service) else {
+            if isToBeRemoved { tell("\(name): kept, because MetalLB's controller still serves it") }
+            return
+        }
+        guard isToBeRemoved else {
+            return tell(
+                "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: "
+                    + "remove it with `lbd enroll --remove-metallb-webhook`")
+        }
+        _ = try send(.delete, Self.path, to: "delete the \(name)", mayLack: true)
+        tell("\(name): removed, because MetalLB's controller is gone")
+    }
+
+    /// Whether a Pod stands behind `service`.
+    private func isServed(_ service: ObjectKey) throws(EnrollmentError) -> Bool {
+        let path = "/api/v1/namespaces/\(service.namespace)/endpoints/\(service.name)"
+        let reply = try send(.get, path, to: "read the Endpoints \(service)", mayLack: true)
+        guard reply.status != 404 else { return false }
+        // An answer that makes no sense says nothing about the controller.
+        guard let endpoints = JSONValue(parsing: reply.body) else { return true }
+        return endpoints["subsets"]?.elements.contains { $0["addresses"]?.elements.isEmpty == false } ?? false
+    }
+
+    /// The Service that a ValidatingWebhookConfiguration asks.
+    private static func service(askedBy configuration: [UInt8]) -> ObjectKey? {
+        let services = JSONValue(parsing: configuration)?["webhooks"]?.elements.compactMap {
+            $0["clientConfig"]?["service"]
+        }
+        guard let service = services?.first, let namespace = service["namespace"]?.string,
+            let name = service["name"]?.string
+        else { return nil }
+        return ObjectKey(namespace: namespace, name: name)
+    }
+}

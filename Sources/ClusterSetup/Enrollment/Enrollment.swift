@@ -1,0 +1,194 @@
+import Config
+import EventLoop
+internal import Glibc
+import KubeWatch
+import System
+import Wire
+
+/// Prepares a cluster for lbd: applies its manifest, and makes a kubeconfig for the nodes. Doing so again changes
+/// nothing.
+package struct Enrollment {
+    /// How long the cluster may take to make the token.
+    private static let tokenLimit = Duration.seconds(30)
+    /// How long the server may take to serve resources that were just defined.
+    private static let definitionLimit = Duration.seconds(20)
+    /// How long a namespace may take to end.
+    private static let namespaceLimit = Duration.seconds(60)
+    static let pauseMicroseconds: UInt32 = 250_000
+    /// The path of the admin's kubeconfig.
+    private let file: String
+    private let admin: Credentials
+    let loop: Loop
+    private let exchange: Exchange
+    private let isBrief: Bool
+    let tell: (String) -> Void
+
+    /// Uses the admin's kubeconfig `file`; `tell` gets lines for the user about what is done. If these are to be
+    /// `brief`, there is none for each object.
+    package init(kubeconfig file: String, brief isBrief: Bool, tell: @escaping (String) -> Void) throws(EnrollmentError)
+    {
+        self.file = file
+        self.isBrief = isBrief
+        self.tell = tell
+        do { admin = try Kubeconfig.load(file) } catch { throw .file(error) }
+        do { loop = try Loop() } catch { throw .system(error) }
+        do { exchange = try Exchange(loop: loop, credentials: admin) } catch {
+            throw .unreachable(server: admin.server, error)
+        }
+        tell("\(file): the API server is \(admin.server)")
+    }
+
+    /// Applies the manifest, with rights in the namespaces that `settings` name. Fields that the manifest sets get its
+    /// values, even if someone has changed them.
+    package func apply(for settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        let documents: [Manifest.Document]
+        do { documents = try Manifest.documents(for: settings) } catch { throw .file(error) }
+        for document in documents { try apply(document) }
+    }
+
+    func apply(_ document: Manifest.Document) throws(EnrollmentError) {
+        // Server-side apply: the server reads the YAML, and keeps the fields that are not in it.
+        let reply = try send(
+            .patch, document.path + "?fieldManager=lbd&force=true",
+            body: Request.Body(contentType: "application/apply-patch+yaml", bytes: document.bytes),
+            to: "apply the \(document.name)")
+        if !isBrief { tell("\(document.name): \(reply.status == 201 ? "created" : "up to date")") }
+    }
+
+    /// Makes the definitions of MetalLB's custom resources that the cluster lacks, so that manifests with them can be
+    /// applied. MetalLB's own definitions stay as they are. Its `programs`, if they run, get the webhook that they want
+    /// to put their certificate into.
+    package func define(for programs: MetalLBPrograms?) throws(EnrollmentError) {
+        let documents: [Manifest.Document]
+        do { documents = try Manifest.documents(in: Manifest.definitions) } catch { throw .file(error) }
+        for var document in documents {
+            if let programs, document.name.hasSuffix(" bgppeers.metallb.io") {
+                document.bytes = programs.addingWebhook(to: document.bytes)
+            }
+            let reply = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
+            if reply.status == 404 || Self.isOurs(reply.body) {
+                try apply(document)
+            } else if !isBrief {
+                tell("\(document.name): kept, because lbd did not create it")
+            }
+        }
+    }
+
+    /// Whether the definition in an answer is lbd's: it bears the label that all of lbd's have. Where MetalLB's
+    /// manifest was applied over it, the label stays, and an annotation shows whose it is now.
+    private static func isOurs(_ definition: [UInt8]) -> Bool {
+        let metadata = JSONValue(parsing: definition)?["metadata"]
+        return metadata?["labels"]?["app.kubernetes.io/managed-by"]?.string == "lbd"
+            && metadata?["annotations"]?["controller-gen.kubebuilder.io/version"] == nil
+    }
+
+    /// The definition of IPAddressPools, if it is not the one that lbd makes where there is none.
+    package func foreignDefinition() throws(EnrollmentError) -> JSONValue? {
+        let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/ipaddresspools.metallb.io"
+        let reply = try send(.get, path, to: "read the IPAddressPool CRD", mayLack: true)
+        return reply.status == 404 || Self.isOurs(reply.body) ? nil : JSONValue(parsing: reply.body)
+    }
+
+    /// Waits until the namespace `name` is gone, if it is being deleted: nothing can be made in it before.
+    package func awaitEnd(ofNamespace name: String) throws(EnrollmentError) {
+        let deadline = loop.now.advanced(by: Self.namespaceLimit)
+        var isTold = false
+        while true {
+            let reply = try send(.get, "/api/v1/namespaces/\(name)", to: "read the Namespace \(name)", mayLack: true)
+            guard JSONValue(parsing: reply.body)?["status"]?["phase"]?.string == "Terminating" else { return }
+            guard loop.now < deadline else { throw .namespaceStays(name) }
+            if !isTold { tell("waiting until the namespace \(name) is deleted") }
+            isTold = true
+            usleep(Self.pauseMicroseconds)
+        }
+    }
+
+    /// Waits until the server serves the custom resources: it needs a moment after their definitions were made.
+    func awaitDefinitions(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
+        let deadline = loop.now.advanced(by: Self.definitionLimit)
+        for path in Kind.custom.compactMap({ CustomResource.path(of: $0, in: settings.namespace) }) {
+            while loop.now < deadline, try send(.get, path, to: "read \(path)", mayLack: true).status == 404 {
+                usleep(Self.pauseMicroseconds)
+            }
+        }
+    }
+
+    /// The kubeconfig for the nodes, with the API server `given`. Without that it has the server of the admin's
+    /// kubeconfig, with this host's address on the network instead of a loopback address.
+    package func kubeconfig(
+        server given: ServerURL?, for settings: Configuration.Kubernetes
+    ) throws(EnrollmentError) -> NodeKubeconfig {
+        let server = if let given { given.text } else { try address() }
+        let token = try token()
+        var kubeconfig: NodeKubeconfig
+        do { kubeconfig = try NodeKubeconfig(admin, server: server, token: token) } catch { throw .system(error) }
+        kubeconfig.metalLB = settings.unusualPlace
+        switch (try problem(of: kubeconfig), given) {
+        case (nil, _): tell("the nodes' kubeconfig works: the API server is \(server)")
+        case (let problem?, nil): throw .notAtAddress(server: server, reason: problem)
+        case (let problem?, _): tell("warning: the nodes' kubeconfig does not work from here, at \(server): \(problem)")
+        }
+        return kubeconfig
+    }
+
+    // MARK: Steps
+
+    /// The server's URL. A loopback address is replaced with the address from which this host sends by its default
+    /// route.
+    private func address() throws(EnrollmentError) -> String {
+        guard let url = ServerURL(admin.server), let family = url.loopbackFamily else { return admin.server }
+        // The family in the kubeconfig first, if it has a default route.
+        for family in [family, .ipv4, .ipv6] {
+            if let address = try? SourceAddress.byDefaultRoute(family) { return url.on(address).text }
+        }
+        throw .noAddress(server: admin.server)
+    }
+
+    /// Waits until the cluster has made the account's token.
+    @discardableResult
+    func token() throws(EnrollmentError) -> String {
+        let secret = AccountSecret.key
+        let deadline = loop.now.advanced(by: Self.tokenLimit)
+        var isTold = false
+        while true {
+            let reply = try send(.get, AccountSecret.path, to: "read the Secret \(secret)")
+            if let token = AccountSecret(reply.body)?.token { return token }
+            guard loop.now < deadline else {
+                throw .noToken(secret: "\(secret)", seconds: Self.tokenLimit.components.seconds)
+            }
+            if !isTold { tell("waiting for the service account's token") }
+            isTold = true
+            usleep(Self.pauseMicroseconds)
+        }
+    }
+
+    /// Why `kubeconfig` does not work on this host; nil if it does. It also works if lbd's account may not ask for the
+    /// version.
+    private func problem(of kubeconfig: NodeKubeconfig) throws(EnrollmentError) -> String? {
+        do throws(ConnectionError) {
+            let exchange = try Exchange(loop: loop, credentials: kubeconfig.credentials)
+            let reply = try exchange.send(.get, "/version")
+            return [200, 403].contains(reply.status) ? nil : reply.problem
+        } catch {
+            guard case .unanswered(let reason) = error else { throw .unreachable(server: kubeconfig.server, error) }
+            return reason
+        }
+    }
+
+    /// Sends a request; `action` says in messages what it is for. What is not there is an error, unless it `mayLack`.
+    func send(
+        _ method: Request.Method, _ path: String, body: Request.Body? = nil, to action: String, mayLack: Bool = false
+    ) throws(EnrollmentError) -> Reply {
+        let reply: Reply
+        do { reply = try exchange.send(method, path, body: body) } catch {
+            throw .unreachable(server: admin.server, error)
+        }
+        switch reply.status {
+        case 200..<300: return reply
+        case 404 where mayLack: return reply
+        case 401: throw .unauthorized(file: file, server: admin.server, message: reply.problem)
+        case 403: throw .forbidden(file: file, action: action, message: reply.problem)
+        default: throw .refused(action: action, message: reply.problem)
+        }
+    }
+}

@@ -1,0 +1,36 @@
+import Balancer
+import YAMLParser
+
+/// Reads L2Advertisements: how nodes answer for pools by ARP and neighbour discovery.
+extension PoolsReader {
+    /// The L2Advertisement `object`, and the pools that it is for.
+    mutating func l2Advertisement(_ object: YAML.Node) -> (choice: PoolChoice, advertisement: L2Advertisement)? {
+        let keys = [
+            "ipAddressPools", "ipAddressPoolSelectors", "nodeSelectors", "interfaces", "serviceSelectors",
+            "preferredNodeSelectors",
+        ]
+        return translate(object, [:], others: keys) { reader, _, spec in
+            let preferences = spec.items("preferredNodeSelectors", &reader.diagnostics)
+            let advertisement = L2Advertisement(
+                interfaces: reader.texts("interfaces", of: spec),
+                nodeSelectors: reader.selectors("nodeSelectors", of: spec, .resource),
+                serviceSelectors: reader.selectors("serviceSelectors", of: spec, .resource),
+                preferences: preferences.compactMap { reader.preference($0) })
+            return (reader.choice(of: spec), advertisement)
+        }
+    }
+
+    private mutating func preference(_ node: YAML.Node) -> L2Advertisement.Preference? {
+        let keys = ["weight", "preference"]
+        guard let section = Section(node, "the item of preferredNodeSelectors", keys: keys, &diagnostics) else {
+            return nil
+        }
+        guard section["weight"] != nil else {
+            section.missing("weight", "add \"weight: NUMBER\", from 1 to 100", &diagnostics)
+            return nil
+        }
+        guard let weight = section.integer("weight", in: 1...100, &diagnostics) else { return nil }
+        let nodes = section["preference"].flatMap { selector($0, "preferredNodeSelectors", .resource) }
+        return L2Advertisement.Preference(weight: weight, selector: nodes ?? LabelSelector(requirements: []))
+    }
+}

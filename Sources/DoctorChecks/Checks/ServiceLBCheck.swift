@@ -1,0 +1,100 @@
+import Balancer
+import ClusterSetup
+import YAMLParser
+
+/// Whether k3s's own load balancer, ServiceLB, serves the same Services, or has left its finalizer on them.
+package enum ServiceLBCheck {
+    /// The evidence about k3s.
+    struct Evidence {
+        /// This node's role in k3s.
+        var role: K3s.Role
+        /// `NAMESPACE/NAME` of the Services of type LoadBalancer whose status has addresses of nodes, as ServiceLB
+        /// writes it; nil if they are not known.
+        var nodeServices: [String]?
+        /// What the API server says; nil if it was not asked.
+        var cluster: K3sCluster?
+    }
+
+    private static let defaultConfiguration = "/etc/rancher/k3s/config.yaml"
+    private static let afterwards =
+        "run `sudo lbd enroll` again: it removes ServiceLB's finalizer, which makes `kubectl delete service` hang"
+
+    static func findings(_ evidence: Evidence) -> [Finding] {
+        let leftovers = leftovers(evidence)
+        if let services = evidence.nodeServices, !services.isEmpty {
+            let what =
+                "the status of \(quotedList(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves "
+                + "such a Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
+            return [.error(.serviceLB, what, advice: advice(evidence.role))] + leftovers
+        }
+        if let warning = warning(role: evidence.role, cluster: evidence.cluster) { return [warning] }
+        return leftovers.isEmpty ? [otherwise(evidence)] : leftovers
+    }
+
+    /// The warning that ServiceLB is enabled, on this node or another; nil if nothing shows that.
+    package static func warning(role: K3s.Role, cluster: K3sCluster?) -> Finding? {
+        cause(Evidence(role: role, cluster: cluster)).map {
+            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice(role))
+        }
+    }
+
+    private static func cause(_ evidence: Evidence) -> String? {
+        switch evidence.role {
+        case .server(.overridden(let first, let second)):
+            let earlier = first == second ? "earlier in that file" : "in \(first)"
+            return "k3s's ServiceLB is enabled, because `disable:` in \(second) replaces the list \(earlier)"
+        case .server(.enabled): return "k3s's ServiceLB is enabled on this server"
+        case .server(.disabled), .server(.unknown), .agent, .none:
+            guard let servers = evidence.cluster?.enabledServers, !servers.isEmpty else { return nil }
+            return "k3s on \(quotedList(servers)) was started with ServiceLB enabled"
+        }
+    }
+
+    private static func advice(_ role: K3s.Role) -> String {
+        switch role {
+        case .server(.overridden(_, let file)) where !isBeforeDropIn(file):
+            "Change `disable:` to `disable+:` in \(file) and restart k3s. Then \(afterwards)."
+        case .server(.enabled(let file)) where !isBeforeDropIn(file):
+            "Add servicelb to `disable` in \(file) on every server and restart k3s. Then \(afterwards)."
+        default:
+            "Disable it on every k3s server with this command. Then \(afterwards).\n\(ServiceLB.disableCommand)"
+        }
+    }
+
+    /// Whether k3s reads the file that `ServiceLB.disableCommand` writes, and does so after `file`.
+    private static func isBeforeDropIn(_ file: String) -> Bool {
+        file == defaultConfiguration || (file.hasPrefix("\(defaultConfiguration).d/") && file <= ServiceLB.dropIn)
+    }
+
+    private static func leftovers(_ evidence: Evidence) -> [Finding] {
+        guard let cluster = evidence.cluster, cluster.isServiceLBGone(role: evidence.role),
+            cluster.otherProvider == nil,
+            !cluster.finalized.isEmpty
+        else { return [] }
+        let what =
+            "ServiceLB has left the finalizer \(K3sCluster.finalizer) on "
+            + "\(quotedList(cluster.finalized.map { "\($0)" })): `kubectl delete` hangs for such a Service"
+        return [.warning(.serviceLB, what, advice: "Run `sudo lbd enroll` on a k3s server to remove it.")]
+    }
+
+    private static func otherwise(_ evidence: Evidence) -> Finding {
+        if case .server(.disabled(let file)) = evidence.role {
+            return .fine(.serviceLB, "ServiceLB is disabled in \(file)")
+        }
+        if evidence.cluster?.disabledServers.isEmpty == false {
+            return .fine(.serviceLB, "ServiceLB is disabled on every k3s server")
+        }
+        return switch evidence.role {
+        case .server(.unknown(let problem)):
+            .unknown(
+                .serviceLB, "k3s's configuration is not readable: \(problem)",
+                advice: "Run lbd doctor as root, or correct the file.")
+        case .agent where evidence.nodeServices != nil: .fine(.serviceLB, "no Service has node addresses")
+        case .agent:
+            .unknown(
+                .serviceLB, "this node is a k3s agent, and ServiceLB is configured on the servers",
+                advice: "Run lbd doctor on a server.")
+        case .server, .none: .fine(.serviceLB, "this node has no k3s")
+        }
+    }
+}

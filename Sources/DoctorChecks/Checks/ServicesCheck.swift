@@ -1,0 +1,188 @@
+import Balancer
+import Reporting
+
+/// Which LoadBalancer Services are unreachable, why, and how to fix that.
+enum ServicesCheck {
+    /// How many Services are listed for each level. The rest are counted.
+    static let listLimit = 20
+
+    /// What the doctor has seen on the network itself, which confirms or corrects what the daemon reports.
+    struct Observations {
+        /// The nodes that answered ARP or TCP, so they are powered on.
+        var reachableNodes: Set<String> = []
+        /// The addresses for which no host answered ARP or NDP, although another node should have.
+        var unanswered: Set<String> = []
+        /// Whether a pool needs a DHCP server, and there is no sign of one.
+        var lacksDHCPServer = false
+    }
+
+    /// A Service as the API server lists it, for when the daemon cannot be asked.
+    struct Listed: Hashable {
+        var namespace: String
+        var name: String
+        var loadBalancerClass: String?
+        /// The IP addresses and host names in its status.
+        var ingress: [String]
+        /// Whether it has a selector, and none of its endpoints is ready; false if that is not known.
+        var lacksEndpoints = false
+        /// Whether it was created so recently that it may still be waiting for its address.
+        var isNew = false
+    }
+
+    /// The findings according to the daemon.
+    static func findings(_ status: NodeStatus, _ seen: Observations) -> [Finding] {
+        var findings: [Finding] = []
+        var (announced, unrouted) = (0, 0)
+        let lacksSession = !status.peers.isEmpty && !status.peers.contains { $0.state == "Established" }
+        for service in status.services {
+            let key = "\(service.namespace)/\(service.name)"
+            let outage = status.servicesCurrent == nil ? outage(ofOlderDaemon: service) : service.outage
+            if let finding = outage.flatMap({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
+                findings.append(finding)
+                continue
+            }
+            if lacksSession, isAnnounced(service), service.addresses.allSatisfy({ $0.owner == nil }) {
+                unrouted += 1
+            } else if isAnnounced(service) {
+                announced += 1
+            }
+            guard let problem = service.problem else { continue }
+            findings.append(.hint(.services, "\(key): \(problem)", advice: describe(service.namespace, service.name)))
+        }
+        for other in status.others ?? [] {
+            let key = "\(other.namespace)/\(other.name)"
+            let isUnserved = status.servicesCurrent == nil && other.addresses.isEmpty
+            findings.append(
+                other.outage.flatMap { finding(key, $0, seen) }
+                    ?? (isUnserved
+                        ? .hint(.services, "\(key): \(other.reason)", advice: describe(other.namespace, other.name))
+                        : .fine(.services, "\(key) is left to another load balancer: \(other.reason)")))
+        }
+        guard status.servicesCurrent != false else {
+            let stale = Finding.unknown(
+                .services, "this node's view of the Services is incomplete or out of date",
+                advice: "See the daemon and API server sections, or run lbd doctor on another node.")
+            return bounded(findings) + [stale]
+        }
+        if announced > 0 {
+            let subject = announced == 1 ? "1 Service has" : "\(announced) Services have"
+            findings.insert(.fine(.services, "\(subject) an address that a node announces"), at: 0)
+        }
+        if unrouted > 0 {
+            let subject = unrouted == 1 ? "1 Service needs" : "\(unrouted) Services need"
+            findings.append(
+                .unknown(
+                    .services,
+                    "\(subject) BGP, and no session of this node is up: unreachable, unless another node has one",
+                    advice: "Check the router's BGP configuration. lbd status on each node shows its sessions."))
+        }
+        return findings.isEmpty ? [.fine(.services, "there is no LoadBalancer Service")] : bounded(findings)
+    }
+
+    /// The findings without a daemon that knows the Services. `listed` is nil if the API server was not asked either.
+    static func findings(_ listed: [Listed]?, _ seen: Observations) -> [Finding] {
+        let advice = "See the daemon and API server sections, or run sudo lbd doctor on another node."
+        guard let listed else {
+            return [
+                .unknown(.services, "not checked: neither the daemon nor the API server listed them", advice: advice)
+            ]
+        }
+        let findings = listed.compactMap { service -> Finding? in
+            let key = "\(service.namespace)/\(service.name)"
+            let events = describe(service.namespace, service.name)
+            if service.ingress.isEmpty {
+                guard !service.isNew else { return pending(key, "it is only seconds old") }
+                let hint = service.loadBalancerClass.map { " (its loadBalancerClass is \($0))" } ?? ""
+                return down(key, "it has no address\(hint)", "Check that lbd runs on at least one node. \(events)")
+            }
+            if service.lacksEndpoints {
+                let pods = "Check that its pods exist and are ready:\nkubectl -n \(service.namespace) get pods"
+                return down(key, "it has no ready endpoint", pods)
+            }
+            guard let address = service.ingress.first(where: seen.unanswered.contains) else { return nil }
+            return down(
+                key, "no node answers ARP or NDP for \(address)",
+                "Start lbd on this node, or run lbd doctor on a node where it runs:\nsudo systemctl start lbd")
+        }
+        let limited =
+            "only basic checks, of at most \(ClusterVisit.serviceLimit) Services: the daemon did not list them"
+        return bounded(findings) + [.unknown(.services, limited, advice: advice)]
+    }
+
+    private static func finding(_ key: String, _ outage: Overview.Outage, _ seen: Observations) -> Finding? {
+        let advice = outage.advice + (outage.command.map { "\n\($0)" } ?? "")
+        let kind = Overview.Outage.Kind(rawValue: outage.kind)
+        let reachable = outage.nodes?.first(where: seen.reachableNodes.contains)
+        switch Overview.Outage.State(rawValue: outage.state) {
+        case .pending where kind == .noLease && seen.lacksDHCPServer:
+            return down(key, "it needs a DHCP lease, and no DHCP server answers", advice)
+        case .pending:
+            return pending(key, outage.cause)
+        case .suspected where reachable != nil:
+            return nil
+        case .suspected, .down, nil:
+            break
+        }
+        if let reachable {
+            return down(
+                key,
+                "its endpoints are on node \"\(reachable)\", which is up, but lbd or the kubelet has stopped there",
+                "Check both on that node:\nsystemctl status lbd")
+        }
+        // The other controller may be serving it.
+        guard kind != .foreignStatus else {
+            return .error(.services, "\(key) is not announced by lbd: \(outage.cause)", advice: advice)
+        }
+        return down(key, outage.cause, advice)
+    }
+
+    /// The finding about a Service whose owner should announce it and does not.
+    private static func silentOwner(_ key: String, _ service: Overview.Service, _ seen: Observations) -> Finding? {
+        guard let address = service.addresses.first(where: { seen.unanswered.contains($0.address) }),
+            let owner = address.owner
+        else { return nil }
+        return down(
+            key, "its owner, node \"\(owner)\", does not answer ARP or NDP for \(address.address)",
+            "Run lbd doctor on that node, and check whether a switch or access point filters ARP or multicast.")
+    }
+
+    /// A daemon that has not been restarted since an upgrade from 0.3 reports only `problem`.
+    private static func outage(ofOlderDaemon service: Overview.Service) -> Overview.Outage? {
+        guard let problem = service.problem, !isAnnounced(service) else { return nil }
+        return Overview.Outage(
+            service.addresses.isEmpty ? .noAddress : .notAnnounced, cause: problem,
+            advice: "Restart the daemon, whose new version gives advice:", command: "sudo systemctl restart lbd")
+    }
+
+    private static func isAnnounced(_ service: Overview.Service) -> Bool {
+        service.addresses.contains { $0.owner != nil || !$0.advertisers.isEmpty }
+    }
+
+    private static func down(_ key: String, _ cause: String, _ advice: String) -> Finding {
+        .error(.services, "\(key) is unreachable: \(cause)", advice: advice)
+    }
+
+    private static func pending(_ key: String, _ cause: String) -> Finding {
+        .hint(.services, "\(key) is waiting for its address: \(cause)", advice: "Run lbd doctor again in 20 seconds.")
+    }
+
+    private static func describe(_ namespace: String, _ name: String) -> String {
+        "See the Service's Events:\nkubectl -n \(namespace) describe service \(name)"
+    }
+
+    /// The errors first, and at most `listLimit` findings of each level.
+    private static func bounded(_ findings: [Finding]) -> [Finding] {
+        [Finding.Level.error, .unknown, .hint, .fine].flatMap { level -> [Finding] in
+            let all = findings.filter { $0.level == level }
+            guard all.count > listLimit else { return all }
+            let (more, advice) = ("and \(all.count - listLimit) more", "lbd status lists every Service.")
+            let rest: Finding =
+                switch level {
+                case .error: .error(.services, "\(more) unreachable", advice: advice)
+                case .hint: .hint(.services, "\(more) with a hint", advice: advice)
+                default: .fine(.services, "\(more) left to other load balancers")
+                }
+            return all.prefix(listLimit) + [rest]
+        }
+    }
+}

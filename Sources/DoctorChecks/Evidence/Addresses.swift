@@ -1,0 +1,69 @@
+import ARP
+import Balancer
+import Reporting
+import Wire
+
+/// The addresses of Services and nodes to ask for, and the interface on which to ask for each.
+struct Addresses {
+    /// The interfaces on which the questions are asked.
+    let stations: [UInt32: Resolver.Station]
+    private let node: String
+    /// The names of the nodes whose addresses are asked for.
+    private var nodes: [ScopedAddress: String] = [:]
+    /// The owners of the addresses that are asked for.
+    private var owners: [ScopedAddress: String] = [:]
+    private var unasked: [String] = []
+
+    init(_ status: NodeStatus?, node: String, _ links: [Link]) {
+        self.node = node
+        stations = Dictionary(
+            links.compactMap { link in
+                link.interface.macAddress.map {
+                    (link.interface.index, Resolver.Station($0, addresses: link.interface.addresses))
+                }
+            }
+        ) { $1 }
+        func question(_ address: IPAddress) -> ScopedAddress? {
+            let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
+            return near.map { ScopedAddress(address, on: $0.interface.index) }
+        }
+        for member in status?.members ?? [] where member.name != node {
+            for address in member.addresses.compactMap({ Prefix($0)?.address }) {
+                if let question = question(address) { nodes[question] = member.name }
+            }
+        }
+        var left: Set<String> = []
+        let hosts = (status?.hostAddresses ?? []).map(\.address)
+        for place in (status?.services ?? []).flatMap(\.addresses) + hosts {
+            guard let owner = place.owner, let address = IPAddress(place.address) else { continue }
+            if let question = question(address) { owners[question] = owner } else { left.insert(place.address) }
+        }
+        unasked = left.sorted()
+    }
+
+    /// The questions for `addresses` that are in a subnet of `links` and are not this node's own.
+    static func questions(for addresses: [IPAddress], on links: [Link]) -> [ScopedAddress] {
+        let own = Set(links.flatMap(\.interface.addresses).map(\.address))
+        return addresses.filter { !own.contains($0) }.compactMap { address in
+            let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
+            return near.map { ScopedAddress(address, on: $0.interface.index) }
+        }
+    }
+
+    /// All questions; those for the nodes come first.
+    var questions: [ScopedAddress] { nodes.keys.sorted() + owners.keys.sorted() }
+
+    /// The answers to the questions.
+    func evidence(_ inquiry: Inquiry) -> AnswersCheck.Evidence {
+        var evidence = AnswersCheck.Evidence(
+            node: node,
+            answers: owners.sorted { $0.key < $1.key }.map { question, owner in
+                AnswersCheck.Answer(address: question.address, owner: owner, stations: inquiry.answers[question])
+            })
+        for (question, name) in nodes.sorted(by: { $0.key < $1.key }) {
+            for station in inquiry.answers[question] ?? [] { evidence.nodes[station] = name }
+        }
+        evidence.unasked = unasked
+        return evidence
+    }
+}

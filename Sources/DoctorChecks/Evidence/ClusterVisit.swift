@@ -1,0 +1,171 @@
+import ClusterSetup
+import Config
+import Crypto
+import EventLoop
+import KubeWatch
+import System
+import Wire
+
+/// Asks the API server a few things with the daemon's own credentials: whether it answers, what time it has, what lbd
+/// may do, and which Services have addresses of nodes.
+struct ClusterVisit {
+    /// How long to wait for a single answer.
+    private static let patience = Duration.seconds(4)
+    /// How many Services are looked at.
+    static let serviceLimit = 500
+
+    /// How far the API server could be reached.
+    private(set) var way: ClusterCheck.Way
+    /// How long the client certificate is still valid, in seconds; nil if there is none.
+    private(set) var certificateSecondsLeft: Int?
+    /// How far this node's clock is ahead of the server's, in seconds; nil if the server did not give its time.
+    private(set) var clockDifferenceSeconds: Int?
+    /// What the server said about each permission.
+    private(set) var verdicts: [PermissionCheck.Verdict] = []
+    /// Why not all permissions were asked for; nil if they were.
+    private(set) var reason: String?
+    /// The addresses in the status of each Service of type LoadBalancer, by `NAMESPACE/NAME`; nil if it is not known.
+    private(set) var ingresses: [String: [IPAddress]]?
+
+    /// The LoadBalancer Services among the first `serviceLimit`; nil if they were not asked for, or not listed.
+    private(set) var listed: [ServicesCheck.Listed]?
+
+    /// Whether the cluster has IPAddressPools.
+    private(set) var hasPools = false
+    /// Whether MetalLB runs.
+    private(set) var hasMetalLB = false
+    /// What the Nodes and Services show of k3s's ServiceLB; nil if they are not known.
+    private(set) var k3s: K3sCluster?
+
+    private let deadline: Instant
+    private let listsServices: Bool
+
+    /// Asks the API server, with the kubeconfig that `configuration` names. No question begins after `deadline`. Other
+    /// sources of `loop` run in the meantime. `listsServices` says whether `listed` is needed.
+    init(_ configuration: Configuration, loop: Loop, deadline: Instant, listsServices: Bool = false) {
+        self.deadline = deadline
+        self.listsServices = listsServices
+        let path = configuration.kubernetes.kubeconfig
+        way = .noKubeconfig(path: path)
+        reason = "the API server was not queried"
+        guard configuration.kubernetes.isEnabled, File.exists(path) else { return }
+        if let objection = DaemonUser.objection(toReading: path) {
+            way = .unusable(problem: "\(path): \(objection)")
+            return
+        }
+        let credentials: Credentials
+        do { credentials = try Kubeconfig.load(path) } catch {
+            way = .unusable(problem: error.diagnostics.first?.description ?? "\(error)")
+            return
+        }
+        for file in credentials.files {
+            guard let objection = DaemonUser.objection(toReading: file.path) else { continue }
+            way = .unusable(problem: "\(path): \(file.key): \(objection)")
+            return
+        }
+        certificateSecondsLeft = Self.secondsLeft(of: credentials.identity)
+        let exchange: Exchange
+        do { exchange = try Exchange(loop: loop, credentials: credentials, limit: Self.patience) } catch {
+            way = .unusable(problem: "\(path): \(error)")
+            return
+        }
+        var configuration = configuration
+        configuration.kubernetes = configuration.kubernetes.with(credentials.metalLB)
+        knock(exchange, server: credentials.server)
+        guard way.isOpen else { return }
+        askForPermissions(exchange, loop: loop, configuration)
+        lookAtServices(exchange, loop: loop)
+        lookForMetalLB(exchange, loop: loop, in: configuration.kubernetes.namespace)
+    }
+
+    private mutating func lookForMetalLB(_ exchange: Exchange, loop: Loop, in namespace: String) {
+        guard loop.now < deadline, let path = CustomResource.path(of: .ipAddressPool, in: namespace) else { return }
+        if let pools = try? exchange.send(.get, path) {
+            hasPools = CustomResource.list(of: .ipAddressPool, in: pools.body)?.isEmpty == false
+        }
+        guard let pods = try? exchange.send(.get, "/api/v1/namespaces/\(namespace)/pods"), pods.status == 200,
+            let list = JSONValue(parsing: pods.body)
+        else { return }
+        hasMetalLB = list["items"]?.elements.contains(where: MetalLBPrograms.isMetalLB) ?? false
+    }
+
+    private mutating func knock(_ exchange: Exchange, server: String) {
+        do throws(ConnectionError) {
+            let reply = try exchange.send(.get, "/version")
+            clockDifferenceSeconds = reply.dateSeconds.map { WallClock.now - $0 }
+            way =
+                switch reply.status {
+                // A 403 is fine, too: lbd's account need not be allowed to ask for the version.
+                case 200, 403: .reached(server: server)
+                case 401: .unauthorized(server: server, problem: reply.problem)
+                default: .refused(server: server, problem: reply.problem)
+                }
+        } catch {
+            way = .unreachable(server: server, reason: "\(error)")
+        }
+    }
+
+    private mutating func askForPermissions(_ exchange: Exchange, loop: Loop, _ configuration: Configuration) {
+        do {
+            let hasResources = (try? exchange.send(.get, "/apis/metallb.io"))?.status == 200
+            for permission in try Manifest.permissions(for: configuration, hasMetalLBResources: hasResources) {
+                guard loop.now < deadline else {
+                    reason = "the API server is too slow"
+                    return
+                }
+                let reply = try exchange.send(
+                    .post, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews",
+                    body: Request.Body(contentType: "application/json", bytes: permission.review))
+                guard (200..<300).contains(reply.status), let isAllowed = Permission.isAllowed(reply.body) else {
+                    reason = reply.status < 300 ? "the response is malformed" : reply.problem
+                    return
+                }
+                verdicts.append(PermissionCheck.Verdict(permission: permission, isAllowed: isAllowed))
+            }
+            reason = nil
+        } catch {
+            reason = "\(error)"
+        }
+    }
+
+    private mutating func lookAtServices(_ exchange: Exchange, loop: Loop) {
+        guard loop.now < deadline, let reply = try? exchange.send(.get, "/api/v1/services?limit=\(Self.serviceLimit)"),
+            reply.status == 200, let services = JSONValue(parsing: reply.body)?["items"]?.elements
+        else { return }
+        if listsServices {
+            listed = ServiceList.read(
+                services, slices: slices(exchange), nowSeconds: reply.dateSeconds ?? WallClock.now)
+        }
+        if loop.now < deadline, let nodes = try? exchange.send(.get, "/api/v1/nodes") {
+            k3s = K3sCluster(nodes: JSONValue(parsing: nodes.body)?["items"]?.elements ?? [], services: services)
+        }
+        ingresses = [:]
+        for service in services where service["spec"]?["type"]?.string == "LoadBalancer" {
+            guard let metadata = service["metadata"], let namespace = metadata["namespace"]?.string,
+                let name = metadata["name"]?.string
+            else { continue }
+            let ingress = service["status"]?["loadBalancer"]?["ingress"]?.elements ?? []
+            ingresses?["\(namespace)/\(name)"] = ingress.compactMap { $0["ip"]?.string.flatMap { IPAddress($0) } }
+        }
+    }
+
+    /// All EndpointSlices; nil if there are too many, or the server does not list them.
+    private func slices(_ exchange: Exchange) -> [JSONValue]? {
+        let path = "/apis/discovery.k8s.io/v1/endpointslices?limit=\(2 * Self.serviceLimit)"
+        guard let reply = try? exchange.send(.get, path), reply.status == 200,
+            let list = JSONValue(parsing: reply.body),
+            (list["metadata"]?["continue"]?.string ?? "").isEmpty
+        else { return nil }
+        return list["items"]?.elements
+    }
+
+    private static func secondsLeft(of identity: Credentials.Identity) -> Int? {
+        guard case .certificate(let certificate, key: _) = identity else { return nil }
+        let pem: [UInt8]?
+        switch certificate {
+        case .text(let text): pem = Array(text.utf8)
+        case .file(let path): pem = try? File.read(path, limit: 1 << 20)
+        }
+        return pem.flatMap { Certificate.end(ofPEM: $0) }.map { $0 - WallClock.now }
+    }
+}

@@ -1,0 +1,46 @@
+/// The kinds of lines in the journal that the Shell writes and a user can act on. The raw value is the line's
+/// MESSAGE_ID, as in the Balancer's `Record.MessageID`, and its key in the message catalogue.
+package enum MessageID: String, CaseIterable {
+    /// lbd.yaml has a mistake.
+    case settingsRefused = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c81"
+    /// lbd.yaml has changed in a way that takes effect only at the next start.
+    case settingsNeedRestart = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c82"
+    /// The kubeconfig is missing or has a mistake.
+    case kubeconfigUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c83"
+    /// pools.yaml cannot be read, watched or written.
+    case poolsFileUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c84"
+    /// Somebody edited pools.yaml while it mirrors the ConfigMap.
+    case poolsFilePutBack = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c85"
+    /// The state folder cannot be written.
+    case stateNotKept = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c86"
+    /// An interface cannot be used to answer for addresses.
+    case cannotAnswer = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c87"
+    /// The socket for `lbd status` cannot be made.
+    case statusUnavailable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c88"
+    /// A reported problem is solved.
+    case problemSolved = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c89"
+    /// A part of the daemon makes no progress.
+    case noProgress = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c8a"
+    /// The daemon cannot start.
+    case cannotStart = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c8b"
+    /// The secret of the gossip is not known, or cannot be used.
+    case gossipSecretUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c8c"
+    /// The port of the gossip cannot be opened.
+    case gossipPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c8d"
+    /// The gossip of another host cannot be decrypted.
+    case gossipUnreadable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c8e"
+    /// A port of BFD cannot be opened.
+    case bfdPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c90"
+    /// The port that routers connect to cannot be opened.
+    case bgpPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c91"
+    /// An address that the node answers for cannot be put on an interface.
+    case cannotPlace = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c92"
+    /// If the daemon dies, the kernel goes on answering for the addresses that it placed.
+    case placedAnswers = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c93"
+    /// The port of the page and the metrics cannot be opened.
+    case webPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c95"
+    /// No question can be sent to the network's DHCP server.
+    case serversUnasked = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c96"
+    /// The Secret with a router's password cannot be read.
+    case peerPasswordMissing = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c94"
+}

@@ -1,0 +1,154 @@
+import BGP
+import Balancer
+import SWIM
+import Wire
+
+/// A daemon's report on itself: the reply to `io.lbd.GetStatus`, and what `lbd status` shows.
+package struct NodeStatus: Codable, Hashable {
+    /// The last line of the journal that was a warning or an error, unless its cause is gone.
+    package struct LastError: Codable, Hashable {
+        /// The line.
+        var message: String
+        /// How long ago it was written, in whole seconds.
+        var secondsAgo: Int
+    }
+
+    /// The addresses that this node has placed on its own interfaces.
+    package struct Placement: Codable, Hashable {
+        /// As in lbd.yaml: `interface` or `dummy`.
+        package var mode: String
+        /// The placed addresses, ascending.
+        var addresses: [String]
+
+        package init(mode: String, addresses: [String]) { (self.mode, self.addresses) = (mode, addresses) }
+    }
+
+    /// Counters of the gossip since the daemon started.
+    package struct GossipTraffic: Codable, Hashable {
+        /// Packets received that could be read.
+        package var received: UInt64
+        /// Packets sent.
+        package var sent: UInt64
+        /// Packets received that were not encrypted, or were encrypted with another secret.
+        package var undecryptable: UInt64
+        /// Packets received that were malformed.
+        package var malformed: UInt64
+        /// The hosts outside this cluster whose gossip cannot be read; nil from an older daemon.
+        package var strangers: [String]?
+        /// The members that get beats by unicast, as this node's multicast does not reach them; nil from an older
+        /// daemon.
+        package var unreached: [String]?
+
+        package init(_ counters: TransportCounters, strangers: [String], unreached: [String]) {
+            (received, sent) = (counters.received, counters.sent)
+            (undecryptable, malformed) = (counters.undecryptable, counters.malformed)
+            (self.strangers, self.unreached) = (strangers, unreached)
+        }
+    }
+
+    /// A router that this node has, or should have, a BGP session with.
+    package struct Peer: Codable, Hashable {
+        /// Its address.
+        package var address: String
+        /// The port that it listens on.
+        package var port: Int
+        /// Its AS.
+        package var asn: Int
+        /// The state of the session, as RFC 4271 names it: routes are announced in `Established`.
+        package var state: String
+        /// How long the session has been in this state, in whole seconds.
+        package var seconds: Int
+        /// How many routes have been announced to it.
+        package var announced: Int
+        /// How many routes should be announced to it.
+        package var wanted: Int
+        /// How many routes it has announced itself; they are counted and dropped.
+        package var received: UInt64
+        /// Its capabilities; empty unless the session is established.
+        package var capabilities: [String]
+        /// The state of BFD with it: `Up` if both sides hear each other; nil if BFD is not used.
+        package var bfd: String?
+        /// Why the last session or attempt ended; nil if none has.
+        package var lastError: String?
+    }
+
+    /// The Kubernetes name of the daemon's node.
+    package var node: String
+    /// The daemon's version.
+    package var version: String
+    /// The node that assigns addresses to Services; nil if none is known.
+    package var leader: String?
+    /// What is wrong and what to do about it, the worst first.
+    package var problems: [String]
+    /// What is worth knowing, and does no harm; nil if there is nothing, or from an older daemon.
+    package var notes: [String]?
+    /// nil if there has been none.
+    var lastError: LastError?
+    /// nil if this node places no addresses on its interfaces.
+    var placement: Placement?
+    /// False if the settings say that there is no cluster; nil if there is one.
+    package var cluster: Bool?
+    /// The addresses of `hostAddresses` in lbd.yaml, ascending; nil if there are none, or from an older daemon.
+    package var hostAddresses: [Overview.HostAddress]?
+    /// Ascending by namespace and name.
+    package var services: [Overview.Service]
+    /// Whether `services` and `others` are complete and up to date; nil from an older daemon.
+    package var servicesCurrent: Bool?
+    /// The Services that lbd leaves to others; nil if there are none, or from an older daemon.
+    package var others: [Overview.Other]?
+    /// In the order of the configuration.
+    package var pools: [Overview.Pool]
+    /// Ascending by name.
+    package var members: [Overview.Member]
+    /// Ascending by name.
+    package var gossip: [Overview.GossipMember]
+    /// nil while this node does not gossip.
+    package var gossipTraffic: GossipTraffic?
+    /// In the order of the configuration.
+    package var peers: [Peer]
+    /// The URL of the node's page; nil if it has none, or from an older daemon.
+    var page: String?
+
+    /// The status of the daemon on `node`. The problems of the Shell come before those in the Balancer's `overview`.
+    package init(
+        node: String, hasCluster: Bool = true, overview: Overview, shellProblems: [String], lastError: LastError?,
+        placement: Placement?,
+        gossipTraffic: GossipTraffic?, peers: [Peer], page: String? = nil
+    ) {
+        self.node = node
+        version = Reporting.version
+        leader = overview.leader
+        problems = shellProblems + overview.problems
+        notes = overview.notes.isEmpty ? nil : overview.notes
+        self.lastError = lastError
+        self.placement = placement
+        cluster = hasCluster ? nil : false
+        hostAddresses = overview.hostAddresses.isEmpty ? nil : overview.hostAddresses
+        services = overview.services
+        servicesCurrent = overview.isCurrent
+        others = overview.others.isEmpty ? nil : overview.others
+        pools = overview.pools
+        members = overview.members
+        gossip = overview.gossip
+        self.gossipTraffic = gossipTraffic
+        self.peers = peers
+        self.page = page
+    }
+}
+
+extension NodeStatus.Peer {
+    /// The status of `session`, the one with `peer`, at `now`.
+    package init(_ peer: Balancer.Peer, _ session: BGP.Session, bfd: BFD.State?, at now: Instant) {
+        address = peer.address.description
+        port = Int(peer.port)
+        asn = Int(peer.peerASN ?? session.negotiation?.asn ?? 0)
+        state = session.state.description
+        seconds = Int(session.since.duration(to: now).components.seconds)
+        announced = session.announcedCount
+        wanted = session.wantedCount
+        received = session.routesReceived
+        capabilities = session.negotiation?.capabilities.map(\.description) ?? []
+        self.bfd = bfd?.description
+        lastError = session.lastCause?.description
+    }
+}

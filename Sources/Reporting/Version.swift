@@ -1,0 +1,2 @@
+/// The version that `lbd --version` prints.
+package let version = "0.3.0"

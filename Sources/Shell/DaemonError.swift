@@ -1,0 +1,29 @@
+internal import Glibc
+import System
+
+/// Why the daemon cannot start.
+package enum DaemonError: Error, CustomStringConvertible {
+    /// An indispensable system call failed.
+    case system(Errno)
+    /// Another daemon holds the state folder at `path`.
+    case alreadyRunning(path: String)
+
+    /// The closest error number of the kernel (errno(3)).
+    package var code: Int32 {
+        switch self {
+        case .system(let error): error.code
+        case .alreadyRunning: EBUSY
+        }
+    }
+
+    /// The error in words, with what to do about it.
+    package var description: String {
+        switch self {
+        case .system(let error):
+            "\(error)"
+        case .alreadyRunning(let path):
+            "another lbd uses the state directory \(path); stop it first, or set `state` in lbd.yaml to "
+                + "another directory"
+        }
+    }
+}

@@ -1,0 +1,393 @@
+import ARP
+import Balancer
+import Config
+import EventLoop
+import Heartbeat
+import KubeWatch
+import NetLink
+import Reporting
+import SWIM
+import System
+import Wire
+
+/// This daemon's part in the group of all daemons: the gossip, with its secrets and the address of this node, the beats
+/// that show within a fifth of a second that an owner is gone, and the other direct messages. All of it goes through
+/// one port.
+final class Gossip {
+    /// How long the secret may be unknown before that is reported.
+    private static let patience = Duration.seconds(30)
+    /// How long this node may stay out of the group until it can answer.
+    private static let longestWait = Duration.seconds(10)
+    /// How often to check whether the default route has changed, and whether some gossip could not be read.
+    private static let lookPeriod = Duration.seconds(10)
+    /// How long after a beat this node is not woken for others: longer than the interval between beats, so that a node
+    /// that beats reads them when it is awake for its own.
+    private static let networkRest = Heartbeat.Timing().interval.scaled(5, over: 4)
+
+    private let settings: Configuration.Gossip
+    /// The families of the addresses that can be reached from where this node listens.
+    private let families: [AddressFamily]
+    private let node: String
+    private let hasCluster: Bool
+    private let nameSecret: () -> ObjectKey
+    private var secretName: ObjectKey { nameSecret() }
+    private let loop: Loop
+    private let report: Reporter
+    private let save: ([UInt8]) -> Void
+    private let deliver: (Balancer.Event) -> Void
+    private let startedAt: Instant
+    private var timer: EventLoop.Timer?
+
+    private var secrets: SecretRotation
+    /// The same secret in other encodings: nodes with such a file send with these.
+    private var otherForms: [[UInt8]] = []
+    /// The secret of `secretFile`; nil if none is set or it cannot be read.
+    private(set) var fileSecret: [UInt8]?
+    /// The cluster's secret, where this node has another one from a file. Nodes without the file use it.
+    private var clusterSecrets: [[UInt8]]
+    private var rendezvous: Rendezvous
+    private var kept: KeptGossip
+    private var links: [Link] = []
+    /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
+    /// the boot.
+    private var nodeAddresses: [IPAddress]
+    private var transport: SWIM.Transport?
+    /// The address that the others are given for this node; nil while this host has none.
+    private var address: IPAddress?
+    /// Whether this node must stay silent, because another host has its name.
+    var isWithdrawn = false {
+        didSet {
+            // Not immediately: the message that caused this may have come through the port that is to be closed.
+            if isWithdrawn != oldValue { timer?.arm(at: loop.now) }
+        }
+    }
+    private var unreadable = UnreadableGossip()
+    /// Whether this node stays out of the group until it can answer. MetalLB's speakers give addresses up as soon as a
+    /// new member appears, even one that does not answer yet.
+    private var waitsToAnswer: Bool
+
+    /// Gets what other daemons tell or ask about clients, and where they listen.
+    var onClientMessage: (ClientMessage, SocketAddress) -> Void = { _, _ in }
+    /// Gets the known addresses of the cluster's nodes, at once and when they change.
+    var onHosts: (Set<IPAddress>) -> Void = { _ in } {
+        didSet { onHosts(hosts) }
+    }
+    private var hosts: Set<IPAddress> = [] {
+        didSet { onHosts(hosts) }
+    }
+
+    private var heartbeat: Heartbeat.Instance
+    private var beatTimer: EventLoop.Timer?
+    /// Events that wait while another is handled: a report may cause the next event immediately.
+    private var beatEvents = Mailbox<Heartbeat.Event>()
+    private var rng: PRNG
+
+    /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip's data from before the
+    /// boot. What is learnt goes to `deliver`, and data to keep goes to `save`. `secretName` says which Secret has the
+    /// key.
+    ///
+    /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
+    init(
+        _ configuration: Configuration, number: UInt64, kept: KeptGossip, loop: Loop, report: Reporter,
+        save: @escaping ([UInt8]) -> Void, secretName: @escaping () -> ObjectKey,
+        deliver: @escaping (Balancer.Event) -> Void
+    ) throws(Errno) {
+        settings = configuration.gossip
+        node = configuration.node
+        hasCluster = configuration.kubernetes.isEnabled
+        nameSecret = secretName
+        self.loop = loop
+        self.report = report
+        self.save = save
+        self.deliver = deliver
+        self.kept = kept
+        nodeAddresses = kept.address.map { [$0] } ?? []
+        startedAt = loop.now
+        // A secret from a file is not kept: the file is there after a boot as well.
+        clusterSecrets = settings.takesClusterSecret ? [] : kept.secrets
+        secrets = SecretRotation(kept: settings.takesClusterSecret ? kept.secrets : [], at: loop.now)
+        families =
+            settings.bind.family == .ipv6 && settings.bind.rawValue == 0 ? [.ipv4, .ipv6] : [settings.bind.family]
+        rendezvous = Rendezvous(
+            node: node, configured: settings.join, port: settings.port, families: families, remembered: kept.peers,
+            at: loop.now)
+        heartbeat = Heartbeat.Instance(name: node, instance: number)
+        rng = PRNG(seed: try Random.seed())
+        waitsToAnswer = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
+        timer = try loop.timer { [unowned self] in look() }
+        // Runs before any request is answered: after a stop of this process it shows that other nodes may answer by
+        // now.
+        beatTimer = try loop.timer(priority: -50) { [unowned self] in
+            // No node is taken for dead because its beats were not read.
+            transport?.receiveAll()
+            handle(Heartbeat.Event.timer)
+        }
+        look()
+        readSecretFile()
+    }
+
+    // MARK: What the files, the cluster and the interfaces tell
+
+    /// Reads the secret's file, if one is set.
+    func readSecretFile() {
+        guard settings.isEncrypted, let path = settings.secretFile else { return }
+        do throws(Errno) {
+            guard let file = SecretFile(try File.read(path, limit: SecretRotation.maximumLength)) else {
+                return report.problem(.gossipSecret, "\(path) is empty: write the gossip secret into it")
+            }
+            otherForms = file.otherForms
+            fileSecret = file.secret
+            adopt(file.secret)
+        } catch {
+            report.problem(.gossipSecret, "\(error): keeping the previous gossip secret")
+        }
+    }
+
+    /// Follows a change of the Nodes, the Leases or the Secret from the API server.
+    func follow(_ change: Change) {
+        if let event = rendezvous.follow(change) { transport?.handle(event) }
+        switch change {
+        case .upserted(.node(let object)) where object.metadata.key.name == node:
+            nodeAddresses = object.internalAddresses
+            updateAddress()
+        case .upserted(.secret(let secret)):
+            guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
+                let problem =
+                    "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
+                return report.problem(.gossipSecret, problem)
+            }
+            guard settings.isEncrypted else { return }
+            guard settings.takesClusterSecret else {
+                clusterSecrets = [bytes]
+                return look()
+            }
+            adopt(bytes)
+        default:
+            break
+        }
+    }
+
+    private func adopt(_ secret: [UInt8]) {
+        secrets.adopt(secret, at: loop.now)
+        report.problem(.gossipSecret, nil)
+        look()
+    }
+
+    /// Takes the interfaces as they are now.
+    func linksChanged(_ fresh: [Link]) {
+        links = fresh
+        rendezvous.follow(fresh)
+        transport?.hear(on: rendezvous.listening)
+        updateAddress()
+    }
+
+    // MARK: What the Balancer asks for
+
+    /// Hands an event to the gossip.
+    func handle(_ event: SWIM.Event) {
+        rendezvous.keep(event)
+        if case .metadata(let bytes) = event, waitsToAnswer, Balancer.Instance.takesPart(by: bytes) {
+            waitsToAnswer = false
+            updateAddress()
+        }
+        guard let transport else {
+            if event == .leave { deliver(.gossip(.hasLeft)) }
+            return
+        }
+        transport.handle(event)
+    }
+
+    /// Sends a direct message.
+    func post(_ bytes: [UInt8], to audience: Audience) {
+        guard let transport else { return }
+        for destination in rendezvous.destinations(for: audience, at: loop.now) {
+            switch destination {
+            case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
+            case .member(let address): transport.sendDirectly(bytes, to: address)
+            }
+        }
+    }
+
+    /// Sends beats on these interfaces from now on.
+    func beat(on interfaces: [UInt32]) {
+        rendezvous.beating = Set(interfaces)
+    }
+
+    /// Hands an event to the heartbeat.
+    func handle(_ event: Heartbeat.Event) {
+        beatEvents.append(event)
+        while let event = beatEvents.begin() {
+            for directive in heartbeat.handle(event, at: loop.now, using: &rng) {
+                switch directive {
+                case .send(let packet, to: let audience): post(packet.bytes, to: audience)
+                case .wake(at: let instant): beatTimer?.arm(at: instant)
+                case .report(let report): deliver(.heartbeat(report))
+                }
+            }
+            beatEvents.end()
+        }
+    }
+
+    /// Handles a direct message that came from `source` and waited for `age`.
+    private func receive(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
+        guard let packet = try? Heartbeat.Packet(bytes) else {
+            let message = try? ClientMessage(bytes, at: loop.now)
+            return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
+        }
+        if let event = rendezvous.hear(packet.sender, at: source) { transport?.handle(event) }
+        handle(.received(packet, age: age))
+    }
+
+    // MARK: Clients
+
+    /// Sends these messages to all other daemons, or to the one that listens at `address`.
+    func send(_ messages: [ClientMessage], to address: SocketAddress? = nil) {
+        for bytes in messages.map({ $0.bytes(at: loop.now) }) {
+            if let address { transport?.sendDirectly(bytes, to: address) } else { post(bytes, to: .group) }
+        }
+    }
+
+    /// Tells which hosts are nodes, and asks each daemon once for the clients that it has heard.
+    private func meetNodes() {
+        if hosts != rendezvous.hosts { hosts = rendezvous.hosts }
+        for address in rendezvous.takeUnasked() { send([.wanted], to: address) }
+    }
+
+    // MARK: Taking part
+
+    /// Makes the changes and checks that are due.
+    private func look() {
+        if isWithdrawn { transport = nil }
+        secrets.advance(to: loop.now)
+        updateAddress()
+        if mayGossip { useSecrets() }
+        keep()
+        meetNodes()
+        if transport == nil, startedAt.advanced(by: Self.patience) <= loop.now { tellWhatIsMissing() }
+        tellUnreadable()
+        timer?.arm(at: min(secrets.nextDeadline ?? .init(nanoseconds: .max), loop.now.advanced(by: Self.lookPeriod)))
+    }
+
+    private func useSecrets() {
+        transport?.use(
+            secrets.current, accepting: secrets.others + otherForms,
+            alongside: clusterSecrets.filter { $0 != secrets.current })
+    }
+
+    private func updateAddress() {
+        guard let fresh = addressToTell, fresh != address || transport == nil else { return }
+        address = fresh
+        let there = SocketAddress(fresh, port: settings.port)
+        if let transport { return transport.handle(.address(there)) }
+        // Without the interfaces it is not known which address is this host's.
+        guard mayGossip, !isWithdrawn, !links.isEmpty,
+            !waitsToAnswer || startedAt.advanced(by: Self.longestWait) <= loop.now
+        else { return }
+        do throws(Errno) {
+            let transport = try SWIM.Transport(
+                loop: loop, name: node, address: there, listeningAt: SocketAddress(settings.bind, port: settings.port),
+                secret: secrets.current, accepting: secrets.others + otherForms, networkRest: Self.networkRest,
+                // A node that beats wakes up this often anyway.
+                timerSlack: Heartbeat.Timing().interval)
+            self.transport = transport
+            useSecrets()
+            for event in rendezvous.introduction() { transport.handle(event) }
+            transport.onDirect = { [unowned self] bytes, source, age in receive(bytes, from: source, age: age) }
+            transport.hear(on: rendezvous.listening)
+            transport.onReport = { [unowned self] report in learn(report) }
+            transport.onTrouble = { [report, deliver] error in
+                report.problem(.gossipPort, error.map { "\($0): no gossip; trying again" })
+                deliver(.gossipPort(isOpen: error == nil))
+            }
+            transport.open()
+            transport.handle(rendezvous.join())
+        } catch {
+            report.problem(.gossipPort, "\(error): no gossip")
+        }
+    }
+
+    /// Whether the secret is known, or none is needed.
+    private var mayGossip: Bool { secrets.current != nil || !settings.isEncrypted }
+
+    /// The address to give the others for this node.
+    private var addressToTell: IPAddress? {
+        let bind = settings.bind
+        guard bind.rawValue == 0 else { return bind }
+        let known = nodeAddresses.first { families.contains($0.family) && rendezvous.ownAddresses.contains($0) }
+        if let known { return known }
+        for family in families {
+            if let address = try? SourceAddress.byDefaultRoute(family) { return address }
+        }
+        let usable = links.filter { $0.interface.isUp && !$0.isExcluded && !$0.interface.isLoopback }
+        return usable.flatMap(\.interface.addresses).map(\.address).first { families.contains($0.family) }
+    }
+
+    private func learn(_ report: SWIM.Report) {
+        if let event = rendezvous.follow(report, at: loop.now) { transport?.handle(event) }
+        keep()
+        meetNodes()
+        deliver(.gossip(report))
+    }
+
+    private func keep() {
+        let fresh = KeptGossip(
+            secrets: settings.takesClusterSecret ? secrets.kept : clusterSecrets, peers: rendezvous.remembered,
+            address: address ?? kept.address, hasSpeakers: rendezvous.hasSpeakers)
+        guard fresh != kept else { return }
+        kept = fresh
+        save(fresh.encoded)
+    }
+
+    // MARK: What people are shown
+
+    /// How often two beats in a row of another node were missing.
+    var missedBeats: UInt64 { heartbeat.inquiryCount }
+
+    /// How many of the gossip's messages and of the beats were dropped.
+    var droppedCount: UInt64 { heartbeat.droppedCount + (transport?.droppedCount ?? 0) }
+
+    /// The counters of the gossip; nil while there is none, also since another program has the port.
+    var traffic: NodeStatus.GossipTraffic? {
+        guard report.problems[.gossipPort] == nil else { return nil }
+        return transport.map { transport in
+            NodeStatus.GossipTraffic(
+                transport.counters, strangers: unreadable.strangers.map(\.description),
+                unreached: rendezvous.isMulticastEnough ? heartbeat.unreachedMembers(at: loop.now) : [])
+        }
+    }
+
+    private func tellWhatIsMissing() {
+        if !mayGossip, report.problems[.gossipSecret] == nil {
+            let problem =
+                hasCluster
+                ? "no gossip: the Secret \(secretName) has not been read yet; the leader creates it if it is missing"
+                : "no gossip: without a cluster the secret has to come from a file; set gossip.secretFile in lbd.yaml"
+            report.problem(.gossipSecret, problem)
+        }
+        if address == nil {
+            let kind = families.count == 1 && families[0] == .ipv4 ? "IPv4 address" : "address"
+            report.problem(
+                .gossipPort,
+                "no gossip: this host has no \(kind) that the other nodes can use; check `bind` in lbd.yaml")
+        }
+    }
+
+    /// A second cluster on the same network is reported once. A host of this group with another secret is a problem.
+    private func tellUnreadable() {
+        guard let transport else { return }
+        for host in unreadable.note(transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now) {
+            report.inform(
+                "\(unreadableText(host)); that host is not a node of this cluster, so this is harmless",
+                .gossipUnreadable)
+        }
+        report.problem(.gossipUnreadable, unreadable.member.map(unreadableText))
+    }
+
+    private func unreadableText(_ host: IPAddress) -> String {
+        let reason =
+            settings.isEncrypted
+            ? "it is unencrypted, or encrypted with a different secret"
+            : "it is encrypted, but `gossip.encrypted` is false on this node"
+        return "the gossip from \(host) cannot be read: \(reason)"
+    }
+}

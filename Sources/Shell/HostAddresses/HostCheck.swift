@@ -1,0 +1,145 @@
+import Balancer
+import Config
+import EventLoop
+import KubeWatch
+import System
+import Wire
+
+/// Checks again and again whether the program behind an entry of `hostAddresses` does its work on this host. It never
+/// asks another host, and never blocks the loop.
+final class HostCheck {
+    /// How long a failing check goes by the same port of the API server: its configuration may come later.
+    private static let portPeriod = Duration.seconds(10)
+    /// What the API server is asked. The state of etcd is left out, since it comes late: `APIServerFlaw` looks at it.
+    private static let livenessPath = "/livez?exclude=etcd"
+
+    private let entry: Configuration.HostAddress
+    private let target: CheckTarget
+    private let loop: Loop
+    private let isOwn: (IPAddress) -> Bool
+    private let findPort: () -> UInt16
+    private let onResult: (CheckResult) -> Void
+    private var timer: EventLoop.Timer?
+    private var pace = CheckPace()
+    private var claims: Set<IPAddress> = []
+    /// When the question under way was asked; nil if there is none.
+    private var askedAt: Instant?
+    private var connection: ConnectionCheck?
+    private var client: HealthClient?
+    private var flaw: APIServerFlaw?
+    private var port: (number: UInt16, until: Instant)?
+    private var isFailing = false
+
+    /// Starts to check `entry`; nil if it has no check. `isOwn` says whether an address is this host's, and `findPort`
+    /// finds the port of the API server. News go to `onResult`.
+    ///
+    /// - Throws: `Errno` if the loop cannot add a timer.
+    init?(
+        _ entry: Configuration.HostAddress, loop: Loop, isOwn: @escaping (IPAddress) -> Bool,
+        findPort: @escaping () -> UInt16, onResult: @escaping (CheckResult) -> Void
+    ) throws(Errno) {
+        guard let target = entry.check else { return nil }
+        self.entry = entry
+        self.target = target
+        self.loop = loop
+        self.isOwn = isOwn
+        self.findPort = findPort
+        self.onResult = onResult
+        timer = try loop.timer { [unowned self] in ring() }
+        timer?.arm(at: loop.now)
+    }
+
+    /// Checks more often while this node answers for an address of the entry.
+    func heed(_ directive: NetworkDirective) {
+        switch directive {
+        case .take(let claim) where entry.addresses.contains(claim.address): claims.insert(claim.address)
+        case .release(let claim): claims.remove(claim.address)
+        default: return
+        }
+        guard pace.isUrgent == claims.isEmpty else { return }
+        pace.isUrgent = !claims.isEmpty
+        if askedAt == nil { timer?.arm(at: loop.now) }
+    }
+
+    private func ring() {
+        guard let askedAt else { return ask() }
+        connection = nil
+        client?.giveUp()
+        let milliseconds = askedAt.duration(to: loop.now).nanoseconds / 1_000_000
+        conclude(CheckResult(.fails, reason: "no answer within \(milliseconds) ms"), isLate: true)
+    }
+
+    private func ask() {
+        askedAt = loop.now
+        timer?.arm(at: loop.now.advanced(by: pace.limit))
+        if let host = target.host, !isOwn(host) {
+            return conclude(CheckResult(.fails, reason: "\(host) is not an address of this host"))
+        }
+        switch target {
+        case .kubernetes:
+            if isFailing, let port, port.until <= loop.now {
+                self.port = nil
+                client = nil
+                flaw = nil
+            }
+            let number = port?.number ?? findPort()
+            if port == nil { port = (number, loop.now.advanced(by: Self.portPeriod)) }
+            let server = "https://127.0.0.1:\(number)"
+            if flaw == nil { flaw = try? APIServerFlaw(of: server, loop: loop) }
+            flaw?.isOwner = pace.isUrgent
+            ask(server, for: Self.livenessPath)
+        case .http(scheme: let scheme, let address, path: let path): ask("\(scheme)://\(address)", for: path)
+        case .tcp(let address): connect(to: address)
+        }
+    }
+
+    private func ask(_ server: String, for path: String) {
+        do {
+            let client =
+                try client ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in judge($0) }
+            self.client = client
+            client.ask()
+        } catch {
+            conclude(CheckResult(.fails, reason: "\(error)"))
+        }
+    }
+
+    private func connect(to address: SocketAddress) {
+        do throws(Errno) {
+            let check = ConnectionCheck(try TCPSocket(connectingTo: address)) { [unowned self] result in
+                connection = nil
+                guard case .failure(let error) = result else { return conclude(CheckResult(.passes)) }
+                conclude(CheckResult(.fails, reason: "\(error)"))
+            }
+            connection = check
+            try check.open(on: loop)
+        } catch {
+            connection = nil
+            conclude(CheckResult(.fails, reason: "\(error)"))
+        }
+    }
+
+    private func judge(_ answer: HealthClient.Answer) {
+        guard askedAt != nil else { return }
+        switch (target, answer) {
+        case (_, .failure(let reason)):
+            conclude(CheckResult(.fails, reason: reason))
+        // A server that knows nobody without credentials lives as well, as k3s's does.
+        case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
+            conclude(flaw?.text.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
+        case (.http, .status(200..<400)):
+            conclude(CheckResult(.passes))
+        case (_, .status(let status)):
+            conclude(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
+        }
+    }
+
+    private func conclude(_ result: CheckResult, isLate: Bool = false) {
+        let time = askedAt?.duration(to: loop.now) ?? .zero
+        askedAt = nil
+        isFailing = result.verdict == .fails
+        let (pause, news) = pace.note(result, after: time, isLate: isLate)
+        timer?.arm(at: loop.now.advanced(by: pause))
+        if let news { onResult(news) }
+    }
+}

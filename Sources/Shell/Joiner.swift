@@ -1,0 +1,74 @@
+import Config
+import EventLoop
+import System
+import Wire
+
+/// Has lbd-join@.service fetch a kubeconfig, again and again while this node needs one.
+final class Joiner {
+    private static let timeoutSeconds = 60
+    private static let maximumAnswerLength = 4096
+
+    private let loop: Loop
+    /// One of its own, since an answer takes a while.
+    private let worker: Worker
+    private let socket: String
+    private let onAnswer: (String?) -> Void
+    private var timer: EventLoop.Timer?
+    private var isNeeded = false
+    private var hasAsked = false
+    private var isAsking = false
+
+    /// `onAnswer` gets the reason each time that no kubeconfig was written; nil if there is nothing to say.
+    ///
+    /// - Throws: `Errno` if the kernel gives no descriptor.
+    init(loop: Loop, socket: String = RootServices.joinSocket, onAnswer: @escaping (String?) -> Void) throws(Errno) {
+        self.loop = loop
+        self.socket = socket
+        self.onAnswer = onAnswer
+        worker = try Worker(loop: loop)
+        timer = try loop.timer { [unowned self] in ask() }
+    }
+
+    /// Begins to ask, after `delay`. If it has begun already, that changes something only with `anew`.
+    func begin(after delay: Duration, anew: Bool = false) {
+        guard anew || !isNeeded else { return }
+        isNeeded = true
+        if !isAsking { timer?.arm(at: loop.now.advanced(by: delay)) }
+    }
+
+    /// Asks no more. Only the first question, if it is due, is asked in any case: `lbd enroll` may have found MetalLB
+    /// in another place since the kubeconfig was written.
+    func end() {
+        isNeeded = false
+        if hasAsked { timer?.disarm() }
+    }
+
+    private func ask() {
+        isAsking = true
+        hasAsked = true
+        worker.run { [socket] in
+            Self.answer(from: socket)
+        } completion: { [unowned self] answer in
+            isAsking = false
+            guard isNeeded else { return }
+            timer?.arm(at: loop.now.advanced(by: RootServices.joinPeriod))
+            onAnswer(answer)
+        }
+    }
+
+    /// All that comes over the socket; nil if that is nothing, as where lbd runs without systemd.
+    private static func answer(from socket: String) -> String? {
+        var bytes: [UInt8] = []
+        do throws(Errno) {
+            let connection = try UnixSocket(connectingTo: socket, timeoutSeconds: timeoutSeconds)
+            var piece = [UInt8](repeating: 0, count: maximumAnswerLength)
+            while let count = try connection.receive(into: &piece), count > 0, bytes.count < maximumAnswerLength {
+                bytes += piece[..<count]
+            }
+        } catch {
+            return nil
+        }
+        if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
+        return bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
+    }
+}

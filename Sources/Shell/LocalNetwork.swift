@@ -1,0 +1,237 @@
+import ARP
+import Balancer
+import Config
+import EventLoop
+import NetLink
+import Reporting
+import System
+import Wire
+
+/// This node's interfaces: answers on them for the addresses that the Balancer takes, places these addresses, and finds
+/// out what other hosts do.
+final class LocalNetwork {
+    /// The settings `interfaces`.
+    var patterns: InterfacePatterns {
+        didSet { if let interfaces { update(interfaces) } }
+    }
+
+    private let loop: Loop
+    private let report: Reporter
+    private let deliver: (Balancer.Event) -> Void
+    private let mode: Placement.Mode
+    private let hostAddresses: Set<IPAddress>
+    private let placement: PlacementTransport
+    let announcer: AnnouncerTransport
+    private let resolver: ResolverTransport
+    private let introductions: Introductions
+    private let prober: ProberTransport
+    private var monitor: MonitorTransport?
+    private var onLinks: ([Link]?) -> Void = { _ in }
+    /// All of them; nil until they are known.
+    private var interfaces: [Interface]?
+
+    /// Takes over the sockets that the previous daemon left. Events go to `deliver`.
+    ///
+    /// - Throws: `Errno` if the kernel gives no socket, or the loop cannot add a source.
+    init(
+        _ configuration: Configuration, loop: Loop, report: Reporter, deliver: @escaping (Balancer.Event) -> Void
+    ) throws(Errno) {
+        self.loop = loop
+        self.report = report
+        self.deliver = deliver
+        patterns = configuration.interfaces
+        mode = configuration.placement
+        let isSupported = PlacementTransport.isSupported
+        hostAddresses = Set(configuration.hostAddresses.flatMap(\.addresses))
+        placement = try PlacementTransport(
+            isSupported ? mode : .none,
+            hostAddresses: isSupported ? hostAddresses : [], loop: loop)
+        announcer = try AnnouncerTransport(loop: loop, refreshInterval: .seconds(configuration.refreshSeconds))
+        resolver = try ResolverTransport(loop: loop) { deliver(.asked($0)) }
+        let introductions = try Introductions(
+            loop: loop, onVendor: { deliver(.vendor($0, $1)) }, deliver: { deliver(.probed($0)) })
+        self.introductions = introductions
+        prober = try ProberTransport(loop: loop) { [unowned introductions] in introductions.introduce($0) }
+        announcer.onTrouble = { [unowned self] in report.problem(.answering, troubleText($0)) }
+        placement.onProblem = { report.problem(.placement, $0) }
+        ServiceManager.takeStored { [announcer, prober] (name: String, descriptor: consuming FileDescriptor) in
+            if ProberTransport.isStored(as: name) {
+                prober.adopt(descriptor, storedAs: name)
+            } else {
+                announcer.adopt(descriptor, storedAs: name)
+            }
+        }
+    }
+
+    /// Starts to place addresses, and to watch the interfaces. The previous daemon's claims that go on have been taken
+    /// by now. `onLinks` gets all interfaces after each change, once the Balancer knows them; nil if they cannot be
+    /// read at present.
+    ///
+    /// - Throws: `Errno` if the kernel gives no socket.
+    func start(onLinks: @escaping ([Link]?) -> Void) throws(Errno) {
+        self.onLinks = onLinks
+        placement.start()
+        tellWhatPlacingMeans()
+        let monitor = try MonitorTransport(loop: loop) { [unowned self] in update($0) }
+        monitor.onProblem = { [report] text in
+            report.warn(text)
+            onLinks(nil)
+        }
+        monitor.onNotifyPeers = { [announcer] in announcer.announceAll() }
+        self.monitor = monitor
+    }
+
+    /// Whether `address` is this host's own.
+    func hasAddress(_ address: IPAddress) -> Bool {
+        (interfaces ?? []).contains { $0.addresses.contains { $0.address == address } }
+    }
+
+    private func update(_ fresh: [Interface]) {
+        interfaces = fresh
+        let links = patterns.look(at: fresh)
+        announcer.update(
+            interfaces: links.compactMap { link in
+                guard link.interface.isUp, let address = link.interface.macAddress else { return nil }
+                return AnnouncerTransport.Interface(
+                    index: link.interface.index, hardwareAddress: address, isWireless: link.isWireless)
+            })
+        placement.update(interfaces: fresh)
+        let stations = fresh.compactMap { interface in
+            interface.isUp
+                ? interface.macAddress.map { (interface.index, Resolver.Station($0, addresses: interface.addresses)) }
+                : nil
+        }
+        resolver.update(interfaces: Dictionary(stations) { $1 })
+        prober.update(interfaces: Dictionary(stations) { $1 }.mapValues(\.hardwareAddress))
+        deliver(.links(links))
+        onLinks(links)
+    }
+
+    // MARK: What the Balancer asks for
+
+    /// Places the addresses that the node will answer for, before any other host hears of them.
+    func place(_ directives: [Directive]) {
+        for case .network(.take(let claim)) in directives { placement.take(claim.address, on: claim.interfaceIndex) }
+        placement.settle()
+    }
+
+    /// Carries out a directive.
+    func carryOut(_ directive: NetworkDirective) {
+        switch directive {
+        case .take(let claim):
+            // Placed again: the same event may have released the address before it took it.
+            placement.take(claim.address, on: claim.interfaceIndex)
+            announcer.take(claim.address, on: claim.interfaceIndex)
+        case .release(let claim):
+            announcer.release(claim.address, on: claim.interfaceIndex)
+            placement.release(claim.address, on: claim.interfaceIndex)
+            guard hostAddresses.contains(claim.address) else { break }
+            placement.settle()
+            // If that fails, the programs find out by their own time-outs.
+            try? OwnConnections.abort(to: claim.address)
+        case .share(let address, let share): announcer.share(address, share)
+        case .checkKernel:
+            deliver(.kernel(isAnswering: KernelSettings.answersForServices(patterns.look(at: interfaces ?? []))))
+        case .answer(let isOn): answer(isOn)
+        case .answerWaiting: announcer.answerWaiting()
+        case .announceAll: announcer.announceAll()
+        case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
+        case .findGateways(on: let interfaces): findGateways(on: interfaces)
+        case .ask(let question): resolver.ask(question)
+        case .probe(let probe): prober.probe(probe)
+        case .watch(on: let interfaces): prober.watched = Set(interfaces)
+        case .listen(for: let ranges):
+            announcer.listen(for: ranges)
+            prober.listen(for: ranges)
+        }
+    }
+
+    private func answer(_ isOn: Bool) {
+        if isOn {
+            placement.answer(true)
+            placement.settle()
+        }
+        announcer.isMuted = !isOn
+        // The kernel would go on answering for the placed addresses.
+        if !isOn { placement.answer(false) }
+    }
+
+    private func findGateways(on interfaces: [UInt32]) {
+        do throws(Errno) {
+            deliver(.gateways(try Routes.gateways(on: interfaces), hosts: latestClients(on: interfaces)))
+        } catch {
+            report.warn("\(error): this node does not know its gateways")
+            deliver(.gateways([]))
+        }
+    }
+
+    /// How many clients are asked whether this node can be heard.
+    private static let clientCount = 8
+
+    /// Questions for the clients that were heard last, on these interfaces.
+    private func latestClients(on indexes: [UInt32]) -> [ScopedAddress] {
+        var questions: [ScopedAddress] = []
+        for client in announcer.clients where questions.count < Self.clientCount && client.id.host.family == .ipv4 {
+            let near = interfaces?.first { interface in
+                indexes.contains(interface.index) && interface.addresses.contains { $0.contains(client.id.host) }
+            }
+            guard let near else { continue }
+            let question = ScopedAddress(client.id.host, on: near.index)
+            if !questions.contains(question) { questions.append(question) }
+        }
+        return questions
+    }
+
+    /// Leaves the placed addresses and the sockets to the next daemon.
+    func bequeath() {
+        placement.keep()
+        announcer.bequeath()
+        prober.bequeath()
+    }
+
+    /// Removes the placed addresses for good.
+    func end() {
+        placement.end()
+    }
+
+    // MARK: What people are shown
+
+    /// The addresses of this host's interfaces, with their networks.
+    var networks: [Prefix] { (interfaces ?? []).flatMap(\.addresses) }
+
+    /// Frames by address, of those that this node answers for.
+    var tallies: [IPAddress: Tally] { announcer.tallies }
+
+    /// Frames of other hosts that gave an address of this node's as their own.
+    var conflicts: UInt64 { announcer.conflictCount }
+
+    /// The placed addresses; nil if none are to be placed.
+    var placementStatus: NodeStatus.Placement? {
+        mode == .none ? nil : NodeStatus.Placement(mode: mode.rawValue, addresses: placement.held.map(\.description))
+    }
+
+    private func tellWhatPlacingMeans() {
+        let warning =
+            "if lbd is killed or hangs, this node's kernel keeps answering ARP for its addresses for up to "
+            + "\(Placement.lifetimeSeconds) s, while their new owner answers too"
+        switch mode {
+        case .none where hostAddresses.isEmpty:
+            break
+        case _ where !PlacementTransport.isSupported:
+            report.problem(.placement, "placement needs Linux 5.18 or newer: no address is added to an interface")
+        case .interface, .none:
+            report.inform("\(warning): see placement in lbd.yaml(5)", .placedAnswers)
+        case .dummy:
+            report.inform(
+                "\(warning), unless net.ipv4.conf.all.arp_ignore is 1: see placement in lbd.yaml(5)", .placedAnswers)
+        }
+    }
+
+    private func troubleText(_ errors: [UInt32: Errno]) -> String? {
+        guard !errors.isEmpty else { return nil }
+        return errors.sorted { $0.key < $1.key }.map { index, error in
+            let name = interfaces?.first { $0.index == index }?.name ?? "interface \(index)"
+            return "cannot answer ARP or NDP requests on \(name): \(error)"
+        }.joined(separator: "; ")
+    }
+}

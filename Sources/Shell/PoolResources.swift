@@ -1,0 +1,69 @@
+import Config
+import EventLoop
+import KubeWatch
+import System
+
+/// The pools in MetalLB's custom resources. People apply several at once, and each alone may make no sense: they are
+/// read when no more come.
+///
+/// They come before the ConfigMap. At the start its changes wait until it is known whether there are any: else its
+/// pools would be in force for a moment.
+final class PoolResources {
+    private static let settlingTime = Duration.milliseconds(500)
+    /// How long the ConfigMap waits at most. A server may not say whether it has the resources.
+    private static let patience = Duration.seconds(3)
+
+    private let loop: Loop
+    private let onRead: ([CustomResource]) -> Void
+    private let onConfigMap: (Change) -> Void
+    private var settled: EventLoop.Timer?
+    private var limit: EventLoop.Timer?
+    private var manifests = ClusterManifests()
+    private var inForce: [CustomResource] = []
+    /// The changes of the ConfigMap that wait; nil once they do not wait any more.
+    private var waiting: [Change]? = []
+
+    /// `onRead` gets the resources after each change of their text; none if there is no IPAddressPool any more.
+    /// `onConfigMap` gets the changes that have waited.
+    ///
+    /// - Throws: `Errno` if the loop cannot add a timer.
+    init(
+        loop: Loop, onRead: @escaping ([CustomResource]) -> Void, onConfigMap: @escaping (Change) -> Void
+    ) throws(Errno) {
+        self.loop = loop
+        self.onRead = onRead
+        self.onConfigMap = onConfigMap
+        settled = try loop.timer { [unowned self] in read() }
+        limit = try loop.timer { [unowned self] in release() }
+    }
+
+    /// Notes a change in the cluster. Returns true if it is held back: a ConfigMap, until it is known whether there are
+    /// custom resources.
+    func holdsBack(_ change: Change) -> Bool {
+        if waiting != nil, change.kind == .configMap {
+            if waiting?.isEmpty == true { limit?.arm(at: loop.now.advanced(by: Self.patience)) }
+            waiting?.append(change)
+            return true
+        }
+        guard Kind.custom.contains(change.kind) else { return false }
+        manifests.apply(change)
+        let hasNothing = waiting != nil && manifests.inForce.isEmpty
+        settled?.arm(at: loop.now.advanced(by: hasNothing ? .zero : Self.settlingTime))
+        return false
+    }
+
+    private func read() {
+        guard manifests.isAnswered else { return }
+        if manifests.isComplete, manifests.inForce.text != inForce.text {
+            inForce = manifests.inForce
+            onRead(inForce)
+        }
+        release()
+    }
+
+    private func release() {
+        let changes = waiting ?? []
+        waiting = nil
+        changes.forEach(onConfigMap)
+    }
+}

@@ -1,0 +1,40 @@
+import ARP
+import KubeWatch
+import Reporting
+import System
+import Wire
+
+/// What the daemon has counted since it started, and what it knows now: all that Prometheus is told.
+package struct Figures {
+    /// The most addresses that get time series of their own, so that their number is bounded.
+    static let addressLimit = 1_000
+
+    /// The state as people see it.
+    package var status: NodeStatus
+    /// How full the pools are; empty unless this node leads.
+    package var pools: [(name: String, status: PoolStatus)] = []
+    /// Whether there are pools in force.
+    package var isConfigured = false
+    /// Whether newer pools were refused.
+    package var isStale = false
+    /// What was counted since the start.
+    package var counts = Counts()
+    /// Frames by address, of those that this node answers for.
+    package var tallies: [IPAddress: Tally] = [:]
+    /// Frames of other hosts that gave an address of this node's as their own.
+    package var conflicts: UInt64 = 0
+    /// UPDATEs sent, by router.
+    package var bgpUpdates: [SocketAddress: UInt64] = [:]
+    /// How often two beats in a row of another node were missing.
+    package var missedBeats: UInt64 = 0
+    /// Input that was dropped as not valid, by protocol.
+    package var dropped: [String: UInt64] = [:]
+    /// What the process takes.
+    package var usage = ProcessUsage()
+    /// When the daemon started, in seconds since 1970 began (UTC).
+    package var startedAt = 0
+    /// The entry of `status.problems` that counts the Services that wait for a free address.
+    package var shortage: String?
+
+    package init(status: NodeStatus) { self.status = status }
+}

@@ -1,0 +1,136 @@
+import Wire
+
+/// A mistake in a file, or an ignored part, in a form that editors understand: `FILE:LINE:COLUMN: error: MESSAGE`.
+package struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
+    /// The file, or another source: `ConfigMap metallb-system/config`.
+    package var file: String
+    /// The location of the mistake; nil for the whole file.
+    package var location: YAML.Location?
+    /// What is wrong and what would be right, on one line.
+    package var message: String
+    /// Whether the rest of the file is used nevertheless.
+    var isWarning = false
+
+    package var description: String {
+        "\(file):\(location.map { "\($0):" } ?? "") \(isWarning ? "warning" : "error"): \(message)"
+    }
+}
+
+/// All mistakes of a file, ascending by place.
+package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
+    /// The most mistakes that are shown.
+    static let maximumDiagnostics = 100
+
+    /// The mistakes; never empty.
+    package let diagnostics: [Diagnostic]
+
+    /// The single mistake `message` of the whole `file`.
+    package init(file: String, message: String) {
+        diagnostics = [Diagnostic(file: file, location: nil, message: message)]
+    }
+
+    fileprivate init(_ found: [Diagnostic]) {
+        // Stable, so that mistakes at one place stay in the order in which they were found.
+        let sorted = found.enumerated().sorted {
+            ($0.element.location ?? .start, $0.offset) < ($1.element.location ?? .start, $1.offset)
+        }.map(\.element)
+        guard sorted.count > Self.maximumDiagnostics, let file = sorted.first?.file else {
+            diagnostics = sorted
+            return
+        }
+        let omitted = sorted.count - Self.maximumDiagnostics
+        diagnostics =
+            sorted.prefix(Self.maximumDiagnostics)
+            + [Diagnostic(file: file, location: nil, message: "\(omitted) more errors are not shown")]
+    }
+
+    /// The same mistakes, each as `place` gives it.
+    package func map(_ place: (Diagnostic) -> Diagnostic) -> ConfigurationError {
+        ConfigurationError(diagnostics.map(place))
+    }
+
+    /// The mistakes, one a line.
+    package var description: String {
+        diagnostics.map(\.description).joined(separator: "\n")
+    }
+}
+
+/// Collects the mistakes of a file while it is read.
+package struct Diagnostics {
+    package let file: String
+    /// The warnings about ignored parts, in the order in which they were found.
+    package private(set) var warnings: [Diagnostic] = []
+    /// The mistakes, in the order in which they were found.
+    package private(set) var found: [Diagnostic] = []
+    /// Whether unknown keys are ignored, with a warning: the API server has checked the text, and may know more.
+    package let ignoresUnknownKeys: Bool
+
+    package init(file: String, ignoresUnknownKeys: Bool = false) {
+        self.file = file
+        self.ignoresUnknownKeys = ignoresUnknownKeys
+    }
+
+    /// Notes a key that lbd does not know; `hint` says which one may be meant.
+    package mutating func unknownKey(_ message: String, _ hint: String, at location: YAML.Location) {
+        if ignoresUnknownKeys {
+            warn("\(message) is ignored", at: location)
+        } else {
+            error("\(message): \(hint)", at: location)
+        }
+    }
+
+    /// Notes a mistake. One that is found twice, since several pools refer to the same text, is told once.
+    package mutating func error(_ message: String, at location: YAML.Location) {
+        let new = Diagnostic(file: file, location: location, message: message)
+        if !found.suffix(ConfigurationError.maximumDiagnostics).contains(new) { found.append(new) }
+    }
+
+    /// How many mistakes there are.
+    package var count: Int { found.count }
+
+    /// Renames keys in the mistakes after the first `count`: `names` has the name in the text for each key as it was
+    /// read.
+    package mutating func rename(_ names: [String: String], after count: Int) {
+        let new = found.dropFirst(count)
+        found.removeLast(new.count)
+        for diagnostic in new { error(diagnostic.message.replacingKeys(by: names), at: diagnostic.location ?? .start) }
+    }
+
+    package mutating func warn(_ message: String, at location: YAML.Location) {
+        warnings.append(Diagnostic(file: file, location: location, message: message, isWarning: true))
+    }
+
+    /// Throws the mistakes that were found, if any.
+    package func check() throws(ConfigurationError) {
+        guard found.isEmpty else { throw ConfigurationError(found) }
+    }
+}
+
+extension String {
+    /// The text with each word that is a key of `names` replaced.
+    fileprivate func replacingKeys(by names: [String: String]) -> String {
+        var result = ""
+        var word = ""
+        for character in self + "\n" {
+            if character.isLetter || character == "-" {
+                word.append(character)
+            } else {
+                result += names[word] ?? word
+                result.append(character)
+                word = ""
+            }
+        }
+        return String(result.dropLast())
+    }
+}
+
+/// `text` in quotes for a message: on one line, without control characters, and cut where it is long.
+package func quoted(_ text: String) -> String {
+    let shown = printable(String(String.UnicodeScalarView(text.unicodeScalars.prefix(80))))
+    return text.unicodeScalars.count > 80 ? "\"\(shown)…\"" : "\"\(shown)\""
+}
+
+/// `"a", "b" and 7 more`.
+package func quotedList(_ names: [String]) -> String {
+    names.prefix(5).map(quoted).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
+}

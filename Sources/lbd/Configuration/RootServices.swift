@@ -1,9 +1,0 @@
-/// How the daemon reaches the two services that systemd runs as root for it.
-enum RootServices {
-    /// Where lbd-join.socket listens, for the daemon alone.
-    static let joinSocket = "/run/lbd-join"
-    /// Where lbd-mirror.socket listens, for the daemon alone.
-    static let mirrorSocket = "/run/lbd-mirror"
-    /// How long after an answer the next question follows. `lbd enroll` waits for the nodes a little longer.
-    static let joinPeriod = Duration.seconds(15)
-}

@@ -1,0 +1,111 @@
+import EventLoop
+import System
+import Testing
+import Wire
+
+@testable import Shell
+
+/// kube-proxy's health, asked for on the loopback interface.
+@Suite struct ProxyHealthTests {
+    /// What stands for kube-proxy: answers each request with `answer`; nil for never.
+    private final class Server {
+        private final class Peer {
+            let socket: TCPSocket
+            var source: IOSource?
+
+            init(_ socket: consuming TCPSocket) { self.socket = socket }
+
+            deinit { source = nil }
+        }
+
+        let listener: TCPListener
+        var answer: String?
+        private(set) var requests: [String] = []
+        private var source: IOSource?
+        private var peers: [Peer] = []
+
+        init(_ answer: String?) throws {
+            self.answer = answer
+            listener = try TCPListener(at: Self.anyPort)
+        }
+
+        deinit { source = nil }
+
+        private static let anyPort = SocketAddress(.v4(IPv4Address(rawValue: 0x7F00_0001)), port: 0)
+
+        func open(on loop: Loop) throws {
+            source = try loop.watch(listener.rawValue, for: .readable) { [unowned self] _ in accept(loop) }
+        }
+
+        private func next() throws -> Peer? {
+            guard let socket = try listener.accept() else { return nil }
+            return Peer(socket)
+        }
+
+        private func accept(_ loop: Loop) {
+            guard let peer = try? next() else { return }
+            peers.append(peer)
+            peer.source = try? loop.watch(peer.socket.rawValue, for: .readable) { [unowned self, unowned peer] _ in
+                var buffer = [UInt8](repeating: 0, count: 1_024)
+                guard let count = try? peer.socket.receive(into: &buffer), count > 0 else {
+                    peer.source?.end()
+                    return
+                }
+                requests.append(String(decoding: buffer[..<count], as: UTF8.self))
+                if let answer { _ = try? peer.socket.send(Array(answer.utf8)[...]) }
+            }
+        }
+    }
+
+    private static func answer(_ status: String) -> String {
+        "HTTP/1.1 \(status)\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"
+    }
+
+    /// Lets the loop turn until `isDone`, for ten seconds at most.
+    private func wait(_ loop: Loop, until isDone: () -> Bool) throws {
+        let end = loop.now.advanced(by: .seconds(10))
+        let alarm = try loop.timer {}
+        alarm.arm(at: end)
+        while !isDone(), loop.now < end { try loop.turn() }
+        alarm.disarm()
+    }
+
+    @Test func itIsAskedAgainAndAgainAndChangesAreTold() throws {
+        let loop = try Loop()
+        let server = try Server(Self.answer("200 OK"))
+        try server.open(on: loop)
+        var told: [Bool] = []
+        let health = try ProxyHealth(loop: loop, port: server.listener.address.port) { told.append($0) }
+        try wait(loop) { server.requests.count == 2 }
+        #expect(told == [true])
+        #expect(server.requests.first?.hasPrefix("GET /healthz HTTP/1.1\r\nHost: localhost\r\n") == true)
+        server.answer = Self.answer("503 Service Unavailable")
+        try wait(loop) { told.count == 2 }
+        #expect(told == [true, false])
+        withExtendedLifetime(health) {}
+    }
+
+    @Test func whereNobodyListensItIsNotHealthy() throws {
+        let loop = try Loop()
+        // A port that was free just now.
+        let port = try Server(nil).listener.address.port
+        var told: [Bool] = []
+        let health = try ProxyHealth(loop: loop, port: port) { told.append($0) }
+        try wait(loop) { !told.isEmpty }
+        #expect(told == [false])
+        withExtendedLifetime(health) {}
+    }
+
+    /// A host may be busy.
+    @Test func anAnswerThatTakesItsTimeIsWaitedFor() throws {
+        let loop = try Loop()
+        let server = try Server(nil)
+        try server.open(on: loop)
+        var told: [Bool] = []
+        let health = try ProxyHealth(loop: loop, port: server.listener.address.port) { told.append($0) }
+        let end = loop.now.advanced(by: .seconds(5))
+        try wait(loop) { loop.now > end }
+        #expect(told.isEmpty && server.requests.count == 1, "one question at a time")
+        withExtendedLifetime(health) {}
+    }
+}

@@ -1,0 +1,64 @@
+import SWIM
+import Testing
+import Wire
+
+@testable import Shell
+
+/// Whose unreadable gossip is a mistake, and whose is none of ours.
+@Suite struct UnreadableGossipTests {
+    private func host(_ number: UInt32) -> IPAddress { .v4(IPv4Address(rawValue: 0xC0A8_0200 + number)) }
+
+    private func time(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
+
+    @Test func aStrangerIsToldOfOnceAndIsNoProblem() {
+        var gossip = UnreadableGossip()
+        #expect(gossip.note([host(50)], isOfGroup: { _ in false }, at: time(10)) == [host(50)])
+        #expect(gossip.note([host(50), host(51)], isOfGroup: { _ in false }, at: time(20)) == [host(51)])
+        #expect(gossip.member == nil && gossip.strangers == [host(50), host(51)])
+        let many = (60..<100).map { host($0) }
+        #expect(gossip.note(many, isOfGroup: { _ in false }, at: time(30)).count == 14)
+    }
+
+    /// It may be switched off for good, and others may come.
+    @Test func aStrangerThatHasStoppedIsForgotten() {
+        var gossip = UnreadableGossip()
+        _ = gossip.note((50..<66).map { host($0) }, isOfGroup: { _ in false }, at: time(10))
+        #expect(gossip.note([host(50), host(70)], isOfGroup: { _ in false }, at: time(3600)).isEmpty)
+        #expect(gossip.note([host(70)], isOfGroup: { _ in false }, at: time(3610)) == [host(70)])
+        #expect(gossip.strangers == [host(50), host(70)])
+    }
+
+    /// Also where a stranger gossips all the time beside it.
+    @Test func aNodeWithAnotherSecretIsAProblemUntilItIsMended() {
+        var gossip = UnreadableGossip()
+        let node = host(12)
+        let isNode = { (host: IPAddress) in host == node }
+        #expect(gossip.note([host(12), host(50)], isOfGroup: isNode, at: time(10)) == [host(50)])
+        #expect(gossip.member == host(12))
+        _ = gossip.note([host(50)], isOfGroup: isNode, at: time(69))
+        #expect(gossip.member == host(12))
+        _ = gossip.note([host(50)], isOfGroup: isNode, at: time(70))
+        #expect(gossip.member == nil)
+    }
+
+    /// The API server may tell later which hosts are nodes.
+    @Test func aStrangerThatTurnsOutToBeANodeIsAProblem() {
+        var gossip = UnreadableGossip()
+        _ = gossip.note([host(12)], isOfGroup: { _ in false }, at: time(10))
+        #expect(gossip.note([host(12)], isOfGroup: { _ in true }, at: time(20)).isEmpty)
+        #expect(gossip.member == host(12) && gossip.strangers.isEmpty)
+    }
+
+    @Test func nodesLeasesAndMembersAreOfTheGroup() throws {
+        var book = PeerBook(
+            configured: [SocketAddress(host(1), port: 7946)], port: 7946, families: [.ipv4],
+            remembered: ["old": SocketAddress(host(2), port: 7946)], at: .zero)
+        book.update(node: "a", [host(3)])
+        book.update(lease: "b", [host(4)])
+        book.update(Member(name: "c", address: SocketAddress(host(5), port: 7946), status: .alive), at: .zero)
+        #expect((1...5).allSatisfy { book.hosts.contains(host($0)) } && !book.hosts.contains(host(6)))
+        book.update(node: "a", nil)
+        book.update(lease: "b", nil)
+        #expect(!book.hosts.contains(host(3)) && !book.hosts.contains(host(4)))
+    }
+}
