@@ -60,6 +60,7 @@ let package = Package(
             name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"]),
         .target(
             name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"]),
+        .target(name: "FeatureAPI", dependencies: ["EventLoop", "Balancer", "Reporting"]),
         .target(
             name: "Web",
             dependencies: [
@@ -80,7 +81,7 @@ let package = Package(
             name: "Shell",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
-                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "Web",
+                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "Web",
             ]),
         .executableTarget(
             name: "lbd",

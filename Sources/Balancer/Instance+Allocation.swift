@@ -8,6 +8,7 @@ extension Instance {
         let service = told.keepingOrigin(of: old)
         let external = cluster.externalIPs
         guard cluster.update(service) else { return }
+        turn.changes.insert(.services)
         if cluster.externalIPs != external { noteObstacles(in: &turn) }
         if service.annotations != told.annotations { allocator.noteLostOrigin(of: key, at: turn.now) }
         if old?.ingress != service.ingress { followLeases(in: &turn) }
@@ -22,6 +23,7 @@ extension Instance {
 
     mutating func removeService(_ key: ObjectKey, in turn: inout Turn) {
         guard let old = cluster.removeService(key) else { return }
+        turn.changes.insert(.services)
         if !old.externalIPs.isEmpty { noteObstacles(in: &turn) }
         allocator.removed(old, in: &turn)
         announcer.unserved.note(key, isWaiting: false, at: turn.now)

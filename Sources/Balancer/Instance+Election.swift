@@ -26,6 +26,7 @@ extension Instance {
         if knowledge.isCurrent, nodes.membership.alive[settings.nodeName] != nil { nodes.lacksLease = false }
         let before = nodes.live
         nodes.findLive(own: presence, at: turn.now)
+        if nodes.live.byName.keys != before.byName.keys { turn.changes.insert(.liveNodes) }
         allocator.renumbering.networks = Array(nodes.live.byName.values)
         // A node that was cut off may have answered for this node's addresses there: its clients must learn the right
         // one.

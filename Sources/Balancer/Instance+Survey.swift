@@ -19,7 +19,10 @@ extension Instance {
     /// Notes the gateways that were found, whatever they were looked up for.
     mutating func note(_ gateways: [Gateway], in turn: inout Turn) {
         let before = detour
-        if survey.note(gateways) { noteObstacles(in: &turn) }
+        if survey.note(gateways) {
+            turn.changes.insert(.networks)
+            noteObstacles(in: &turn)
+        }
         if nodes.gossip.hearsOthers {
             for question in nodes.isolation.firstQuestions(for: gateways) { turn.emit(.network(.ask(question))) }
         }

@@ -9,7 +9,7 @@ public import Wire
 /// of its own. They get what they need as parameters and return what has changed; this type and its extensions tie them
 /// together.
 public struct Instance: Sendable {
-    let settings: Settings
+    package let settings: Settings
     let mutations: Mutation
     var knowledge = Knowledge.starting(offlineAt: nil)
     var cluster = Cluster()
@@ -51,9 +51,17 @@ public struct Instance: Sendable {
 
     /// Handles one event. Returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
+        var changes: Set<ClusterView.Part> = []
+        return handle(event, at: now, using: &rng, noting: &changes)
+    }
+
+    /// The same, and adds to `changes` what the event has changed in the `ClusterView`.
+    package mutating func handle(
+        _ event: Event, at now: Instant, using rng: inout PRNG, noting changes: inout Set<ClusterView.Part>
+    ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)
-        let wasLeader = allocator.isLeader
+        let (wasLeader, phase) = (allocator.isLeader, knowledge.phase)
         allocator.leadership.enforceDeadline(in: &turn)
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
@@ -62,6 +70,9 @@ public struct Instance: Sendable {
         if !knowledge.isOver { act(in: &turn) }
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !knowledge.isOver { report(in: &turn) }
+        if allocator.isLeader != wasLeader { changes.insert(.leadership) }
+        if knowledge.phase != phase { changes.insert(.phase) }
+        changes.formUnion(turn.changes)
         rng = turn.rng
         return turn.directives
     }
@@ -86,6 +97,7 @@ public struct Instance: Sendable {
             considerPools(in: &turn)
         case .change(let change):
             apply(change, in: &turn)
+            if change.kind == .ingress { turn.changes.insert(.ingresses) }
             names.note(change, at: turn.now)
         case .wrote(let id, let outcome):
             if let sent = api.finish(id, outcome, in: &turn) { finished(sent, outcome, in: &turn) }
@@ -121,6 +133,7 @@ public struct Instance: Sendable {
             let isBack = localNetworks.isKnown && !new.isCovered(by: localNetworks)
             if !hostAddresses.isEmpty { ownership.synchronization.beginHosts(at: turn.now) }
             localNetworks = new
+            turn.changes.insert(.networks)
             names.review(at: turn.now)
             survey.linksChanged(at: turn.now)
             allocator.adopt(settings.probes ? localNetworks.all : [])
@@ -190,6 +203,7 @@ public struct Instance: Sendable {
             if cluster.nodes[node.metadata.key.name]?.labels != node.labels { turn.markAll() }
             if cluster.update(node) {
                 turn.markNodes()
+                turn.changes.insert(.nodes)
                 names.review(at: turn.now)
             }
             if node.metadata.key.name == settings.nodeName { choosePeers(in: &turn) }
@@ -223,6 +237,7 @@ public struct Instance: Sendable {
             if let service = cluster.removeSlice(key) { markAddresses(of: service, in: &turn) }
         case .node:
             if cluster.removeNode(key.name) { turn.markNodes() }
+            turn.changes.insert(.nodes)
         case .lease:
             allocator.vanished(key, in: &turn)
             if nodes.membership.vanished(key, in: &turn) { turn.markNodes() }

@@ -7,6 +7,8 @@ struct Turn {
     let now: Instant
     var rng: PRNG
     private(set) var directives: [Directive] = []
+    /// What the event has changed in the `ClusterView`.
+    var changes: Set<ClusterView.Part> = []
     private var events: [EventRecord] = []
     private var marked: Set<IPAddress> = []
     private var areAllMarked = false

@@ -2,7 +2,7 @@ import Balancer
 import Config
 import DHCP
 import EventLoop
-internal import Glibc
+import FeatureAPI
 import KubeWatch
 import Reporting
 import System
@@ -12,19 +12,20 @@ import Wire
 /// The Shell: owns every socket, timer and file of the daemon, passes their events to the Balancer, and carries out its
 /// directives. The Balancer decides about addresses; the Shell decides only about its own I/O, such as when to join the
 /// gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
-package final class Daemon {
-    private let loop: Loop
-    private let report: Reporter
+package final class Daemon: FeatureHost {
+    package let loop: Loop
+    package let report: Reporter
+    private let supervision: Supervision
+    private let monitor: Monitor
     private let state: StateFolder
-    private let runtime: RuntimeFolder
     private let files: FileWriter
-    private let worker: Worker
-    private let configurationPath: String?
     private var configuration: Configuration
     private var balancer: Balancer.Instance
     private var rng: PRNG
+    private var events = Mailbox<Balancer.Event>()
 
     // These call back into the daemon, so they are made after its initializer.
+    private var deadline: EventLoop.Timer?
     private var network: LocalNetwork?
     private var cluster: ClusterConnection?
     private var gossip: Gossip?
@@ -34,65 +35,42 @@ package final class Daemon {
     private var avahi: Avahi?
     private var proxyHealth: ProxyHealth?
     private var hostChecks: [HostCheck] = []
-    /// A random number that distinguishes this process from earlier and later ones.
-    private let number: UInt64
     private var poolsFile: PoolsFile?
     private var poolResources: PoolResources?
-    private var deadline: EventLoop.Timer?
-    private var signals: [SignalSource] = []
-    private var statusServer: StatusServer?
-    private let history: HistoryKeeper
-    private var counts = Counts()
-    private let startedAt = WallClock.now
-    private var web: WebServer?
-    private var watchdog: Watchdog?
-    private let heap: HeapTrimmer
-    private var isReady = false
-
-    private var events = Mailbox<Balancer.Event>()
+    private var features: [any Feature] = []
 
     /// Prepares the daemon of one node.
     ///
     /// - Throws: `DaemonError` if it cannot start at all.
-    package init(_ configuration: Configuration, path configurationPath: String?) throws(DaemonError) {
+    package init(_ configuration: Configuration) throws(DaemonError) {
         self.configuration = configuration
-        self.configurationPath = configurationPath
+        state = try StateFolder(configuration.state)
         do throws(Errno) {
             loop = try Loop()
-        } catch {
-            throw .system(error)
-        }
-        report = Reporter(loop: loop)
-        state = try StateFolder(configuration.state)
-        runtime = RuntimeFolder(configuration.runtime)
-        do throws(Errno) {
-            heap = try HeapTrimmer(loop: loop)
+            report = Reporter(loop: loop)
+            supervision = try Supervision(loop: loop, report: report)
             files = try FileWriter(loop: loop)
-            worker = try Worker(loop: loop)
+            monitor = try Monitor(state: state, files: files, loop: loop)
             rng = PRNG(seed: try Random.seed())
-            number = try Random.seed()
+            balancer = Balancer.Instance(
+                configuration.balancerSettings(installationID: state.installationID, instance: try Random.seed()))
         } catch {
             throw .system(error)
         }
-        history = HistoryKeeper(folder: state.historyPath, loop: loop) { [files, state] path, contents in
-            // The Balancer's data, in the same folder, show whether it can be written.
-            if state.problem == nil { files.write(path: path, contents: contents, mode: 0o600) { _ in } }
-        }
-        report.history = history
-        balancer = Balancer.Instance(
-            configuration.balancerSettings(installationID: state.installationID, instance: number))
+        report.history = monitor.history
     }
 
-    /// Runs until a signal ends it; the result is the process's exit status.
-    package func run() throws(DaemonError) -> Int32 {
-        avoidDelays()
+    /// Runs until a signal ends it; the result is the process's exit status. SIGHUP reads the settings at `path` again.
+    package func run(settingsAt path: String?) throws(DaemonError) -> Int32 {
+        supervision.avoidDelays()
         do throws(Errno) {
-            try watchSignals()
+            try supervision.watchSignals(
+                deliver: { [unowned self] in handle($0) }, reload: { [unowned self] in reload(path) })
             // This timer runs before everything else that is ready. A leader that wakes past its deadline must close
             // its connections before their sockets are served.
             deadline = try loop.timer(priority: -100) { [unowned self] in handle(.timer) }
             report.problem(.state, state.problem)
-            let handover = runtime.takeHandover()
+            let handover = RuntimeFolder(configuration.runtime).takeHandover()
             let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in handle($0) }
             self.network = network
             let gossip = try startGossip()
@@ -113,72 +91,22 @@ package final class Daemon {
             }
             try network.start { [unowned self] links in
                 if let links { gossip.linksChanged(links) }
-                web?.ownAddress = balancer.ownAddress
-                becomeReady()
+                monitor.web?.ownAddress = balancer.ownAddress
+                supervision.becomeReady()
             }
             if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
             openStatus()
             if let metrics = configuration.metrics { try startWeb(metrics) }
-            try startWatchdog()
+            try supervision.startWatchdog()
             return try loop.run()
         } catch {
             throw .system(error)
         }
     }
 
-    /// Asks for real-time scheduling, so that the daemon does not wait on a busy machine. It also works without.
-    private func avoidDelays() {
-        do throws(Errno) {
-            try Scheduling.becomeRealTime()
-        } catch {
-            report.inform("\(error): on a busy machine, the other nodes may consider this one dead")
-        }
-    }
-
-    private func watchSignals() throws(Errno) {
-        signal(SIGPIPE, SIG_IGN)
-        for number in [SIGTERM, SIGINT] {
-            signals.append(
-                try loop.watch(signal: number) { [unowned self] in
-                    ServiceManager.stopping()
-                    handle(.stop)
-                })
-        }
-        signals.append(try loop.watch(signal: SIGUSR1) { [unowned self] in handle(.restart) })
-        signals.append(try loop.watch(signal: SIGHUP) { [unowned self] in reload() })
-    }
-
-    /// Tells the service manager that the daemon is ready. This is when the interfaces are known, or cannot be; the
-    /// files have been read by then.
-    private func becomeReady() {
-        guard !isReady else { return }
-        isReady = true
-        ServiceManager.ready()
-    }
-
-    private func startWatchdog() throws(Errno) {
-        guard let limit = ServiceManager.watchdogLimit else { return }
-        watchdog = try Watchdog(
-            loop: loop, limit: limit, feed: ServiceManager.feedWatchdog,
-            onChange: { [unowned self] stuck in
-                let text =
-                    "no progress in \(stuck.joined(separator: ", ")): systemd will restart lbd unless it recovers"
-                report.problem(.progress, stuck.isEmpty ? nil : text)
-            })
-    }
-
-    /// Opens the socket for `lbd status`, unless it is open.
     private func openStatus() {
-        guard statusServer == nil else { return }
-        do throws(Errno) {
-            statusServer = try StatusServer(
-                folder: configuration.runtime, loop: loop, worker: worker, status: { [unowned self] in status },
-                history: { [history] in history.entries })
-            report.problem(.statusSocket, nil)
-        } catch {
-            report.problem(
-                .statusSocket, "\(error); `lbd status` cannot reach the daemon: check `runtime` in lbd.yaml")
-        }
+        report.problem(
+            .statusSocket, monitor.openStatus(in: configuration.runtime, loop: loop) { [unowned self] in status })
     }
 
     /// Makes the status from a copy of all that it tells of: with thousands of Services that takes too long for the
@@ -188,17 +116,20 @@ package final class Daemon {
         let (balancer, loads, now) = (balancer, network?.announcer.loads ?? [:], loop.now)
         let (problems, lastError, page) = (report.problemTexts, report.lastError, report.page)
         let (placement, traffic, peers) = (network?.placementStatus, gossip?.traffic, peers?.statuses ?? [])
+        let parts = features.map(\.statusPart)
         return {
-            NodeStatus(
+            var status = NodeStatus(
                 node: node, hasCluster: hasCluster, overview: balancer.overview(at: now, loads: loads),
                 shellProblems: problems, lastError: lastError, placement: placement, gossipTraffic: traffic,
                 peers: peers, page: page)
+            for part in parts { part(&status) }
+            return status
         }
     }
 
     /// Makes the figures in the same way.
     private var figures: @Sendable () -> Figures {
-        let (status, balancer, counts, startedAt) = (status, balancer, counts, startedAt)
+        let (status, balancer, counts) = (status, balancer, monitor.counts)
         let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
         let (bgpUpdates, missedBeats) = (peers?.updates ?? [:], gossip?.missedBeats ?? 0)
         let dropped = [
@@ -210,24 +141,23 @@ package final class Daemon {
             (figures.pools, figures.shortage) = (balancer.poolStatuses, balancer.shortage)
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
-            (figures.bgpUpdates, figures.missedBeats) = (bgpUpdates, missedBeats)
-            (figures.dropped, figures.startedAt) = (dropped, startedAt)
+            (figures.bgpUpdates, figures.missedBeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
             return figures
         }
     }
 
     private func startWeb(_ metrics: Configuration.Metrics) throws(Errno) {
-        web = try WebServer(
-            metrics, node: configuration.node, loop: loop, worker: worker, report: report,
+        monitor.web = try WebServer(
+            metrics, node: configuration.node, loop: loop, worker: monitor.worker, report: report,
             networks: { [unowned self] in (own: network?.networks ?? [], pods: balancer.podNetworks) },
             served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
-            figures: { [unowned self] in figures }, history: { [history] in history.entries })
-        web?.ownAddress = balancer.ownAddress
+            figures: { [unowned self] in figures }, history: { [history = monitor.history] in history.entries })
+        monitor.web?.ownAddress = balancer.ownAddress
     }
 
     private func startGossip() throws(Errno) -> Gossip {
         try Gossip(
-            configuration, number: number, kept: state.gossip, loop: loop, report: report,
+            configuration, number: balancer.settings.instance, kept: state.gossip, loop: loop, report: report,
             save: { [unowned self] contents in
                 keep(contents, at: state.gossipPath, "the gossip members and secret are")
             },
@@ -265,7 +195,7 @@ package final class Daemon {
             loop: loop, report: report,
             onChange: { [unowned self] change in clusterChanged(change) },
             onOutcome: { [unowned self] number, outcome in
-                counts.finish(WriteID(number), outcome, at: loop.now)
+                monitor.counts.finish(WriteID(number), outcome, at: loop.now)
                 handle(.wrote(WriteID(number), outcome))
             })
         self.cluster = cluster
@@ -275,10 +205,10 @@ package final class Daemon {
 
     /// SIGHUP: reads all files again. Of the settings only `interfaces` takes effect at once, and the others at the
     /// next start.
-    private func reload() {
+    private func reload(_ path: String?) {
         ServiceManager.reloading(monotonicMicroseconds: loop.monotonicMicroseconds)
         do {
-            let fresh = try Configuration.load(configurationPath)
+            let fresh = try Configuration.load(path)
             if fresh.needsRestart(after: configuration) {
                 report.warn(
                     "some of the changed settings take effect only after `systemctl restart lbd`", .settingsNeedRestart
@@ -299,7 +229,7 @@ package final class Daemon {
     }
 
     private func clusterChanged(_ change: Change) {
-        counts.note(change)
+        monitor.counts.note(change)
         if poolResources?.holdsBack(change) == true { return }
         if case .upserted(.secret(let secret)) = change, secret.metadata.key != cluster?.gossipSecret {
             peers?.adopt(secret)
@@ -319,18 +249,21 @@ package final class Daemon {
 
     private func handle(_ event: Balancer.Event) {
         events.append(event)
+        var changes: Set<ClusterView.Part> = []
         while let event = events.begin() {
-            let directives = balancer.handle(event, at: loop.now, using: &rng)
+            let directives = balancer.handle(event, at: loop.now, using: &rng, noting: &changes)
             network?.place(directives)
             for directive in directives { carryOut(directive) }
             events.end()
         }
+        // Last, so that no feature delays a failover.
+        if !changes.isEmpty { for feature in features { feature.update(changes) } }
     }
 
     private func carryOut(_ directive: Directive) {
         switch directive {
         case .write(let id, let write):
-            counts.begin(id, at: loop.now)
+            monitor.counts.begin(id, at: loop.now)
             cluster?.write(id.rawValue, write)
         case .createSecret(let id, _): cluster?.createSecret(id.rawValue, gossip?.fileSecret)
         case .gossip(let event): gossip?.handle(event)
@@ -344,20 +277,21 @@ package final class Daemon {
         case .network(let directive):
             network?.carryOut(directive)
             for check in hostChecks { check.heed(directive) }
-            if case .listen = directive { web?.ownAddress = balancer.ownAddress }
+            if case .listen = directive { monitor.web?.ownAddress = balancer.ownAddress }
         case .dropConnections(let reason): cluster?.dropConnections(reason: reason)
         case .wake(let instant): deadline?.arm(at: instant, yieldingFrom: loop.now)
         case .mirror(let source): poolsFile?.mirror(source)
         case .record(let record): report.record(record)
         case .moved(let move):
-            history.note(move)
-            counts.note(move, at: configuration.node)
+            monitor.history.note(move)
+            monitor.counts.note(move, at: configuration.node)
         case .status(let text): report.status(text)
         case .save(let saved): save(saved)
         case .bequeath(let handover): bequeath(handover)
         case .exit:
             network?.end()
-            history.save()
+            stopFeatures(isRestart: false)
+            monitor.history.save()
             clients?.save()
             files.flush(within: .seconds(2))
             loop.exit(0)
@@ -382,15 +316,25 @@ package final class Daemon {
 
     private func bequeath(_ handover: RestartHandover) {
         network?.bequeath()
+        stopFeatures(isRestart: true)
         ServiceManager.synchronize(within: .milliseconds(500))
         var handover = handover
         handover.watches = peers?.handovers ?? [:]
         do {
-            try runtime.leave(handover)
+            try RuntimeFolder(configuration.runtime).leave(handover)
         } catch {
             report.warn("\(error); after the restart, no address is announced until the API server responds")
         }
     }
+
+    private func stopFeatures(isRestart: Bool) {
+        for feature in features { feature.stop(isRestart: isRestart) }
+        features = []
+    }
+
+    package var view: ClusterView { ClusterView(balancer) }
+
+    package func watchIngresses() { cluster?.write(0, .relist(.ingress)) }
 
     private func save(_ saved: Saved) {
         keep(StateFolder.encode(saved), at: state.savedPath, "the list of announced addresses is")

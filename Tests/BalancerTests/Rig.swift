@@ -25,6 +25,8 @@ struct Rig: Clocked {
     var answersProbes = true
     /// All directives since the last `clear`.
     var directives: [Directive] = []
+    /// What the events have changed in the view.
+    var changes: Set<ClusterView.Part> = []
     /// The status writes that the test has to answer.
     var unanswered: [(id: WriteID, base: ObjectMeta, ingress: [String], pool: String?, lease: String?)] = []
     var services: [ObjectKey: Service] = [:]
@@ -93,7 +95,7 @@ struct Rig: Clocked {
         inbox.append(event)
         guard inbox.count == 1 else { return }
         while let event = inbox.first {
-            for directive in node.handle(event, at: now, using: &rng) {
+            for directive in node.handle(event, at: now, using: &rng, noting: &changes) {
                 directives.append(directive)
                 switch directive {
                 case .wake(let at): wakeAt = at

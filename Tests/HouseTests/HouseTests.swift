@@ -23,6 +23,7 @@ import Testing
         "YAMLParser": ["Wire"],
         "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
         "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
+        "FeatureAPI": ["EventLoop", "Balancer", "Reporting"],
         "Web": [
             "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
         ],
@@ -33,7 +34,7 @@ import Testing
         ],
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Balancer", "YAMLParser", "Config", "Reporting", "Web",
+            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "Web",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -119,10 +120,16 @@ import Testing
 
     /// Every extension of the Instance sees all of its properties, so new state belongs into one of its parts.
     @Test func theBalancerHasFewParts() throws {
-        let file = try #require(Self.allFiles.first { $0.path == "Sources/Balancer/Instance.swift" })
-        let stored = file.code.filter {
-            $0.range(of: #"^    (\S+ )?(let|var) [^{]*$"#, options: .regularExpression) != nil
-        }
-        #expect((1...18).contains(stored.count))
+        #expect(try (1...18).contains(storedProperties(in: "Sources/Balancer/Instance.swift")))
+    }
+
+    /// A feature is an entry of `features`, not another property.
+    @Test func theDaemonHasFewParts() throws {
+        #expect(try (1...23).contains(storedProperties(in: "Sources/Shell/Daemon.swift")))
+    }
+
+    private func storedProperties(in path: String) throws -> Int {
+        let file = try #require(Self.allFiles.first { $0.path == path })
+        return file.code.count { $0.range(of: #"^    (\S+ )?(let|var) [^{]*$"#, options: .regularExpression) != nil }
     }
 }

@@ -153,7 +153,12 @@ extension World {
     }
 
     private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) {
-        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng) else { return }
+        let before = checksViews ? daemon.balancer.map(ClusterView.init) : nil
+        var changes: Set<ClusterView.Part> = []
+        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return }
+        if let before, let after = daemon.balancer {
+            checker.checkChanges(changes, from: before, to: ClusterView(after), at: now)
+        }
         trace.mix(UInt64(daemon.index) << 32 | UInt64(directives.count))
         trace.mix(directives)
         let hadBegun = daemon.hasBegun

@@ -98,12 +98,15 @@ struct World {
     /// What is sent, where that is counted.
     var traffic: Traffic?
     let trace: Trace
+    /// Whether each event's changes of the `ClusterView` are checked. That is slow, so only some seeds do it.
+    let checksViews: Bool
     private(set) var stepCount = 0
 
     init(seed: UInt64, _ scenario: Scenario = Scenario()) {
         self.scenario = scenario
         rng = PRNG(seed: seed)
         trace = Trace(seed: seed)
+        checksViews = seed % 16 == 1
         weather = scenario.weather ?? Weather(using: &rng)
         daemons = (0..<Int.random(in: scenario.nodeCounts, using: &rng)).map(Daemon.init)
         clients = (0..<Client.Kind.allCases.count * (scenario.hasShares ? 4 : 1)).map(Client.init)

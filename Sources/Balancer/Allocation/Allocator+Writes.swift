@@ -74,6 +74,7 @@ extension Allocator {
         new.annotations[Service.poolAnnotation] = origin.pool
         if let lease = origin.lease { new.annotations[Service.leaseAnnotation] = lease }
         guard cluster.update(new) else { return }
+        turn.changes.insert(.services)
         count(new, insteadOf: old)
         enter(new, old: old, in: &turn)
     }

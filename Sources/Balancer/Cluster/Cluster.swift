@@ -14,7 +14,7 @@ struct Cluster {
     private(set) var nodes: [String: Node] = [:]
     /// The labels of the Namespaces, by their names.
     private(set) var namespaces: [String: [String: String]] = [:]
-    /// Empty unless this node publishes names.
+    /// Empty unless a feature has asked for them.
     var ingresses: [ObjectKey: Ingress] = [:]
     private var slices: [ObjectKey: EndpointSlice] = [:]
     private var slicesByService: [ObjectKey: Set<ObjectKey>] = [:]
@@ -25,7 +25,7 @@ struct Cluster {
     /// Whether some Services are known as they are since the server was restored from a backup, and others as they were
     /// before: two that seem to have one address may not both be right.
     private(set) var isBetweenHistories = false
-    private var forbiddenKinds: Set<Kind> = []
+    private(set) var forbiddenKinds: Set<Kind> = []
 
     // MARK: Freshness
 
@@ -39,6 +39,9 @@ struct Cluster {
 
     /// Whether `kind` has been listed since this daemon started.
     func isListed(_ kind: Kind) -> Bool { listedKinds.contains(kind) }
+
+    /// Whether a request for `kind` has succeeded or failed since this daemon started.
+    func wasTried(_ kind: Kind) -> Bool { listedKinds.contains(kind) || interruptedKinds.contains(kind) }
 
     /// Whether for every needed kind the watch is alive, or the server has forbidden it.
     var isAnswered: Bool { Self.neededKinds.allSatisfy { isLive($0) || forbiddenKinds.contains($0) } }

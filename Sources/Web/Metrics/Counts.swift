@@ -1,5 +1,6 @@
 import Balancer
 import KubeWatch
+import System
 import Wire
 
 /// What the daemon counts for the metrics while it runs.
@@ -7,6 +8,8 @@ package struct Counts {
     /// The most writes whose duration is measured at a time.
     private static let writeLimit = 1_024
 
+    /// When the daemon started, in seconds since 1970 began (UTC).
+    var startedAt = WallClock.now
     /// Changes of objects that the API server told.
     private(set) var updates: UInt64 = 0
     /// Writes that the API server refused or did not answer.

@@ -178,7 +178,7 @@ extension Figures {
             usage.processorSeconds)
         metrics.add(
             "process_start_time_seconds", .gauge, "Start time of the process since unix epoch in seconds.",
-            Double(startedAt))
+            Double(counts.startedAt))
     }
 }
 

@@ -31,8 +31,6 @@ package struct Figures {
     package var dropped: [String: UInt64] = [:]
     /// What the process takes.
     package var usage = ProcessUsage()
-    /// When the daemon started, in seconds since 1970 began (UTC).
-    package var startedAt = 0
     /// The entry of `status.problems` that counts the Services that wait for a free address.
     package var shortage: String?
 

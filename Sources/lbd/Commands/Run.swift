@@ -18,7 +18,7 @@ enum Run {
             return ExitStatus.badConfiguration
         }
         do {
-            return try Daemon(configuration, path: path).run()
+            return try Daemon(configuration).run(settingsAt: path)
         } catch {
             tell(["\(error)"], .cannotStart, errno: error.code)
             return ExitStatus.unavailable

@@ -1,0 +1,26 @@
+import Balancer
+import EventLoop
+import Reporting
+
+/// A part of the daemon that reacts to the Balancer's decisions and changes none. It runs on the daemon's loop, so it
+/// must not block, and it has its own timers.
+package protocol Feature: AnyObject {
+    /// These parts of the host's `view` have changed. The Balancer's directives have been carried out by now.
+    func update(_ changes: Set<ClusterView.Part>)
+
+    /// Adds the feature's present state to a status. The result is called on another thread.
+    var statusPart: @Sendable (inout NodeStatus) -> Void { get }
+
+    /// The process is about to end. If it `isRestart`, the next daemon takes over at once.
+    func stop(isRestart: Bool)
+}
+
+/// What the daemon offers to its features.
+package protocol FeatureHost: AnyObject {
+    var loop: Loop { get }
+    var report: Reporter { get }
+    var view: ClusterView { get }
+
+    /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
+    func watchIngresses()
+}

@@ -1,0 +1,57 @@
+import KubeWatch
+import NetLink
+import Testing
+import Wire
+
+@testable import Balancer
+
+/// What features see of the Balancer. The simulation checks that no change goes unreported.
+@Suite struct ClusterViewTests {
+    @Test func aDeathIsReportedWithTheEventThatStartsTheFailover() {
+        var rig = Rig.leader()
+        rig.renew("pi2")
+        rig.send(Group.member("pi2"))
+        #expect(ClusterView(rig.node).liveNodes == ["pi1", "pi2"])
+        var (changes, rng) = (Set<ClusterView.Part>(), PRNG(seed: 1))
+        let silence = Event.heartbeat(.silent("pi2", for: .milliseconds(214)))
+        _ = rig.node.handle(silence, at: rig.now, using: &rng, noting: &changes)
+        #expect(changes == [.liveNodes])
+        #expect(ClusterView(rig.node).liveNodes == ["pi1"])
+    }
+
+    @Test func anIdleClusterReportsNoChange() {
+        var rig = Rig.leader(services: [.named("web")])
+        rig.pass(.seconds(10))
+        rig.changes = []
+        rig.pass(.seconds(300))
+        #expect(rig.changes.isEmpty)
+    }
+
+    @Test func itHasTheServedServicesWithTheirAddresses() {
+        var foreign = Service.named("foreign")
+        foreign.loadBalancerClass = "example.com/other"
+        foreign.ingress = [.ip("10.9.9.9")]
+        let view = ClusterView(Rig.leader(services: [.named("web"), foreign]).node)
+        #expect(view.isLeader && view.phase == .current && view.serviceCount == 1)
+        #expect(view.services.map { "\($0.metadata.key.name) \($0.ingressAddresses)" } == ["web [192.168.1.240]"])
+    }
+
+    @Test func itHasTheNetworksAndGateways() throws {
+        var rig = Rig.leader()
+        rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
+        rig.changes = []
+        rig.pass(.seconds(61))
+        let (view, gateway) = (ClusterView(rig.node), try #require(IPAddress("192.168.1.1")))
+        #expect(rig.changes == [.networks] && view.gateways == [2: [gateway]])
+        #expect(view.networks.map(\.description) == ["192.168.1.11/24"] && view.interface(near: gateway) == 2)
+    }
+
+    @Test func ingressesAreUnknownUntilTheServerAnswers() {
+        var rig = Rig.leader()
+        #expect(ClusterView(rig.node).ingresses == nil)
+        rig.changes = []
+        rig.send(.change(.forbidden(.ingress, message: "no")))
+        let view = ClusterView(rig.node)
+        #expect(rig.changes == [.ingresses] && view.ingresses == [] && view.areIngressesForbidden)
+    }
+}
