@@ -62,6 +62,9 @@ let package = Package(
             name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"]),
         .target(name: "FeatureAPI", dependencies: ["EventLoop", "Balancer", "Reporting"]),
         .target(
+            name: "MDNS",
+            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"]),
+        .target(
             name: "Web",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
@@ -81,7 +84,7 @@ let package = Package(
             name: "Shell",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
-                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "Web",
+                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Web",
             ]),
         .executableTarget(
             name: "lbd",
@@ -113,6 +116,8 @@ let package = Package(
         .testTarget(
             name: "ReportingTests",
             dependencies: ["Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestStatus"]),
+        .testTarget(
+            name: "MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
         .testTarget(
             name: "WebTests",
             dependencies: [

@@ -32,8 +32,6 @@ public enum Directive: Hashable, Sendable {
     case dhcp(DHCP.Client.Event)
     /// Hand this to BGP.
     case speak(Speaking)
-    /// Have the host's mDNS responder answer for these names and no others; report by `Event.responder`.
-    case publish([String: NameRecord])
     /// Put the text of this source, now in force, into `pools.yaml`.
     case mirror(PoolsSource)
     /// Write a line to the journal.

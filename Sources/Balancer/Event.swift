@@ -90,8 +90,6 @@ public enum Event: Hashable, Sendable {
     case posted([UInt8])
     /// News of the BGP sessions.
     case peering(PeeringReport)
-    /// The host's mDNS responder has reported something.
-    case responder(ResponderReport)
     /// All network interfaces, at start and after each change of one.
     case links([Link])
     /// Whether kube-proxy on this node reports that it is healthy: at the start, and after each change.

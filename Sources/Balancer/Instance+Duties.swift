@@ -63,7 +63,6 @@ extension Instance {
             at: { [$0.ownership.exchange.nextDeadline] }),
         Duty({ $0.tellMoves(in: &$1) }, at: { [$0.ownership.moves.nextDeadline] }),
         Duty({ $0.warnOfOutages(in: &$1) }, at: { [$0.announcer.unserved.reviewDue] }),
-        Duty({ $0.publishNames(in: &$1) }, at: { [$0.names.dueAt] }),
         Duty({ $0.watch(in: &$1) }),
         Duty({ $0.nodes.membership.act(through: &$0.api.outbox, in: &$1) }, at: { [$0.nodes.membership.nextDeadline] }),
         Duty({ $0.writeResourceStatuses(in: &$1) }, at: { [$0.api.resourceStatuses.nextDeadline] }),

@@ -6,7 +6,6 @@ extension Instance {
         allocator.noteEarlierLosses(from: announcer.saved.remembered, in: cluster, at: turn.now)
         endOfflineStart(in: &turn)
         knowledge = .current
-        names.review(at: turn.now)
         followLeases(in: &turn)
         allocator.leadership.begin(in: &turn)
         nodes.membership.begin(in: &turn)

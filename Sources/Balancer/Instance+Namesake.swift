@@ -55,7 +55,6 @@ extension Instance {
     /// Stops answering, writing and gossiping: the other nodes would take this host for the other one.
     private mutating func stepAside(in turn: inout Turn) {
         knowledge = .aside
-        names.review(at: turn.now)
         releaseAll(in: &turn)
         speaker.speak(with: [], in: &turn)
         nodes.membership.stepAside()

@@ -11,7 +11,7 @@ extension Instance {
             services: knowledge.isOffline ? rememberedOverviews(at: now) : serviceOverviews(loads, at: now),
             others: otherOverviews(at: now),
             pools: poolOverviews, members: nodes.overview(of: cluster), gossip: nodes.gossip.overview(at: now),
-            problems: problems, notes: names.notes, isCurrent: isViewCurrent)
+            problems: problems, isCurrent: isViewCurrent)
     }
 
     /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
@@ -73,7 +73,8 @@ extension Instance {
         let key = service.metadata.key
         let held = service.ingressAddresses
         let endpoints = cluster.readyEndpointCount(of: key)
-        let (names, links) = names.overview(of: service)
+        let host = held.first.map { $0.family == .ipv6 ? "[\($0)]" : "\($0)" }
+        let links = host.flatMap { service.webPort?.url(at: $0) }.map { [Overview.Link(title: key.name, url: $0)] }
         let unmet = bearerProblem(of: held) ?? allocationProblem(of: one, reason)
         let unannounced = announcementOutage(of: one, at: addresses, down: down)
         var outage = unannounced
@@ -86,7 +87,7 @@ extension Instance {
             namespace: key.namespace, name: key.name, addresses: addresses, readyEndpoints: endpoints,
             problem: unmet ?? unannounced?.cause ?? announcementProblem(of: one, at: addresses)
                 ?? one.request?.unheeded.first?.description,
-            names: names, links: links, outage: knowledge.isCurrent && !service.isBeingDeleted ? outage : nil)
+            links: links, outage: knowledge.isCurrent && !service.isBeingDeleted ? outage : nil)
     }
 
     private func otherOverviews(at now: Instant) -> [Overview.Other] {

@@ -23,7 +23,6 @@ public struct Instance: Sendable {
     var survey = Survey()
     var hostAddresses: HostAddresses
     var conflicts = Conflicts()
-    var names = Names()
     var speaker = Speaker()
 
     private var lastStatus: StatusLine?
@@ -48,6 +47,9 @@ public struct Instance: Sendable {
         api = API(settings)
         if mutations.contains(.hasNoOrphanGrace) { pools.orphanGrace = .zero }
     }
+
+    /// What `Directive.save` would keep now.
+    package var saved: Saved { announcer.saved }
 
     /// Handles one event. Returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
@@ -98,7 +100,6 @@ public struct Instance: Sendable {
         case .change(let change):
             apply(change, in: &turn)
             if change.kind == .ingress { turn.changes.insert(.ingresses) }
-            names.note(change, at: turn.now)
         case .wrote(let id, let outcome):
             if let sent = api.finish(id, outcome, in: &turn) { finished(sent, outcome, in: &turn) }
         case .gossip(let report):
@@ -121,8 +122,6 @@ public struct Instance: Sendable {
             for report in reports { judgeProbe(report, in: &turn) }
         case .dhcp(let report):
             if allocator.noteLease(report, in: &turn) { followLeases(in: &turn) }
-        case .responder(let report):
-            names.note(report, in: &turn)
         case .posted(let bytes):
             receivePosted(bytes, in: &turn)
         case .peering(let report):
@@ -134,7 +133,6 @@ public struct Instance: Sendable {
             if !hostAddresses.isEmpty { ownership.synchronization.beginHosts(at: turn.now) }
             localNetworks = new
             turn.changes.insert(.networks)
-            names.review(at: turn.now)
             survey.linksChanged(at: turn.now)
             allocator.adopt(settings.probes ? localNetworks.all : [])
             followNetworks(in: &turn)
@@ -204,7 +202,6 @@ public struct Instance: Sendable {
             if cluster.update(node) {
                 turn.markNodes()
                 turn.changes.insert(.nodes)
-                names.review(at: turn.now)
             }
             if node.metadata.key.name == settings.nodeName { choosePeers(in: &turn) }
         case .lease(let lease):

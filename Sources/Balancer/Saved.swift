@@ -8,15 +8,9 @@ public struct Saved: Hashable, Sendable {
     public var announced: [String: [String]]
     /// The addresses that this node could answer for when it last knew, and their Services, ascending.
     public var remembered: [IPAddress: [ObjectKey]]
-    /// The names in `.local` when it last knew, and their addresses.
-    public var names: [String: [IPAddress]]
 
     /// The state to keep. Addresses beyond `OfflineStart.addressLimit` are dropped.
-    public init(
-        announced: [String: [String]] = [:], remembered: [IPAddress: [ObjectKey]] = [:],
-        names: [String: [IPAddress]] = [:]
-    ) {
-        self.names = names.filter { NameTable.localName($0.key) == $0.key && !$0.value.isEmpty }
+    public init(announced: [String: [String]] = [:], remembered: [IPAddress: [ObjectKey]] = [:]) {
         self.announced = announced
         let kept = remembered.keys.sorted().prefix(OfflineStart.addressLimit)
         self.remembered = Dictionary(uniqueKeysWithValues: kept.map { ($0, remembered[$0] ?? []) })

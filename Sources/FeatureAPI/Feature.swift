@@ -23,4 +23,9 @@ package protocol FeatureHost: AnyObject {
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()
+
+    /// What a feature has saved under `key` in the state file, in this process or an earlier one.
+    func savedTable(_ key: String) -> [String: [String]]
+    /// Saves `table` under `key`. This rewrites the whole file, so collect changes first.
+    func save(_ table: [String: [String]], as key: String)
 }

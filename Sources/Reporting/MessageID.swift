@@ -1,5 +1,5 @@
-/// The kinds of lines in the journal that the Shell writes and a user can act on. The raw value is the line's
-/// MESSAGE_ID, as in the Balancer's `Record.MessageID`, and its key in the message catalogue.
+/// The kinds of lines in the journal that the Shell and the features write and a user can act on. The raw value is the
+/// line's MESSAGE_ID, as in the Balancer's `Record.MessageID`, and its key in the message catalogue.
 package enum MessageID: String, CaseIterable {
     /// lbd.yaml has a mistake.
     case settingsRefused = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c81"
@@ -43,4 +43,6 @@ package enum MessageID: String, CaseIterable {
     case serversUnasked = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c96"
     /// The Secret with a router's password cannot be read.
     case peerPasswordMissing = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c94"
+    /// Another host has a name in `.local` that a Service would get.
+    case localNameTaken = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca0"
 }

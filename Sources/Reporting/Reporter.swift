@@ -111,6 +111,9 @@ package final class Reporter {
         send(.warning, text, id?.rawValue)
     }
 
+    /// Writes a notice, which stays out of the history.
+    package func notify(_ text: String, _ id: MessageID) { send(.notice, text, id.rawValue) }
+
     /// Writes a line that calls for no action.
     package func inform(_ text: String, _ id: MessageID? = nil) {
         send(.info, text, id?.rawValue)

@@ -4,6 +4,7 @@ import DHCP
 import EventLoop
 import FeatureAPI
 import KubeWatch
+import MDNS
 import Reporting
 import System
 import Web
@@ -32,7 +33,6 @@ package final class Daemon: FeatureHost {
     private var clients: ClientKeeper?
     private var peers: Peers?
     private var dhcp: DHCP.ClientTransport?
-    private var avahi: Avahi?
     private var proxyHealth: ProxyHealth?
     private var hostChecks: [HostCheck] = []
     private var poolsFile: PoolsFile?
@@ -200,7 +200,7 @@ package final class Daemon: FeatureHost {
             })
         self.cluster = cluster
         cluster.read()
-        if configuration.publishesNames { avahi = try Avahi(loop: loop) { [unowned self] in handle(.responder($0)) } }
+        if configuration.publishesNames { features.append(try NamePublisher(host: self)) }
     }
 
     /// SIGHUP: reads all files again. Of the settings only `interfaces` takes effect at once, and the others at the
@@ -272,7 +272,6 @@ package final class Daemon: FeatureHost {
         case .post(let bytes, to: let audience): gossip?.post(bytes, to: audience)
         case .beat(on: let interfaces): gossip?.beat(on: interfaces)
         case .dhcp(let event): askServers(event)
-        case .publish(let records): avahi?.publish(records)
         case .speak(let speaking): peers?.handle(speaking)
         case .network(let directive):
             network?.carryOut(directive)
@@ -316,7 +315,6 @@ package final class Daemon: FeatureHost {
 
     private func bequeath(_ handover: RestartHandover) {
         network?.bequeath()
-        stopFeatures(isRestart: true)
         ServiceManager.synchronize(within: .milliseconds(500))
         var handover = handover
         handover.watches = peers?.handovers ?? [:]
@@ -325,6 +323,7 @@ package final class Daemon: FeatureHost {
         } catch {
             report.warn("\(error); after the restart, no address is announced until the API server responds")
         }
+        stopFeatures(isRestart: true)
     }
 
     private func stopFeatures(isRestart: Bool) {
@@ -336,8 +335,15 @@ package final class Daemon: FeatureHost {
 
     package func watchIngresses() { cluster?.write(0, .relist(.ingress)) }
 
+    package func savedTable(_ key: String) -> [String: [String]] { state.tables[key] ?? [:] }
+
+    package func save(_ table: [String: [String]], as key: String) {
+        state.tables[key] = table.isEmpty ? nil : table
+        save(balancer.saved)
+    }
+
     private func save(_ saved: Saved) {
-        keep(StateFolder.encode(saved), at: state.savedPath, "the list of announced addresses is")
+        keep(state.encode(saved), at: state.savedPath, "the list of announced addresses is")
     }
 
     /// Writes a file of the state folder. `subject` names the contents in the message about a failure.

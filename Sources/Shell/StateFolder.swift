@@ -13,6 +13,8 @@ final class StateFolder {
     let installationID: String
     /// The Balancer's data from the last daemon; nil if there is none, or it cannot be read.
     let saved: Saved?
+    /// The features' data, by their keys in the same file. All values in that file have this form.
+    var tables: [String: [String: [String]]]
     /// The gossip's data from the last daemon.
     let gossip: KeptGossip
     /// What the last daemon knew of clients, as `ClientKeeper` writes it; nil if there is none.
@@ -46,43 +48,33 @@ final class StateFolder {
             installationID = Self.hex((try? Random.seed()) ?? UInt64(getpid()))
             problem = "\(error); all state is lost on restart: check `state` in lbd.yaml"
         }
-        saved = Self.load("\(path)/saved.json")
+        let file = try? System.File.read("\(path)/saved.json", limit: 16 << 20)
+        tables = file.flatMap { try? JSONDecoder().decode([String: [String: [String]]].self, from: Data($0)) } ?? [:]
+        let remembered = tables.removeValue(forKey: "remembered") ?? [:]
+        saved = tables.removeValue(forKey: "announced").map { Self.saved(announced: $0, remembered: remembered) }
         let bytes = try? System.File.read("\(path)/gossip.json", limit: 1 << 20)
         gossip = bytes.flatMap { KeptGossip($0) } ?? KeptGossip()
         clients = try? System.File.read("\(path)/clients", limit: 1 << 20)
     }
 
-    /// The contents of the file with the Balancer's data.
-    static func encode(_ saved: Saved) -> [UInt8] {
+    /// The contents of the file with the Balancer's data and the `tables`.
+    func encode(_ saved: Saved) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .prettyPrinted]
         let remembered = saved.remembered.map { ($0.key.description, $0.value.map(\.description)) }
-        let file = File(
-            announced: saved.announced, remembered: Dictionary(uniqueKeysWithValues: remembered),
-            names: saved.names.isEmpty ? nil : saved.names.mapValues { $0.map(\.description) })
-        return (try? encoder.encode(file)).map { Array($0) } ?? []
+        let own = ["announced": saved.announced, "remembered": Dictionary(uniqueKeysWithValues: remembered)]
+        return (try? encoder.encode(tables.merging(own) { $1 })).map { Array($0) } ?? []
     }
 
-    private struct File: Codable {
-        var announced: [String: [String]]
-        /// The `namespace/name` of Services, by address; nil in the file of a daemon that did not keep them.
-        var remembered: [String: [String]]?
-        /// Addresses by their names in `.local`; nil if there are none.
-        var names: [String: [String]]?
-    }
-
-    private static func load(_ path: String) -> Saved? {
-        guard let bytes = try? System.File.read(path, limit: 16 << 20),
-            let file = try? JSONDecoder().decode(File.self, from: Data(bytes))
-        else { return nil }
+    /// `remembered` has the `namespace/name` of Services, by address.
+    private static func saved(announced: [String: [String]], remembered: [String: [String]]) -> Saved {
         // Entries without a valid address or Service name are left out.
-        let remembered = (file.remembered ?? [:]).compactMap { text, names -> (IPAddress, [ObjectKey])? in
+        let valid = remembered.compactMap { text, names -> (IPAddress, [ObjectKey])? in
             let keys = names.compactMap { ObjectKey($0) }.sorted()
             guard let address = IPAddress(text), !keys.isEmpty else { return nil }
             return (address, keys)
         }
-        let names = (file.names ?? [:]).mapValues { $0.compactMap { IPAddress($0) } }
-        return Saved(announced: file.announced, remembered: Dictionary(remembered) { $1 }, names: names)
+        return Saved(announced: announced, remembered: Dictionary(valid) { $1 })
     }
 
     private static func open(_ path: String) throws(Errno) -> (LockFile, String) {

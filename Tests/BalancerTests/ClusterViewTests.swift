@@ -53,5 +53,6 @@ import Wire
         rig.send(.change(.forbidden(.ingress, message: "no")))
         let view = ClusterView(rig.node)
         #expect(rig.changes == [.ingresses] && view.ingresses == [] && view.areIngressesForbidden)
+        #expect(rig.node.problems.isEmpty, "lbd can do without them")
     }
 }

@@ -24,6 +24,7 @@ import Testing
         "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
         "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
         "FeatureAPI": ["EventLoop", "Balancer", "Reporting"],
+        "MDNS": ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
         "Web": [
             "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
         ],
@@ -34,7 +35,7 @@ import Testing
         ],
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "Web",
+            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Web",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -46,6 +47,7 @@ import Testing
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
+        ("MDNS", true),
     ]
 
     /// The C libraries.
@@ -70,6 +72,15 @@ import Testing
             let upward = file.imports.filter { ours.contains($0) && !allowed.contains($0) }
             #expect(upward.isEmpty, "\(file.path) imports \(upward)")
         }
+    }
+
+    /// A feature can be added or removed without a change to anything but the `Daemon`.
+    @Test func onlyTheDaemonImportsAFeature() {
+        let features = Set(Self.allFiles.filter { $0.imports.contains("FeatureAPI") }.map(\.module)).subtracting([
+            "Shell"
+        ])
+        let importers = Self.allFiles.filter { !features.isDisjoint(with: $0.imports) }
+        #expect(importers.map(\.path) == ["Sources/Shell/Daemon.swift"])
     }
 
     /// A target may come to be built before, or without, what it imports and does not list.
@@ -120,12 +131,12 @@ import Testing
 
     /// Every extension of the Instance sees all of its properties, so new state belongs into one of its parts.
     @Test func theBalancerHasFewParts() throws {
-        #expect(try (1...18).contains(storedProperties(in: "Sources/Balancer/Instance.swift")))
+        #expect(try (1...17).contains(storedProperties(in: "Sources/Balancer/Instance.swift")))
     }
 
     /// A feature is an entry of `features`, not another property.
     @Test func theDaemonHasFewParts() throws {
-        #expect(try (1...23).contains(storedProperties(in: "Sources/Shell/Daemon.swift")))
+        #expect(try (1...22).contains(storedProperties(in: "Sources/Shell/Daemon.swift")))
     }
 
     private func storedProperties(in path: String) throws -> Int {

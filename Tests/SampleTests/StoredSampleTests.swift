@@ -59,16 +59,16 @@ import Wire
             #expect(state.problem == nil)
             #expect(try state.installationID + "\n" == release.text("state/instance"))
 
-            var expected = Saved()
+            var (expected, names) = (Saved(), [String: [String]]())
             for (name, text) in release.services {
                 let (service, address) = (try #require(services[name]), try #require(IPAddress(text)))
-                if release.isAtLeast("0.3") { expected.names["\(name).local"] = [address] }
+                if release.isAtLeast("0.3") { names["\(name).local"] = [text] }
                 guard release.layer2Services[name] != nil else { continue }
                 expected.announced[service.metadata.uid] = [text]
                 expected.remembered[address] = [service.metadata.key]
             }
-            #expect(state.saved == expected)
-            try expectJSON(StateFolder.encode(expected), contains: release.bytes("state/saved.json"))
+            #expect(state.saved == expected && state.tables["names"] ?? [:] == names)
+            try expectJSON(state.encode(expected), contains: release.bytes("state/saved.json"))
 
             #expect(try state.gossip.secrets == [release.secret()])
             let peers = state.gossip.peers.mapValues(\.description)

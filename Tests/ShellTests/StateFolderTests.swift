@@ -9,12 +9,14 @@ import Wire
 
 @Suite struct StateFolderTests {
     /// What is read of a file with these contents.
-    private func saved(_ contents: [UInt8]) throws -> Saved? {
+    private func saved(_ contents: [UInt8]) throws -> Saved? { try folder(contents).saved }
+
+    private func folder(_ contents: [UInt8]) throws -> StateFolder {
         let path = FileManager.default.temporaryDirectory.path + "/lbd-state-\(UInt64.random(in: 0...(.max)))"
         defer { try? FileManager.default.removeItem(atPath: path) }
         try Folder.make(path, mode: 0o700)
         try AtomicFile.write(path: path + "/saved.json", contents: contents, mode: 0o600)
-        return try StateFolder(path).saved
+        return try StateFolder(path)
     }
 
     @Test func whatIsKeptIsReadAgain() throws {
@@ -22,7 +24,15 @@ import Wire
         let keys = ["a", "b"].map { ObjectKey(namespace: "default", name: $0) }
         let kept = Saved(
             announced: ["uid": ["192.168.1.240"]], remembered: [addresses[0]: keys, addresses[1]: [keys[1]]])
-        #expect(try saved(StateFolder.encode(kept)) == kept)
+        #expect(try saved(folder([]).encode(kept)) == kept)
+    }
+
+    /// So a feature that is switched off for a while loses nothing.
+    @Test func theTablesOfFeaturesSurviveASaveOfTheBalancer() throws {
+        let first = try folder(Array(#"{"announced": {}, "names": {"web.local": ["192.168.1.240"]}}"#.utf8))
+        let second = try folder(first.encode(Saved(announced: ["uid": ["192.168.1.240"]])))
+        #expect(second.tables == ["names": ["web.local": ["192.168.1.240"]]])
+        #expect(second.saved == Saved(announced: ["uid": ["192.168.1.240"]]))
     }
 
     @Test func theFileOfADaemonThatRememberedNothingIsRead() throws {

@@ -195,7 +195,7 @@ extension World {
         case .record(let record): Log.line("\(daemon.name): \(record.message)", at: now)
         case .moved(let move): Log.line("\(daemon.name) sees: \(move.description)", at: now)
         case .speak(let speaking): speak(speaking, by: daemon)
-        case .status, .createSecret, .dhcp, .publish: break
+        case .status, .createSecret, .dhcp: break
         }
     }
 

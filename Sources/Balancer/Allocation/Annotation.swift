@@ -40,7 +40,7 @@ extension Service {
     func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmed) }
 
     /// `text` without white space around it; nil where nothing is left.
-    static func trimmed(_ text: String) -> String? {
+    package static func trimmed(_ text: String) -> String? {
         guard let first = text.firstIndex(where: { !$0.isWhitespace }),
             let last = text.lastIndex(where: { !$0.isWhitespace })
         else { return nil }

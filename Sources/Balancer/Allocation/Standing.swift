@@ -71,7 +71,7 @@ struct Holdings: Hashable {
 
 extension Service {
     /// The addresses in the status, ascending, each once; what does not parse is left out.
-    var ingressAddresses: [IPAddress] {
+    package var ingressAddresses: [IPAddress] {
         switch ingress.count {
         case 0: return []
         case 1: return ingress[0].address.map { [$0] } ?? []

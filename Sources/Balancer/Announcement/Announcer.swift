@@ -111,13 +111,6 @@ struct Announcer {
         change(in: &turn)
     }
 
-    /// Remembers the names in `.local`, with their addresses.
-    mutating func remember(names: [String: [IPAddress]], in turn: inout Turn) {
-        guard names != saved.names else { return }
-        saved.names = names
-        change(in: &turn)
-    }
-
     private mutating func change(in turn: inout Turn) {
         hasUnsaved = true
         if saveDue == nil { saveDue = turn.now.advanced(by: Self.saveDelay) }

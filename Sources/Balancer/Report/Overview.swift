@@ -26,6 +26,8 @@ public struct Overview: Hashable, Sendable {
         public var title: String
         /// Where it is: by name, if there is one.
         public var url: String
+
+        package init(title: String, url: String) { (self.title, self.url) = (title, url) }
     }
 
     /// A Service of type LoadBalancer that lbd leaves to another load balancer.
@@ -172,8 +174,6 @@ public struct Overview: Hashable, Sendable {
     public var gossip: [GossipMember]
     /// What is wrong and what to do about it, the worst first.
     public var problems: [String]
-    /// What is worth knowing, and does no harm.
-    public var notes: [String] = []
     /// Whether the Services and their owners are up to date: this node reaches the API server and its network.
     public var isCurrent = true
 }

@@ -68,7 +68,6 @@ public struct Record: Hashable, Sendable {
         case answersLeaveElsewhere = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c35"
         case proxySilent = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c3a"
         case proxyHealthy = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c3b"
-        case localNameTaken = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca0"
         case shareRefused = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca1"
     }
 

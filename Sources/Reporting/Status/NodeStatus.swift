@@ -119,7 +119,6 @@ package struct NodeStatus: Codable, Hashable {
         version = Reporting.version
         leader = overview.leader
         problems = shellProblems + overview.problems
-        notes = overview.notes.isEmpty ? nil : overview.notes
         self.lastError = lastError
         self.placement = placement
         cluster = hasCluster ? nil : false

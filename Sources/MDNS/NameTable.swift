@@ -1,3 +1,4 @@
+import Balancer
 import KubeWatch
 import Wire
 
@@ -14,6 +15,8 @@ struct NameTable {
         var name: String
         /// Where a browser finds it, if it is the host of an Ingress whose controller the Service is.
         var ingressURL: String?
+        /// Where a browser finds the Service itself; nil if it speaks no HTTP.
+        var url: String?
     }
 
     /// The names of each Service, the best one first.
@@ -71,7 +74,7 @@ struct NameTable {
         // A second address of a family is one that the Service is leaving.
         let all = service.ingressAddresses
         addresses[name] = [AddressFamily.ipv4, .ipv6].compactMap { family in all.first { $0.family == family } }
-        entries[key, default: []].append(Entry(name: name, ingressURL: ingressURL))
+        entries[key, default: []].append(Entry(name: name, ingressURL: ingressURL, url: service.webPort?.url(at: name)))
         return true
     }
 

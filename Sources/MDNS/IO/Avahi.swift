@@ -1,4 +1,3 @@
-import Balancer
 import EventLoop
 import System
 import Wire

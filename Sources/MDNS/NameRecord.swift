@@ -1,15 +1,15 @@
-public import Wire
+import Wire
 
 /// What a name in `.local` stands for (RFC 6762).
-public struct NameRecord: Hashable, Sendable {
+struct NameRecord: Hashable, Sendable {
     /// At most one address of each family.
-    public var addresses: [IPAddress]
+    var addresses: [IPAddress]
     /// The interface on which hosts ask for it.
-    public var interfaceIndex: UInt32
+    var interfaceIndex: UInt32
 }
 
 /// What the host's mDNS responder reports.
-public enum ResponderReport: Hashable, Sendable {
+enum ResponderReport: Hashable, Sendable {
     /// It takes names from now on, and has none of lbd's yet.
     case available
     /// It takes none, for this reason.

@@ -2,13 +2,14 @@ import KubeWatch
 import Testing
 import Wire
 
-@testable import Balancer
+@testable import MDNS
 
 /// The names of Services in `.local`, and the links to them.
 @Suite struct NamesTests {
     private static func service(_ key: String, day: Int = 10, annotations: [String: String] = [:]) throws -> Service {
-        var service = Service.named("", ingress: ["192.168.1.2\(day)"], annotations: annotations)
-        service.metadata.key = try #require(ObjectKey(key))
+        var service = Service(metadata: ObjectMeta(key: try #require(ObjectKey(key))), ports: [])
+        service.ingress = [.ip("192.168.1.2\(day)")]
+        service.annotations = annotations
         service.createdAt = CreationTime("2026-12-\(day)T18:00:00Z")
         service.webPort = WebPort(80)
         return service
@@ -27,7 +28,8 @@ import Wire
     @Test func whatPeopleWroteComesFirst() throws {
         let wish = [Service.hostNameAnnotations[1]: "a.example, Web.local. ,dns.local"]
         let ingress = Ingress(
-            metadata: ObjectMeta(key: .named("photos")), hosts: ["photos.local", "*.local"],
+            metadata: ObjectMeta(key: ObjectKey(namespace: "default", name: "photos")),
+            hosts: ["photos.local", "*.local"],
             addresses: ["192.168.1.210"])
         let found = try names(
             Self.service("a/web"), Self.service("a/dns", day: 11, annotations: wish), Self.service("a/photos", day: 12),
@@ -47,25 +49,6 @@ import Wire
     ])
     func whatIsNoNameIsPassedOver(text: String) {
         #expect(NameTable.localName(text) == nil)
-    }
-
-    @Test func aLinkHasTheNameOnceThatIsAnsweredFor() {
-        var service = Service.named("web")
-        service.webPort = WebPort(8080)
-        var rig = Rig.leader(services: [service])
-        func url() -> String? { rig.node.overview(at: rig.now).services.first?.links?.first?.url }
-        #expect(rig.writes { $0 == .relist(.ingress) }.isEmpty, "without a responder nothing is asked for")
-        rig.send(.responder(.available))
-        rig.send(.change(.forbidden(.ingress, message: "no")))
-        rig.pass(.seconds(10))
-        let record = NameRecord(addresses: Array(rig.occupied), interfaceIndex: 2)
-        #expect(rig.directives.contains(.publish(["web.local": record])) && url() == "http://192.168.1.240:8080/")
-        rig.send(.responder(.published("web.local")))
-        #expect(url() == "http://web.local:8080/")
-        let overview = rig.node.overview(at: rig.now)
-        #expect(overview.problems.isEmpty && overview.notes.count == 1, "Ingresses are not needed")
-        rig.send(.responder(.unavailable("it has stopped")))
-        #expect(url() == "http://192.168.1.240:8080/")
     }
 
     @Test func aPortSpeaksHTTPByItsProtocolItsNameOrItsNumber() {
