@@ -7,6 +7,7 @@ SHELL := /bin/bash
 export PATH := $(PATH):/usr/libexec/swift/bin:/usr/sbin:/sbin
 
 PYTHON := /usr/bin/python3
+RUN_MODULE := PYTHONPATH=$(CURDIR)/Tests $(PYTHON) -m
 PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
 # Builds run as the owner of the checkout, also under sudo.
 AS_OWNER := scripts/as-owner
@@ -114,7 +115,7 @@ apt-repo: root ## a signed apt repository for a web server, as root: dist/apt (U
 demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: keep it up; KUBE=real: a real API server)
 	@scripts/install-packages $(DEMO_PACKAGES)
 	@$(MAKE) --no-print-directory --silent $(DEMO_PROGRAM)
-	@LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(PYTHON) Tests/demo.py
+	@LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(RUN_MODULE) Demo
 
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
@@ -221,7 +222,7 @@ bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTHON) Tests/bench.py
+	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MODULE) Bench.commands.bench
 	@echo "In simulation, packets and bytes a second from each node: beats, gossip, direct messages"
 	@SIM_COST=1 $(SWIFT) test --filter 'Simulation\.CostTests' | grep '^|'
 
@@ -229,19 +230,19 @@ bench-failover: root ## what faults cost, beside keepalived, into docs/failover.
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/failover.py --docs docs
+	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.failover --docs docs
 
 bench-api-server: root ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/api_server.py
+	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.api_server
 
 soak-alarms: root ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(PYTHON) Tests/alarms.py
+	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.alarms
 
 soak-calm: packages-build ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
 	$(SWIFT) build --build-tests

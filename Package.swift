@@ -14,6 +14,15 @@ let optimized: [SwiftSetting] = [
         .when(configuration: .debug))
 ]
 
+/// A target in Tests/Unit.
+func unitTests(
+    _ name: String, dependencies: [Target.Dependency], exclude: [String] = [], swiftSettings: [SwiftSetting] = []
+) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies, path: "Tests/Unit/\(name)", exclude: exclude,
+        swiftSettings: swiftSettings)
+}
+
 let package = Package(
     name: "lbd",
     products: [
@@ -93,66 +102,66 @@ let package = Package(
                 "ClusterSetup", "DoctorChecks", "Shell", "CLinux",
             ]),
 
-        .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/TestStatus"),
-        .target(name: "TestClock", dependencies: ["Wire"], path: "Tests/TestClock"),
-        .testTarget(name: "WireTests", dependencies: ["Wire", "Crypto"]),
-        .testTarget(name: "VarlinkTests", dependencies: ["Varlink", "Wire"]),
-        .testTarget(name: "HeartbeatTests", dependencies: ["Heartbeat", "Wire"], swiftSettings: optimized),
-        .testTarget(
-            name: "BGPTests", dependencies: ["BGP", "Wire", "System", "EventLoop", "TestClock"],
+        .target(name: "TestFiles", path: "Tests/Unit/TestFiles"),
+        .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/Unit/TestStatus"),
+        .target(name: "TestClock", dependencies: ["Wire"], path: "Tests/Unit/TestClock"),
+        unitTests("WireTests", dependencies: ["Wire", "Crypto"]),
+        unitTests("VarlinkTests", dependencies: ["Varlink", "Wire"]),
+        unitTests("HeartbeatTests", dependencies: ["Heartbeat", "Wire"], swiftSettings: optimized),
+        unitTests(
+            "BGPTests", dependencies: ["BGP", "Wire", "System", "EventLoop", "TestClock"],
             swiftSettings: optimized),
-        .testTarget(
-            name: "SWIMTests", dependencies: ["SWIM", "Wire", "Crypto", "System", "EventLoop", "TestClock"],
+        unitTests(
+            "SWIMTests", dependencies: ["SWIM", "Wire", "Crypto", "System", "EventLoop", "TestClock"],
             // Read from where they are.
             exclude: ["Captures"],
             swiftSettings: optimized),
-        .testTarget(name: "HouseTests"),
-        .testTarget(name: "SystemTests", dependencies: ["System", "Wire"]),
-        .testTarget(name: "EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),
-        .testTarget(name: "YAMLParserTests", dependencies: ["YAMLParser"]),
-        .testTarget(
-            name: "ConfigTests",
-            dependencies: ["Wire", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser", "Config"]),
-        .testTarget(
-            name: "ReportingTests",
-            dependencies: ["Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestStatus"]),
-        .testTarget(
-            name: "MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
-        .testTarget(
-            name: "WebTests",
+        unitTests("HouseTests", dependencies: ["TestFiles"]),
+        unitTests("SystemTests", dependencies: ["System", "Wire"]),
+        unitTests("EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),
+        unitTests("YAMLParserTests", dependencies: ["YAMLParser"]),
+        unitTests(
+            "ConfigTests",
+            dependencies: ["Wire", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser", "Config", "TestFiles"]),
+        unitTests(
+            "ReportingTests",
+            dependencies: [
+                "Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestFiles", "TestStatus",
+            ]),
+        unitTests("MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
+        unitTests(
+            "WebTests",
             dependencies: [
                 "Wire", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting", "Web",
                 "TestStatus",
             ]),
-        .testTarget(
-            name: "ClusterSetupTests", dependencies: ["Wire", "System", "KubeWatch", "Config", "ClusterSetup"]),
-        .testTarget(
-            name: "DoctorChecksTests",
+        unitTests(
+            "ClusterSetupTests", dependencies: ["Wire", "System", "KubeWatch", "Config", "ClusterSetup", "TestFiles"]),
+        unitTests(
+            "DoctorChecksTests",
             dependencies: [
                 "Wire", "NetLink", "DHCP", "KubeWatch", "Balancer", "Config", "Reporting", "ClusterSetup",
-                "DoctorChecks", "TestStatus",
+                "DoctorChecks", "TestFiles", "TestStatus",
             ]),
-        .testTarget(
-            name: "ShellTests",
+        unitTests(
+            "ShellTests",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer",
                 "Config", "Reporting", "Shell",
             ]),
-        .testTarget(
-            name: "lbdTests",
-            dependencies: ["lbd"]),
-        .testTarget(
-            name: "SampleTests",
+        unitTests("lbdTests", dependencies: ["lbd", "TestFiles"]),
+        unitTests(
+            "SampleTests",
             dependencies: [
                 "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Config", "Reporting",
-                "ClusterSetup", "Shell",
+                "ClusterSetup", "Shell", "TestFiles",
             ]),
-        .testTarget(name: "NetLinkTests", dependencies: ["NetLink", "Wire"]),
-        .testTarget(name: "ARPTests", dependencies: ["ARP", "System", "Wire", "TestClock"]),
-        .testTarget(name: "DHCPTests", dependencies: ["DHCP", "Wire", "TestClock"]),
-        .testTarget(name: "KubeWatchTests", dependencies: ["KubeWatch", "Wire", "EventLoop", "System", "TestClock"]),
-        .testTarget(
-            name: "BalancerTests",
+        unitTests("NetLinkTests", dependencies: ["NetLink", "Wire"]),
+        unitTests("ARPTests", dependencies: ["Wire", "System", "ARP", "TestClock", "TestFiles"]),
+        unitTests("DHCPTests", dependencies: ["DHCP", "Wire", "TestClock"]),
+        unitTests("KubeWatchTests", dependencies: ["KubeWatch", "Wire", "EventLoop", "System", "TestClock"]),
+        unitTests(
+            "BalancerTests",
             dependencies: ["Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
         .testTarget(
             name: "Simulation",

@@ -323,11 +323,12 @@ class Client(Scope):
         return 1000 * max(after - before for before, after in zip(ends, ends[1:]))
 
 
-def keepalived(command: Path, trials: int) -> list[Sample]:
-    """So many trials of each fault for keepalived, by `command`, which measures one cluster."""
+def keepalived(trials: int) -> list[Sample]:
+    """So many trials of each fault for keepalived, on several clusters at once."""
     cells = min(_CELLS, trials)
     say(f"keepalived: {trials} rounds on {cells} clusters at once")
-    return [Sample(**record) for record in cell_samples([str(command), "--keepalived"], trials, cells)]
+    command = ["-m", "Bench.commands.api_server", "--keepalived"]
+    return [Sample(**record) for record in cell_samples(command, trials, cells)]
 
 
 def measure(make: Callable[[Path], Contender], trials: int, folder: Path) -> list[Sample]:

@@ -1,4 +1,4 @@
-"""Tests/demo.py as a user runs it."""
+"""Tests/Demo as a user runs it."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ from pathlib import Path
 import pytest
 from lab.waiting import eventually
 
-DEMO = Path(__file__).parents[1] / "demo.py"
+TESTS = Path(__file__).resolve().parents[1]
+DEMO = [sys.executable, "-m", "Demo"]
 LIMIT_SECONDS = 300
 SUCCESS = "The demo succeeded and has cleaned up."
 
@@ -34,7 +35,7 @@ def running(output: Path, hold: str = "") -> Iterator[subprocess.Popen[bytes]]:
     # Not below tmp_path, which is too long for the daemons' sockets.
     with tempfile.TemporaryDirectory() as directory, output.open("w") as file:
         environment = os.environ | {"TMPDIR": directory, "HOLD": hold, "KUBE": ""}
-        demo = subprocess.Popen([sys.executable, DEMO], env=environment, stdout=file, stderr=file, process_group=0)
+        demo = subprocess.Popen(DEMO, cwd=TESTS, env=environment, stdout=file, stderr=file, process_group=0)
         try:
             yield demo
         finally:
@@ -102,8 +103,10 @@ def test_without_root_it_names_only_that_reason() -> None:
     # A copy, because the user nobody may be unable to read the repository.
     with tempfile.TemporaryDirectory() as directory:
         os.chmod(directory, 0o755)
-        shutil.copytree(DEMO.with_name("lab"), Path(directory, "lab"))
-        argv = [sys.executable, shutil.copy(DEMO, directory)]
-        done = subprocess.run(argv, user="nobody", env={"PATH": "/none"}, capture_output=True, text=True, timeout=60)
+        for name in ("lab", "Demo"):
+            shutil.copytree(TESTS / name, Path(directory, name))
+        done = subprocess.run(
+            DEMO, cwd=directory, user="nobody", env={"PATH": "/none"}, capture_output=True, text=True, timeout=60
+        )
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr == "demo: network namespaces need root: run sudo make demo\n"

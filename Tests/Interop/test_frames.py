@@ -1,5 +1,5 @@
 """Every ARP and NDP packet that lbd sends, as tcpdump captures it behind the node's cable, beside the bytes that the module
-tests make (Tests/frames.txt)."""
+tests make (Tests/lab/frames.txt)."""
 
 from __future__ import annotations
 

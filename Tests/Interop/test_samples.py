@@ -32,7 +32,7 @@ def fields(description: str) -> set[str]:
 
 
 def lasting(found: set[str]) -> set[str]:
-    """Without the keys that depend on the moment. Tests/SampleTests checks those too."""
+    """Without the keys that depend on the moment. Tests/Unit/SampleTests checks those too."""
     passing = re.compile(r"^\.(lastError|problems\[\]:|notes)|\.(stretch|unreached\[\]):")
     return {key for key in found if not passing.search(key)}
 

@@ -11,7 +11,7 @@ from .process import Process
 from .scope import Scope
 from .waiting import eventually
 
-TABLE = REPOSITORY / "Tests/frames.txt"
+TABLE = REPOSITORY / "Tests/lab/frames.txt"
 
 
 def table() -> dict[str, bytes]:

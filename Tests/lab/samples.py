@@ -1,4 +1,4 @@
-"""The cluster in which the samples of a release are recorded (Tests/record_samples.py) and later opened again.
+"""The cluster in which the samples of a release are recorded (Tests/lab/record_samples.py) and later opened again.
 
 It uses every feature of the release that stores something or adds a key to the status. gooseberry is the leader and
 the owner of all addresses, and the samples are its files."""

@@ -7,7 +7,6 @@ time, each by a process of its own, with its part of the trials.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from pathlib import Path
 
 from ..cells import samples
 from ..cost import NODES as SEVEN
@@ -17,7 +16,6 @@ from .keepalived import Keepalived
 from .lbd import Lbd
 from .trials import Sample, Trials
 
-COMMAND = Path(__file__).resolve().parents[2] / "failover.py"
 _CELLS = {1.0: 10, 0.1: 5}
 """How many LANs of keepalived are tried at once, by the seconds between its adverts."""
 _MOST_ROUNDS = 10
@@ -86,5 +84,5 @@ def _rounds(runner: Trials, faults: Sequence[Fault], count: int) -> None:
 
 def _cells(advert: float, trials: int, cells: int) -> list[Sample]:
     say(f"failover of keepalived with adverts each {advert:g} s, {trials} rounds on {cells} LANs at once")
-    records = samples([str(COMMAND), "--keepalived", f"{advert:g}"], trials, cells)
+    records = samples(["-m", "Bench.commands.failover", "--keepalived", f"{advert:g}"], trials, cells)
     return [Sample.from_record(record) for record in records]

@@ -1,6 +1,7 @@
 import ARP
 import BGP
 import Foundation
+import TestFiles
 import Testing
 import Wire
 
@@ -17,12 +18,12 @@ import Wire
     /// The newest entry of the changelog may not be released yet. Once it is, `scripts/released-build` names it.
     @Test func everyReleaseHasSamples() throws {
         func read(_ path: String) throws -> String {
-            try String(contentsOf: Release.repository.appendingPathComponent(path), encoding: .utf8)
+            try String(contentsOf: repository.appendingPathComponent(path), encoding: .utf8)
         }
         let logged = try read("debian/changelog").matches(of: #/\blbd \((\d+\.\d+)\.\d+\)/#).dropFirst().map(\.1)
         let built = try read("scripts/released-build").matches(of: #/\[(\d+\.\d+)\]=/#).map(\.1)
         #expect(!logged.isEmpty && Set(logged).isSubset(of: built))
-        #expect(Release.all.map(\.name) == built.map(String.init), "run Tests/record_samples.py")
+        #expect(Release.all.map(\.name) == built.map(String.init), "run Tests/lab/record_samples.py")
     }
 
     /// A release that stores another file needs another test here.

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Shows lbd at work on a home network made of network namespaces: enroll, a Service, and a power cut.
 
 `sudo make demo` runs it. HOLD=1 keeps it up until Ctrl-C. KUBE=real uses etcd, kube-apiserver and kube-proxy instead of

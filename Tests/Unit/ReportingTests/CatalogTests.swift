@@ -1,5 +1,6 @@
 import Balancer
 import Foundation
+import TestFiles
 import Testing
 
 @testable import Reporting
@@ -15,9 +16,7 @@ import Testing
     private let ids = Record.MessageID.allCases.map(\.rawValue) + MessageID.allCases.map(\.rawValue)
 
     private func entries() throws -> [Entry] {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        let text = try String(contentsOf: root.appendingPathComponent("systemd/lbd.catalog"), encoding: .utf8)
+        let text = try String(contentsOf: repository.appendingPathComponent("systemd/lbd.catalog"), encoding: .utf8)
         var entries: [Entry] = []
         for line in text.components(separatedBy: "\n") where !line.hasPrefix("#") {
             if line.hasPrefix("-- ") {

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures lbd on three nodes beside a real API server, each figure next to its floor in the same run, and prints a table;
 then what faults cost, beside keepalived, and prints a second one.
 

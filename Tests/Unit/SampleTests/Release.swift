@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 import Wire
 
@@ -6,8 +7,6 @@ import Wire
 
 /// The samples of one release in `Tests/Samples`. `Tests/lab/samples.py` describes the cluster that they come from.
 struct Release: CustomTestStringConvertible {
-    static let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
     private static let samples = repository.appendingPathComponent("Tests/Samples")
 
     /// Every release that has samples, the oldest first.

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 import Wire
 
@@ -7,9 +8,7 @@ import Wire
 /// `debian/lbd.yaml`, the reference of the settings, and `debian/etc/lbd.yaml`, which the package puts into /etc/lbd.
 @Suite struct ShippedSettingsTests {
     private func text(_ path: String = "debian/lbd.yaml") throws -> String {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        return try String(contentsOf: root.appendingPathComponent(path), encoding: .utf8)
+        return try String(contentsOf: repository.appendingPathComponent(path), encoding: .utf8)
     }
 
     private func read(_ text: String) throws -> Configuration {

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 
 /// The rules of the house that the compiler does not know: what a folder may import, and what pure code may not call.
@@ -85,7 +86,7 @@ import Testing
 
     /// A target may come to be built before, or without, what it imports and does not list.
     @Test func importsAreListedInThePackage() throws {
-        let manifest = try String(contentsOf: SourceFile.root.appendingPathComponent("Package.swift"), encoding: .utf8)
+        let manifest = try String(contentsOf: repository.appendingPathComponent("Package.swift"), encoding: .utf8)
         let modules = Dictionary(grouping: Self.allFiles, by: \.module)
         let targets = Set(modules.keys).union(Self.cModules).subtracting(["Glibc"])
         for (module, files) in modules {

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures what a fault costs clients of several kinds and a newcomer, with lbd and with keepalived, and prints two tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Measures how long the API servers of three nodes cannot be reached at their one address after a fault, with lbd and
 with keepalived, and prints a table.
 
@@ -40,7 +39,7 @@ def main() -> int:
             if options.keepalived:
                 samples += measure(Keepalived, options.trials, Path(folder) / "keepalived")
             elif not options.lbd:
-                samples += keepalived(Path(__file__).resolve(), options.trials)
+                samples += keepalived(options.trials)
     except KeyboardInterrupt:
         say("interrupted")
         return 130

@@ -1,6 +1,7 @@
 import Balancer
 import Foundation
 import KubeWatch
+import TestFiles
 import Testing
 
 @testable import ClusterSetup
@@ -95,8 +96,7 @@ struct K3sTests {
 
     @Test(arguments: ["docs/install.md", "systemd/lbd.catalog"]) func theManualsGiveTheSameCommand(file: String) throws
     {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
-        let text = try String(contentsOf: root.appendingPathComponent(file), encoding: .utf8)
+        let text = try String(contentsOf: repository.appendingPathComponent(file), encoding: .utf8)
         let words = text.split(whereSeparator: \.isWhitespace).filter { $0 != "\\" }.joined(separator: " ")
         let hasCommand = words.contains(ServiceLB.disableCommand)
         #expect(hasCommand)

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 
 @testable import lbd
@@ -57,8 +58,7 @@ import Testing
     }
 
     @Test(arguments: Arguments.commands.map(\.name)) func theOptionsOfACommandAreCompleted(command: String) throws {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../..")
-        let script = try String(contentsOf: root.appendingPathComponent("completions/bash/lbd"), encoding: .utf8)
+        let script = try String(contentsOf: repository.appendingPathComponent("completions/bash/lbd"), encoding: .utf8)
         let line = try #require(
             script.split(separator: "\n").first { line in
                 line.split(separator: ")")[0].split(whereSeparator: { " |".contains($0) }).contains(Substring(command))

@@ -1,13 +1,13 @@
 import Foundation
+import TestFiles
 import Testing
 import Wire
 
 @testable import ARP
 
-/// `Tests/frames.txt`: the frames by their names.
+/// `Tests/lab/frames.txt`: the frames by their names.
 private let table: [String: [UInt8]] = {
-    let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .appendingPathComponent("frames.txt")
+    let path = repository.appendingPathComponent("Tests/lab/frames.txt")
     var frames: [String: [UInt8]] = [:]
     var name = ""
     for line in ((try? String(contentsOf: path, encoding: .utf8)) ?? "").split(separator: "\n") {

@@ -1,6 +1,7 @@
 import Foundation
 import KubeWatch
 import System
+import TestFiles
 import Testing
 import Wire
 
@@ -13,9 +14,7 @@ import Wire
 
     /// What the program carries is the file that people read.
     @Test func theManifestIsTheFile() throws {
-        let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        #expect(try Data(contentsOf: root.appendingPathComponent("kubernetes/lbd.yaml")) == Data(Manifest.bytes))
+        #expect(try Data(contentsOf: repository.appendingPathComponent("kubernetes/lbd.yaml")) == Data(Manifest.bytes))
     }
 
     @Test func theManifestsObjectsAreFoundWithTheirPaths() throws {

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """Looks for false alarms: a busy machine, a lossy network and disks that stall, and nothing that fails.
 
 Everything is in network namespaces of this machine. Started by `sudo make soak-alarms`, and by `make check-release`;

@@ -1,6 +1,6 @@
 """Runs a released lbd in the lab, and stores what it wrote and sent in Tests/Samples/RELEASE.
 
-    sudo /usr/bin/python3 Tests/record_samples.py 0.3
+    cd Tests && sudo /usr/bin/python3 -m lab.record_samples 0.3
 
 Run it once for each release, after scripts/released-build has learnt its commit. It needs python3-cryptography beside
 the packages of `make check`, and takes about a minute."""

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 
 /// A Swift file below `Sources`, with its comments blanked.
 struct SourceFile: Sendable {
@@ -21,15 +22,11 @@ struct SourceFile: Sendable {
         }
     }
 
-    /// The root of the tree.
-    static let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent()
-
     /// All Swift files below `Sources`, by path.
     static func all() -> [SourceFile] {
-        let names = FileManager.default.enumerator(atPath: root.appendingPathComponent("Sources").path)
+        let names = FileManager.default.enumerator(atPath: repository.appendingPathComponent("Sources").path)
         return (names?.allObjects as? [String] ?? []).filter { $0.hasSuffix(".swift") }.sorted().compactMap { name in
-            let text = try? String(contentsOf: root.appendingPathComponent("Sources/\(name)"), encoding: .utf8)
+            let text = try? String(contentsOf: repository.appendingPathComponent("Sources/\(name)"), encoding: .utf8)
             return text.map { SourceFile(path: "Sources/\(name)", code: withoutComments($0)) }
         }
     }
