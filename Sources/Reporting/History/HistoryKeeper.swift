@@ -75,7 +75,7 @@ package final class HistoryKeeper {
     /// Writes what is not written yet.
     package func save() {
         guard history.isUnsaved else { return }
-        writtenAt = loop.now
         for (number, contents) in history.takeUnsaved() { write("\(folder)/\(number).json", contents) }
+        writtenAt = loop.now
     }
 }
