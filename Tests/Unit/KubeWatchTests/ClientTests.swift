@@ -208,16 +208,18 @@ import Wire
 
     /// An API server that has just started may turn everybody away for a moment: the outage's long waits are over by
     /// then.
-    @Test func whatFailsAfterAnOutageHasShortWaitsOfItsOwn() {
+    @Test func whatFailsAfterAnOutageHasShortWaitsOfItsOwn() throws {
         var talk = Conversation([.service])
         var request = talk.handle(.start).requests[0]
         for _ in 0..<8 {
             talk.handle(.finished(request.id, failure: "refused"))
             request = talk.pass(.seconds(12)).requests[0]
         }
-        for wait in [375, 750, 1500] {
+        // Each wait is varied by up to half.
+        for wait in [250, 500, 1000] {
             talk.answer(request, 503, "etcd is not there yet")
-            request = talk.pass(.milliseconds(wait)).requests[0]
+            #expect(talk.pass(.milliseconds(wait / 2 - 1)).requests.isEmpty, "it does not wait")
+            request = try #require(talk.pass(.milliseconds(wait + 1)).requests.first, "it waits too long")
         }
     }
 
