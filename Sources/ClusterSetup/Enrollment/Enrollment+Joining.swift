@@ -2,30 +2,12 @@ import KubeWatch
 
 /// Lets the nodes fetch their kubeconfig themselves.
 extension Enrollment {
-    private static let role = "lbd-join"
-
     /// Gives the kubelets of all nodes the right to read the Secret with the token of lbd's account, and nothing else;
     /// or takes that right away, if they are not to join.
     package func permitJoining(_ isPermitted: Bool) throws(EnrollmentError) {
         let secret = AccountSecret.key
-        let metadata = "metadata: {namespace: \(secret.namespace), name: \(Self.role)}"
-        let documents = try documents(
-            in: """
-                apiVersion: rbac.authorization.k8s.io/v1
-                kind: Role
-                \(metadata)
-                rules:
-                  - {apiGroups: [""], resources: [secrets], resourceNames: [\(secret.name)], verbs: [get]}
-                ---
-                apiVersion: rbac.authorization.k8s.io/v1
-                kind: RoleBinding
-                \(metadata)
-                roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: \(Self.role)}
-                subjects:
-                  - {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}
-
-                """)
-        for document in documents {
+        let nodes = #"{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:nodes"}"#
+        for document in try role("lbd-join", in: secret.namespace, reading: [secret.name], for: nodes) {
             if isPermitted {
                 try apply(document)
             } else if try send(.delete, document.path, to: "delete the \(document.name)", mayLack: true).status != 404 {

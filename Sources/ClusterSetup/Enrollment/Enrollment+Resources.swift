@@ -86,24 +86,34 @@ extension Enrollment {
             if let name = spec?["passwordSecret"]?["name"]?.string { names.insert(name) }
         }
         guard !names.isEmpty else { return }
-        let metadata = "metadata: {namespace: \(settings.namespace.quotedForYAML), name: lbd-passwords}"
-        let list = names.sorted().map(\.quotedForYAML).joined(separator: ", ")
-        try apply(
-            """
-            apiVersion: rbac.authorization.k8s.io/v1
-            kind: Role
-            \(metadata)
-            rules:
-              - {apiGroups: [""], resources: [secrets], resourceNames: [\(list)], verbs: [get]}
-            ---
-            apiVersion: rbac.authorization.k8s.io/v1
-            kind: RoleBinding
-            \(metadata)
-            roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: lbd-passwords}
-            subjects:
-              - {kind: ServiceAccount, namespace: lbd-system, name: lbd}
+        let account = "{kind: ServiceAccount, namespace: lbd-system, name: lbd}"
+        for document in try role("lbd-passwords", in: settings.namespace, reading: names.sorted(), for: account) {
+            try apply(document)
+        }
+    }
 
-            """)
+    /// A Role and its RoleBinding, which let `subject` (in YAML) read these `secrets`.
+    func role(
+        _ name: String, in namespace: String, reading secrets: [String], for subject: String
+    ) throws(EnrollmentError) -> [Manifest.Document] {
+        let metadata = "metadata: {namespace: \(namespace.quotedForYAML), name: \(name)}"
+        let list = secrets.map(\.quotedForYAML).joined(separator: ", ")
+        return try documents(
+            in: """
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: Role
+                \(metadata)
+                rules:
+                  - {apiGroups: [""], resources: [secrets], resourceNames: [\(list)], verbs: [get]}
+                ---
+                apiVersion: rbac.authorization.k8s.io/v1
+                kind: RoleBinding
+                \(metadata)
+                roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: \(name)}
+                subjects:
+                  - \(subject)
+
+                """)
     }
 
     func apply(_ text: String) throws(EnrollmentError) {
