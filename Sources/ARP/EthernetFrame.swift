@@ -14,14 +14,9 @@ public struct EthernetFrame: Hashable, Sendable {
     public static let etherType: UInt16 = 0x0806
     /// The length of header and packet, in bytes.
     public static let length = 42
+}
 
-    /// A frame with these fields.
-    public init(destination: MACAddress, source: MACAddress, packet: Packet) {
-        self.destination = destination
-        self.source = source
-        self.packet = packet
-    }
-
+extension EthernetFrame {
     /// Reads a frame; bytes after the packet are padding.
     ///
     /// - Throws: `WireError` if the frame is cut short, or carries anything but ARP for IPv4 over Ethernet.

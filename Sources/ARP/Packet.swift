@@ -28,19 +28,9 @@ public struct Packet: Hashable, Sendable {
     public var targetHardwareAddress: MACAddress
     /// ar$tpa, 4 bytes: the target's IPv4 address.
     public var targetProtocolAddress: IPv4Address
+}
 
-    /// A packet with these fields.
-    public init(
-        operation: Operation, senderHardwareAddress: MACAddress, senderProtocolAddress: IPv4Address,
-        targetHardwareAddress: MACAddress, targetProtocolAddress: IPv4Address
-    ) {
-        self.operation = operation
-        self.senderHardwareAddress = senderHardwareAddress
-        self.senderProtocolAddress = senderProtocolAddress
-        self.targetHardwareAddress = targetHardwareAddress
-        self.targetProtocolAddress = targetProtocolAddress
-    }
-
+extension Packet {
     /// ar$hrd Ethernet and ar$pro IPv4, as the packet's first 4 bytes have them.
     static let ethernetAndIPv4: UInt32 = 0x0001_0800
     /// ar$hln 6 and ar$pln 4, as the next 2 bytes have them.

@@ -6,7 +6,4 @@ public struct Tally: Hashable, Sendable {
     public var replies: UInt64 = 0
     /// Gratuitous requests and replies, and unsolicited advertisements.
     public var gratuitous: UInt64 = 0
-
-    /// Nothing counted yet.
-    public init() {}
 }

@@ -1,6 +1,5 @@
 import ARP
 import KubeWatch
-import NetLink
 import Wire
 
 /// What follows when other hosts use addresses: see `Conflicts` and `ConflictDetection`.

@@ -1,5 +1,4 @@
 import ARP
-import NetLink
 import Wire
 
 /// How the nodes check by ARP and NDP whether clients can hear each of them: see `Inspection` for the node that asks,

@@ -1,4 +1,3 @@
-import KubeWatch
 import Wire
 
 /// Tells which addresses got another owner, on whatever node, and why.

@@ -1,6 +1,5 @@
 import Heartbeat
 import SWIM
-import Wire
 
 /// What follows from the reports of the gossip and of the beats: for the nodes, for the registers, and for whether this
 /// node is cut off.

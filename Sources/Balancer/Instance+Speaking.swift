@@ -1,4 +1,3 @@
-import BGP
 import KubeWatch
 import Wire
 

@@ -1,5 +1,4 @@
 import KubeWatch
-import SWIM
 public import Wire
 
 /// The daemon's whole decision-making: which Service gets which address, and which addresses this node answers for.

@@ -35,21 +35,9 @@ public struct Frame: Hashable, Sendable {
     private static let timeToLive: UInt8 = 64
     /// More Fragments, and the 13 bits of the offset.
     private static let fragmentMask: UInt16 = 0x3FFF
+}
 
-    /// A frame with these fields.
-    public init(
-        destination: MACAddress, source: MACAddress, sourceAddress: IPv4Address, destinationAddress: IPv4Address,
-        sourcePort: UInt16, destinationPort: UInt16, message: Message
-    ) {
-        self.destination = destination
-        self.source = source
-        self.sourceAddress = sourceAddress
-        self.destinationAddress = destinationAddress
-        self.sourcePort = sourcePort
-        self.destinationPort = destinationPort
-        self.message = message
-    }
-
+extension Frame {
     /// Reads a frame. Bytes after the datagram are padding. UDP's checksum is ignored: if the server is on the same
     /// machine, a packet socket sees its packets before the checksum is filled in.
     ///

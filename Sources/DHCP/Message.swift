@@ -43,34 +43,20 @@ public struct Message: Hashable, Sendable {
     public var transactionID: UInt32
     /// The bit of `flags` by which a client asks for a broadcast answer, because it has no address yet (RFC 2131
     /// section 4.1).
-    public var isBroadcast: Bool
+    public var isBroadcast = false
     /// `ciaddr`, 4 bytes: the address that the client has and answers for; 0.0.0.0 for none.
-    public var clientAddress: IPv4Address
+    public var clientAddress: IPv4Address = .unspecified
     /// `yiaddr`, 4 bytes: the client's address, as the server says; 0.0.0.0 for none.
-    public var yourAddress: IPv4Address
+    public var yourAddress: IPv4Address = .unspecified
     /// `giaddr`, 4 bytes: the relay that passed the message on; 0.0.0.0 for none.
-    public var relayAddress: IPv4Address
+    public var relayAddress: IPv4Address = .unspecified
     /// `chaddr`, 16 bytes of which Ethernet takes 6: the client's hardware address.
     public var clientHardwareAddress: MACAddress
     /// The options, in their order, each code once.
-    public var options: [Option]
+    public var options: [Option] = []
+}
 
-    /// A message with these fields.
-    public init(
-        operation: Operation, transactionID: UInt32, isBroadcast: Bool = false,
-        clientAddress: IPv4Address = .unspecified, yourAddress: IPv4Address = .unspecified,
-        relayAddress: IPv4Address = .unspecified, clientHardwareAddress: MACAddress, options: [Option] = []
-    ) {
-        self.operation = operation
-        self.transactionID = transactionID
-        self.isBroadcast = isBroadcast
-        self.clientAddress = clientAddress
-        self.yourAddress = yourAddress
-        self.relayAddress = relayAddress
-        self.clientHardwareAddress = clientHardwareAddress
-        self.options = options
-    }
-
+extension Message {
     /// The second and third byte, htype 1 and hlen 6: Ethernet.
     private static let ethernet: UInt16 = 0x0106
     /// 99, 130, 83, 99 (RFC 2131 section 3): options follow.

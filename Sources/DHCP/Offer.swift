@@ -11,14 +11,6 @@ public struct Offer: Hashable, Comparable, Sendable {
     /// The address that the client would get.
     public var address: IPv4Address
 
-    /// An offer.
-    public init(interfaceIndex: UInt32, server: IPv4Address, station: MACAddress, address: IPv4Address) {
-        self.interfaceIndex = interfaceIndex
-        self.server = server
-        self.station = station
-        self.address = address
-    }
-
     /// Whether `left` comes before `right`.
     public static func < (left: Offer, right: Offer) -> Bool {
         (left.interfaceIndex, left.server, left.address, left.station)

@@ -3,11 +3,9 @@ internal import Wire
 
 /// Where the daemon's lines go. If standard error is the journal, they go to journald with their fields (its native
 /// protocol, systemd.journal-fields(7)), else to standard error as plain lines. Never waits: if the receiver is full, a
-/// line is dropped and counted.
+/// line is dropped.
 public final class Journal {
     private let socket: JournalSocket?
-    /// The number of lines that were dropped because the receiver was full.
-    public private(set) var droppedLines = 0
 
     /// The journal if the service manager connected standard error to it (`JOURNAL_STREAM`), else standard error.
     public init() {
@@ -26,7 +24,7 @@ public final class Journal {
         Self.append("MESSAGE", message, to: &datagram)
         if let messageID { Self.append("MESSAGE_ID", messageID, to: &datagram) }
         for field in fields { Self.append(field.name, field.value, to: &datagram) }
-        if !socket.send(datagram.bytes) { droppedLines += 1 }
+        _ = socket.send(datagram.bytes)
     }
 
     /// Appends a field of the native protocol: `NAME=value`. If the value contains a line break, the field is the name
@@ -45,10 +43,7 @@ public final class Journal {
 
     private func writeToStandardError(_ message: String) {
         var standardError = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
-        guard poll(&standardError, 1, 0) == 1, standardError.revents & Int16(POLLOUT) != 0 else {
-            droppedLines += 1
-            return
-        }
+        guard poll(&standardError, 1, 0) == 1, standardError.revents & Int16(POLLOUT) != 0 else { return }
         let line = Array((message + "\n").utf8)
         _ = write(STDERR_FILENO, line, line.count)
     }

@@ -13,15 +13,6 @@ public struct Request: Hashable, Sendable {
     /// The client's address.
     public var client: IPAddress
 
-    /// A request with these values.
-    public init(method: String, path: String, host: String?, knownTag: String? = nil, client: IPAddress) {
-        self.method = method
-        self.path = path
-        self.host = host
-        self.knownTag = knownTag
-        self.client = client
-    }
-
     /// The host of `host` without its port, in small letters; nil if it is missing or malformed.
     public var hostName: String? {
         guard let host, !host.isEmpty else { return nil }

@@ -5,23 +5,15 @@ public struct Beat: Hashable, Sendable {
     /// How many addresses the sender answers for. A sender with none falls silent after a few beats that say so.
     public var claimCount: UInt32
     /// A digest of these addresses. A receiver that believes the sender to answer for others gets a different one.
-    public var digest: UInt64
+    public var digest: UInt64 = 0
     /// The longest time until the next beat, in milliseconds.
     public var intervalMilliseconds: UInt16
     /// How long the sender may be silent from now on because it is being restarted, in milliseconds; otherwise 0.
     /// Receivers allow 5 s at most.
-    public var pauseMilliseconds: UInt16
+    public var pauseMilliseconds: UInt16 = 0
+}
 
-    /// A beat with these fields.
-    public init(
-        claimCount: UInt32, digest: UInt64 = 0, intervalMilliseconds: UInt16, pauseMilliseconds: UInt16 = 0
-    ) {
-        self.claimCount = claimCount
-        self.digest = digest
-        self.intervalMilliseconds = intervalMilliseconds
-        self.pauseMilliseconds = pauseMilliseconds
-    }
-
+extension Beat {
     init(from reader: inout ByteReader) throws(WireError) {
         claimCount = try reader.read()
         digest = try reader.read()

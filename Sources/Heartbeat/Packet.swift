@@ -32,15 +32,9 @@ public struct Packet: Hashable, Sendable {
     public var counter: UInt64
     /// What it tells.
     public var body: Body
+}
 
-    /// A packet with these fields.
-    public init(sender: String, instance: UInt64, counter: UInt64, body: Body) {
-        self.sender = sender
-        self.instance = instance
-        self.counter = counter
-        self.body = body
-    }
-
+extension Packet {
     private enum Kind: UInt8 {
         case beat = 1
         case inquiry = 2

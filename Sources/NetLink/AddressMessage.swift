@@ -8,9 +8,9 @@ public struct AddressMessage: Hashable, Sendable {
     /// IFA_LOCAL, else IFA_ADDRESS, with ifa_prefixlen: on a point-to-point link IFA_ADDRESS is the other end's.
     public var prefix: Prefix
     /// Whether lbd, this daemon or another, placed the address: IFA_PROTO is `Message.placementMark`.
-    public var isPlaced: Bool
+    public var isPlaced = false
     /// ifa_flags and IFA_CACHEINFO. The remaining lifetime is left out, because each renewal changes it.
-    public var state: AddressState
+    public var state = AddressState()
 
     static let headerLength = 8
 
@@ -32,17 +32,9 @@ public struct AddressMessage: Hashable, Sendable {
         static let ipv4: UInt8 = 2
         static let ipv6: UInt8 = 10
     }
+}
 
-    /// The address `prefix` of an interface.
-    public init(
-        interfaceIndex: UInt32, prefix: Prefix, isPlaced: Bool = false, state: AddressState = AddressState()
-    ) {
-        self.interfaceIndex = interfaceIndex
-        self.prefix = prefix
-        self.isPlaced = isPlaced
-        self.state = state
-    }
-
+extension AddressMessage {
     /// Reads the payload of RTM_NEWADDR or RTM_DELADDR; nil for a family other than IPv4 and IPv6.
     ///
     /// - Throws: `WireError` if it is cut short, or has no address or index.

@@ -1,5 +1,3 @@
-internal import Wire
-
 /// A dump under way, which fills a table of its own.
 struct Dump {
     /// The two dumps that list everything, in their order.

@@ -13,11 +13,11 @@ public struct LinkMessage: Hashable, Sendable {
     /// IFLA_MASTER; nil for none.
     public var masterIndex: UInt32?
     /// IFLA_GROUP: a number by which users and programs can group links; 0 by default.
-    public var group: UInt32
+    public var group: UInt32 = 0
     /// IFLA_EVENT is IFLA_EVENT_NOTIFY_PEERS: the link's frames take another path from now on, for example after a
     /// change of a bond's active slave or the migration of a virtual machine. The kernel then announces its own
     /// addresses on the link.
-    public var notifiesPeers: Bool
+    public var notifiesPeers = false
 
     static let headerLength = 16
     /// RTEXT_FILTER_SKIP_STATS.
@@ -46,21 +46,9 @@ public struct LinkMessage: Hashable, Sendable {
         static let running: UInt32 = 0x40
         static let noARP: UInt32 = 0x80
     }
+}
 
-    /// A link with these properties.
-    public init(
-        index: UInt32, flags: UInt32, name: String, macAddress: MACAddress? = nil, masterIndex: UInt32? = nil,
-        group: UInt32 = 0, notifiesPeers: Bool = false
-    ) {
-        self.index = index
-        self.flags = flags
-        self.name = name
-        self.macAddress = macAddress
-        self.masterIndex = masterIndex
-        self.group = group
-        self.notifiesPeers = notifiesPeers
-    }
-
+extension LinkMessage {
     /// Reads the payload of RTM_NEWLINK or RTM_DELLINK; nil if it does not describe a whole link. That is so for a
     /// wireless event, and for a bridge's message about one of its ports: its RTM_DELLINK means that the port left the
     /// bridge, not that it is gone.

@@ -48,7 +48,7 @@ public struct Instance: Sendable {
     public internal(set) var droppedCount: UInt64 = 0
     /// How many probes got no answer.
     var failedProbeCount = 0
-    private var awareness = Awareness()
+    private(set) var awareness = Awareness()
     private var hasStarted = false
     /// Whether the members were told about this node directly.
     var isIntroduced = false
@@ -73,12 +73,6 @@ public struct Instance: Sendable {
 
     /// Whether this node or a member that is not gone listens at `address`.
     public func hasMember(at address: SocketAddress) -> Bool { list.hasListener(at: address) }
-
-    /// How poorly this node itself does, from 0 (well) to `Timing.awarenessMaximum` - 1 (Lifeguard).
-    public var awarenessScore: Int { awareness.score }
-
-    /// The factor by which the times of `timing` are stretched for this member, from 1 to `Timing.maximumStretch`.
-    public func stretch(of name: String) -> Double { list[name]?.roundTrip.stretch(timing) ?? 1 }
 
     /// Handles one event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {

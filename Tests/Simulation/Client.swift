@@ -1,5 +1,6 @@
-import ARP
 import Wire
+
+@testable import ARP
 
 /// A host on the LAN that uses the addresses: which node it believes to have each (RFC 826).
 struct Client {

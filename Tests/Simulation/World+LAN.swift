@@ -1,9 +1,9 @@
-import ARP
 import Heartbeat
 import NetLink
 import SWIM
 import Wire
 
+@testable import ARP
 @testable import Balancer
 
 /// The LAN: the beats, and ARP between the nodes and the clients.

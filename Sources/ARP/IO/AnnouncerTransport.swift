@@ -32,8 +32,6 @@ public final class AnnouncerTransport {
     public var isMuted = false {
         didSet { if isMuted != oldValue { handle(.muted(isMuted)) } }
     }
-    /// The number of frames that could not be sent.
-    public private(set) var sendErrors: UInt64 = 0
 
     private static let families: [AddressFamily] = [.ipv4, .ipv6]
     /// How long the claims must not have changed before the filters are narrowed to them.
@@ -300,17 +298,12 @@ public final class AnnouncerTransport {
     }
 
     private func send(_ frame: Frame, on index: UInt32) {
-        guard !isMuted else { return }
-        guard let port = port(index, frame.family) else {
-            sendErrors += 1
-            return
-        }
+        guard !isMuted, let port = port(index, frame.family) else { return }
         let id = PortID(interfaceIndex: index, family: frame.family)
         do throws(Errno) {
             try port.send(frame)
             solved(.port(id))
         } catch {
-            sendErrors += 1
             report(error, id)
         }
     }

@@ -5,8 +5,6 @@ public import Wire
 /// Carries out a `Prober`'s directives. It has a packet socket for each interface and address family, open as long as
 /// addresses are watched or answers are awaited.
 public final class ProberTransport {
-    /// The number of probes that could not be sent.
-    public private(set) var sendErrors: UInt64 = 0
     /// The indexes of the interfaces on which every station with an address in the ranges is reported, probed or not.
     public var watched: Set<UInt32> = [] {
         didSet { if watched != oldValue { watch() } }
@@ -124,7 +122,6 @@ public final class ProberTransport {
         do throws(Errno) {
             try port(PortID(interfaceIndex: probe.interfaceIndex, family: probe.address.family)).send(frame)
         } catch {
-            sendErrors += 1
             handle(.unsent(probe))
         }
     }

@@ -5,9 +5,6 @@ public import Wire
 /// Carries out a `Resolver`'s directives. It has a packet socket for each interface and address family with a question,
 /// open as long as answers are awaited.
 public final class ResolverTransport {
-    /// The number of requests that could not be sent.
-    public private(set) var sendErrors: UInt64 = 0
-
     private let loop: Loop
     private let onReport: (Resolver.Report) -> Void
     private var resolver = Resolver()
@@ -52,7 +49,6 @@ public final class ResolverTransport {
         do throws(Errno) {
             try port(PortID(interfaceIndex: question.interfaceIndex, family: question.address.family)).send(frame)
         } catch {
-            sendErrors += 1
             handle(.unsent(question))
         }
     }

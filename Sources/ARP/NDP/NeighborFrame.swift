@@ -33,19 +33,9 @@ public struct NeighborFrame: Hashable, Sendable {
     static let icmpv6: UInt8 = 58
     /// The hop limit of a valid message: a router would have lowered it (RFC 4861 section 11.2).
     static let hopLimit: UInt8 = 255
+}
 
-    /// A frame with these fields.
-    public init(
-        destination: MACAddress, source: MACAddress, sourceAddress: IPv6Address, destinationAddress: IPv6Address,
-        message: Message
-    ) {
-        self.destination = destination
-        self.source = source
-        self.sourceAddress = sourceAddress
-        self.destinationAddress = destinationAddress
-        self.message = message
-    }
-
+extension NeighborFrame {
     /// Reads a frame and checks all that RFC 4861 sections 7.1.1 and 7.1.2 require; bytes after the message are
     /// padding.
     ///

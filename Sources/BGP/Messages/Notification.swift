@@ -22,14 +22,7 @@ public struct Notification: Hashable, Sendable, CustomStringConvertible {
     /// The error subcode.
     public var subcode: UInt8
     /// Data that belong to the error.
-    public var data: [UInt8]
-
-    /// A message with these fields.
-    public init(code: UInt8, subcode: UInt8, data: [UInt8] = []) {
-        self.code = code
-        self.subcode = subcode
-        self.data = data
-    }
+    public var data: [UInt8] = []
 
     /// The end of a session without an error. `text` is for the people at the other side. Only an administrative
     /// shutdown or reset carries it, cut to 255 bytes.

@@ -24,22 +24,7 @@ public struct PathAttributes: Hashable, Sendable {
     /// LOCAL_PREF: higher is better. Only used inside an AS.
     public var localPreference: UInt32?
     /// COMMUNITIES (RFC 1997).
-    public var communities: [Community]
+    public var communities: [Community] = []
     /// LARGE_COMMUNITY (RFC 8092).
-    public var largeCommunities: [LargeCommunity]
-
-    /// These attributes, and no others.
-    public init(
-        origin: Origin? = nil, asPath: ASPath? = nil, nextHop: IPv4Address? = nil,
-        multiExitDiscriminator: UInt32? = nil, localPreference: UInt32? = nil, communities: [Community] = [],
-        largeCommunities: [LargeCommunity] = []
-    ) {
-        self.origin = origin
-        self.asPath = asPath
-        self.nextHop = nextHop
-        self.multiExitDiscriminator = multiExitDiscriminator
-        self.localPreference = localPreference
-        self.communities = communities
-        self.largeCommunities = largeCommunities
-    }
+    public var largeCommunities: [LargeCommunity] = []
 }

@@ -48,27 +48,15 @@ public struct Update: Hashable, Sendable {
     }
 
     /// Withdrawn IPv4 routes.
-    public var withdrawn: [Prefix]
+    public var withdrawn: [Prefix] = []
     /// The attributes of all announced routes.
-    public var attributes: PathAttributes
+    public var attributes = PathAttributes()
     /// Announced IPv4 routes.
-    public var announced: [Prefix]
+    public var announced: [Prefix] = []
     /// Announced routes in MP_REACH_NLRI.
     public var reach: Reach?
     /// Withdrawn routes in MP_UNREACH_NLRI.
     public var unreach: Unreach?
-
-    /// A message with these fields.
-    public init(
-        withdrawn: [Prefix] = [], attributes: PathAttributes = PathAttributes(), announced: [Prefix] = [],
-        reach: Reach? = nil, unreach: Unreach? = nil
-    ) {
-        self.withdrawn = withdrawn
-        self.attributes = attributes
-        self.announced = announced
-        self.reach = reach
-        self.unreach = unreach
-    }
 
     /// The message that says that all routes of `family` have been sent (RFC 4724 section 2).
     public static func endOfRIB(_ family: RouteFamily) -> Update {

@@ -70,8 +70,6 @@ public struct Session: Sendable {
     /// How many routes are wanted. If the peer knows fewer although nothing waits to be sent, the others have no next
     /// hop, or are of a family that the peer does not accept.
     public var wantedCount: Int { routes.wantedCount }
-    /// Whether everything that can be announced was given to the `Transport`.
-    public var isUpToDate: Bool { established != nil && !routes.isPending }
 
     /// The index of the established connection.
     var established: Int? { connections.firstIndex { $0.phase == .established } }

@@ -1,5 +1,4 @@
 import KubeWatch
-import Wire
 
 /// What the leader does about statuses that another controller writes: see `Disputes`.
 extension Allocator {

@@ -1,5 +1,4 @@
 import KubeWatch
-import Wire
 
 /// On what terms a Service would share its address (MetalLB's annotation `allow-shared-ip`, or Cilium's).
 struct Sharing: Hashable {

@@ -1,5 +1,4 @@
 import DHCP
-import KubeWatch
 import NetLink
 import Wire
 

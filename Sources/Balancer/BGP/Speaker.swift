@@ -1,5 +1,4 @@
 import BGP
-import Wire
 
 /// This node's part in BGP: its peers, its routes, and the state of its sessions.
 struct Speaker {

@@ -10,7 +10,4 @@ package struct LeaseTiming: Hashable, Sendable {
     package var requestTimeout = Duration.seconds(5)
     /// The same if an admission webhook is slow: the longest that KubeWatch waits for an answer.
     package var slowRequestTimeout = Duration.seconds(35)
-
-    /// The default times.
-    package init() {}
 }

@@ -1,4 +1,3 @@
-import KubeWatch
 import Wire
 
 /// Which nodes' daemons answer for addresses, and what their networks look like: the Leases, the gossip and the beats

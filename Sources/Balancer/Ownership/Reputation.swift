@@ -1,4 +1,3 @@
-import ARP
 import Wire
 
 /// What other nodes heard when they asked for the addresses that this node answers for.

@@ -46,14 +46,6 @@ public struct Request: Hashable, Sendable {
     public var path: String
     /// The body; nil if there is none.
     public var body: Body?
-
-    /// A request with these parts.
-    public init(id: RequestID, method: Method, path: String, body: Body? = nil) {
-        self.id = id
-        self.method = method
-        self.path = path
-        self.body = body
-    }
 }
 
 extension String {

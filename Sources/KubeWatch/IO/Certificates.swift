@@ -1,5 +1,4 @@
 internal import CCurl
-internal import System
 
 /// The certificates and the key that credentials name. libcurl gets their text, never a path: it reuses a connection
 /// only for the same text. So after a renewal new requests open a new connection, and those under way end on the old

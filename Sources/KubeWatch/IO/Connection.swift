@@ -64,14 +64,6 @@ public final class Connection {
         handle(.dropConnections(reason: reason))
     }
 
-    /// Closes all connections, for good; no closure is called any more.
-    public func close() {
-        transport?.close()
-        transport = nil
-        timer = nil
-        events.removeAll()
-    }
-
     /// Passes an event to the Client. Events that arrive while directives are carried out wait until those are done.
     private func handle(_ event: Client.Event) {
         events.append(event)

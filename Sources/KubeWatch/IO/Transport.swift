@@ -1,7 +1,6 @@
 internal import CCurl
 internal import EventLoop
 internal import Glibc
-internal import System
 
 /// Sends requests to the API server with libcurl's multi interface on the event loop. They share one HTTP/2 connection
 /// if the server offers HTTP/2.

@@ -4,10 +4,4 @@ public struct ConfigMap: Hashable, Sendable {
     public var metadata: ObjectMeta
     /// data["config"]; nil if the key is missing.
     public var config: String?
-
-    /// A ConfigMap with these fields.
-    public init(metadata: ObjectMeta, config: String?) {
-        self.metadata = metadata
-        self.config = config
-    }
 }

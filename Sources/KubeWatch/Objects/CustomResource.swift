@@ -6,11 +6,4 @@ public struct CustomResource: Hashable, Sendable {
     public var metadata: ObjectMeta
     /// The manifest in YAML, with the name, the labels and the `spec` alone.
     public var manifest: String
-
-    /// A resource with these fields.
-    public init(kind: Kind, metadata: ObjectMeta, manifest: String) {
-        self.kind = kind
-        self.metadata = metadata
-        self.manifest = manifest
-    }
 }

@@ -12,11 +12,4 @@ public struct Ingress: Hashable, Sendable {
     public var tlsHosts: [String] = []
     /// status.loadBalancer.ingress[].ip: where its controller is reached. As text: they need not parse.
     public var addresses: [String]
-
-    /// An Ingress with these fields.
-    public init(metadata: ObjectMeta, hosts: [String], addresses: [String]) {
-        self.metadata = metadata
-        self.hosts = hosts
-        self.addresses = addresses
-    }
 }

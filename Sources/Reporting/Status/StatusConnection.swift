@@ -11,7 +11,7 @@ final class StatusConnection {
     private let socket: UnixSocket
     private let loop: Loop
     private let answer: (Call, _ reply: @escaping (Reply) -> Void) -> Void
-    private let onEnd: (Session.Ending) -> Void
+    private let onEnd: () -> Void
     private var session = Session(StatusInterface.info)
     // The session uses no random numbers, so the seed does not matter.
     private var rng = PRNG(seed: 0)
@@ -26,7 +26,7 @@ final class StatusConnection {
     init(
         _ socket: consuming UnixSocket, loop: Loop,
         answer: @escaping (Call, _ reply: @escaping (Reply) -> Void) -> Void,
-        onEnd: @escaping (Session.Ending) -> Void
+        onEnd: @escaping () -> Void
     ) {
         self.socket = socket
         self.loop = loop
@@ -55,7 +55,7 @@ final class StatusConnection {
             guard session.wantsBytes, let count = try socket.receive(into: &incoming) else { return }
             handle(count > 0 ? .received(Array(incoming[..<count])) : .ended)
         } catch {
-            end(.done)
+            end()
         }
     }
 
@@ -79,9 +79,9 @@ final class StatusConnection {
             }
         case .send(let message):
             outgoing = message[...]
-            do throws(Errno) { try flush() } catch { end(.done) }
+            do throws(Errno) { try flush() } catch { end() }
         case .wake(let instant): timer?.arm(at: instant)
-        case .close(let ending): end(ending)
+        case .close: end()
         }
     }
 
@@ -101,16 +101,16 @@ final class StatusConnection {
         let wanted: Readiness = outgoing.isEmpty ? .readable : .writable
         guard wanted != interest, let source else { return }
         interest = wanted
-        do throws(Errno) { try source.watch(for: wanted) } catch { end(.done) }
+        do throws(Errno) { try source.watch(for: wanted) } catch { end() }
     }
 
-    private func end(_ ending: Session.Ending) {
+    private func end() {
         guard let source else { return }
         source.end()
         self.source = nil
         timer = nil
         events.removeAll()
         outgoing = []
-        onEnd(ending)
+        onEnd()
     }
 }

@@ -12,20 +12,6 @@ package final class StatusServer {
     /// How long to wait if the process has no descriptor left for a connection.
     private static let pause = Duration.seconds(1)
 
-    /// Counts since the start.
-    struct Counters: Hashable {
-        /// Connections accepted.
-        var connections = 0
-        /// Connections closed because there were too many.
-        var refusedConnections = 0
-        /// Calls outside org.varlink.service.
-        var calls = 0
-        /// Connections that ended, by reason.
-        var endings: [Session.Ending: Int] = [:]
-    }
-
-    private(set) var counters = Counters()
-
     private let listener: UnixListener
     private let loop: Loop
     private let worker: Worker
@@ -34,6 +20,7 @@ package final class StatusServer {
     private var source: IOSource?
     private var timer: Timer?
     private var connections: [Int: StatusConnection] = [:]
+    private var lastNumber = 0
 
     /// Listens in `folder`, which is created if it is missing; `status` and `history` are called when a client asks.
     /// What `status` returns is called by the `worker`, so that no client delays the loop.
@@ -69,18 +56,12 @@ package final class StatusServer {
     private func accept() {
         do throws(Errno) {
             guard let socket = try listener.accept() else { return }
-            guard connections.count < Self.maximumConnections else {
-                counters.refusedConnections += 1
-                return
-            }
-            counters.connections += 1
-            let number = counters.connections
+            guard connections.count < Self.maximumConnections else { return }
+            lastNumber += 1
+            let number = lastNumber
             let connection = StatusConnection(
                 socket, loop: loop, answer: { [unowned self] call, reply in answer(call, reply) },
-                onEnd: { [unowned self] ending in
-                    counters.endings[ending, default: 0] += 1
-                    connections[number] = nil
-                })
+                onEnd: { [unowned self] in connections[number] = nil })
             try connection.open()
             connections[number] = connection
         } catch {
@@ -92,7 +73,6 @@ package final class StatusServer {
     }
 
     private func answer(_ call: Call, _ reply: @escaping (Reply) -> Void) {
-        counters.calls += 1
         let (status, history) = (status(), history())
         worker.run({ StatusInterface.reply(to: call, status: status, history: { history }) }, completion: reply)
     }

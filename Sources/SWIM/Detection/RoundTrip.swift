@@ -1,5 +1,3 @@
-internal import Wire
-
 /// What is known about the link to a member: its round-trip time, smoothed as in TCP (RFC 6298 section 2), and its
 /// losses.
 struct RoundTrip {

@@ -12,7 +12,4 @@ public struct TransportCounters: Hashable, Sendable {
     public var malformed: UInt64 = 0
     /// Connections that were closed at once because there were too many.
     public var refusedConnections: UInt64 = 0
-
-    /// Nothing counted yet.
-    public init() {}
 }

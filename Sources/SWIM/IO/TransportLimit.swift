@@ -1,5 +1,3 @@
-internal import Wire
-
 /// The limits of a `Transport`.
 enum TransportLimit {
     /// The most datagrams that are read in one go.

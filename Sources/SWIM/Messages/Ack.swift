@@ -3,11 +3,5 @@ public struct Ack: Hashable, Sendable {
     /// SeqNo: that of the ping.
     public var sequence: UInt32
     /// Payload: bytes that the protocol carries and does not understand.
-    public var payload: [UInt8]
-
-    /// An answer with these fields.
-    public init(sequence: UInt32, payload: [UInt8] = []) {
-        self.sequence = sequence
-        self.payload = payload
-    }
+    public var payload: [UInt8] = []
 }

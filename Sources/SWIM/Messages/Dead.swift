@@ -9,11 +9,4 @@ public struct Dead: Hashable, Sendable {
 
     /// Whether the member has left by itself.
     public var isLeave: Bool { node == from }
-
-    /// A death with these fields.
-    public init(incarnation: UInt32, node: String, from: String) {
-        self.incarnation = incarnation
-        self.node = node
-        self.from = from
-    }
 }

@@ -9,22 +9,9 @@ public struct IndirectPing: Hashable, Sendable {
     /// Node: the name of the member to be pinged.
     public var node: String
     /// Nack: whether the sender wants to be told that no answer came.
-    public var wantsNack: Bool
+    public var wantsNack = true
     /// SourceAddr and SourcePort: where the sender listens; nil if the peer's version does not tell.
     public var source: SocketAddress?
     /// SourceNode: the sender's name; empty if the peer's version does not tell.
-    public var sourceNode: String
-
-    /// An indirect ping with these fields.
-    public init(
-        sequence: UInt32, target: SocketAddress, node: String, wantsNack: Bool = true, source: SocketAddress? = nil,
-        sourceNode: String = ""
-    ) {
-        self.sequence = sequence
-        self.target = target
-        self.node = node
-        self.wantsNack = wantsNack
-        self.source = source
-        self.sourceNode = sourceNode
-    }
+    public var sourceNode = ""
 }

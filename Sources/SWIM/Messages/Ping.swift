@@ -9,13 +9,5 @@ public struct Ping: Hashable, Sendable {
     /// SourceAddr and SourcePort: where the sender listens; nil if the peer's version does not tell.
     public var source: SocketAddress?
     /// SourceNode: the sender's name; empty if the peer's version does not tell.
-    public var sourceNode: String
-
-    /// A ping with these fields.
-    public init(sequence: UInt32, node: String, source: SocketAddress? = nil, sourceNode: String = "") {
-        self.sequence = sequence
-        self.node = node
-        self.source = source
-        self.sourceNode = sourceNode
-    }
+    public var sourceNode = ""
 }

@@ -19,12 +19,5 @@ public struct PushPull: Hashable, Sendable {
     /// Every member that the sender knows, dead ones too.
     public var nodes: [NodeState]
     /// Bytes that the protocol carries and does not understand.
-    public var userState: [UInt8]
-
-    /// The state with these fields.
-    public init(isJoin: Bool, nodes: [NodeState], userState: [UInt8] = []) {
-        self.isJoin = isJoin
-        self.nodes = nodes
-        self.userState = userState
-    }
+    public var userState: [UInt8] = []
 }

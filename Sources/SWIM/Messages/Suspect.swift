@@ -6,11 +6,4 @@ public struct Suspect: Hashable, Sendable {
     public var node: String
     /// From: the member that suspects it. Several of them shorten the suspicion (Lifeguard).
     public var from: String
-
-    /// A suspicion with these fields.
-    public init(incarnation: UInt32, node: String, from: String) {
-        self.incarnation = incarnation
-        self.node = node
-        self.from = from
-    }
 }

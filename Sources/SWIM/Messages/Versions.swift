@@ -8,24 +8,11 @@ public struct Versions: Hashable, Sendable {
     /// PCur: the one in use.
     public var protocolCurrent: UInt8
     /// DMin: the oldest version of what user messages and metadata hold.
-    public var delegateMinimum: UInt8
+    public var delegateMinimum: UInt8 = 0
     /// DMax: the newest.
-    public var delegateMaximum: UInt8
+    public var delegateMaximum: UInt8 = 0
     /// DCur: the one in use.
-    public var delegateCurrent: UInt8
-
-    /// These versions.
-    public init(
-        protocolMinimum: UInt8, protocolMaximum: UInt8, protocolCurrent: UInt8, delegateMinimum: UInt8 = 0,
-        delegateMaximum: UInt8 = 0, delegateCurrent: UInt8 = 0
-    ) {
-        self.protocolMinimum = protocolMinimum
-        self.protocolMaximum = protocolMaximum
-        self.protocolCurrent = protocolCurrent
-        self.delegateMinimum = delegateMinimum
-        self.delegateMaximum = delegateMaximum
-        self.delegateCurrent = delegateCurrent
-    }
+    public var delegateCurrent: UInt8 = 0
 
     /// The versions of memberlist's LAN profile, and ours: 1 to 5, of which 2 is used. We accept any version of the
     /// user messages, since their content is up to the application.

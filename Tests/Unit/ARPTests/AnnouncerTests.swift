@@ -1,6 +1,7 @@
-import ARP
 import Testing
 import Wire
+
+@testable import ARP
 
 /// An announcer with the clock and generator it is driven with; interface 2 has the address 02:00:0a:4d:00:0c.
 struct Driver {

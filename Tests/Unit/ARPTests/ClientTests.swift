@@ -1,6 +1,7 @@
-import ARP
 import Testing
 import Wire
+
+@testable import ARP
 
 /// The phone 10.77.9.`low` at 02:00:0a:4d:09:`low`, which uses 10.77.4.10.
 private func phone(_ low: UInt32, believing belief: MACAddress, heardAt: Instant = .zero) -> Client {

@@ -1,6 +1,7 @@
-import ARP
 import Testing
 import Wire
+
+@testable import ARP
 
 @Suite struct EthernetFrameTests {
     @Test func aRequestReadsAndWritesAsCaptured() throws {

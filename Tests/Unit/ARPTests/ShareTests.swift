@@ -1,6 +1,7 @@
-import ARP
 import Testing
 import Wire
+
+@testable import ARP
 
 /// One address whose clients are shared out among nodes. This node is 02:00:0a:4d:00:0c.
 @Suite struct ShareTests {

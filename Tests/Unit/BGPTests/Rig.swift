@@ -133,3 +133,8 @@ extension Open {
         return open
     }
 }
+
+extension Session {
+    /// Whether everything that can be announced was given to the `Transport`.
+    var isUpToDate: Bool { established != nil && !routes.isPending }
+}

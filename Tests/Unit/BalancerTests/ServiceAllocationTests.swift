@@ -1,8 +1,8 @@
-import KubeWatch
 import Testing
 import Wire
 
 @testable import Balancer
+@testable import KubeWatch
 
 /// Pools that are for certain Services: `serviceAllocation` of an IPAddressPool.
 @Suite struct ServiceAllocationTests {

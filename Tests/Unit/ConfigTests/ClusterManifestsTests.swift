@@ -1,8 +1,8 @@
 import Balancer
-import KubeWatch
 import Testing
 
 @testable import Config
+@testable import KubeWatch
 
 /// MetalLB's custom resources in the cluster.
 @Suite struct ClusterManifestsTests {

@@ -1,8 +1,8 @@
 import Balancer
-import KubeWatch
 import Testing
 
 @testable import Config
+@testable import KubeWatch
 @testable import YAMLParser
 
 /// A mistake in one part of the pools leaves that part as it was, or out, and the rest comes into force.

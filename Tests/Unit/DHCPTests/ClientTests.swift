@@ -1,7 +1,8 @@
-import DHCP
 import TestClock
 import Testing
 import Wire
+
+@testable import DHCP
 
 /// A client, its time, and a server that answers as the test says.
 private struct Talk: Clocked {

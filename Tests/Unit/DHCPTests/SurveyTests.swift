@@ -1,6 +1,7 @@
-import DHCP
 import Testing
 import Wire
+
+@testable import DHCP
 
 @Suite struct SurveyTests {
     private var survey = Survey()

@@ -1,10 +1,10 @@
 import Balancer
-import DHCP
 import NetLink
 import Testing
 import Wire
 
 @testable import Config
+@testable import DHCP
 @testable import DoctorChecks
 
 /// From what was seen to what is said.

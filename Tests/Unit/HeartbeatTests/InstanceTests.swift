@@ -1,6 +1,7 @@
-import Heartbeat
 import Testing
 import Wire
+
+@testable import Heartbeat
 
 @Suite struct InstanceTests {
     static let names = ["pi1", "pi2", "pi3", "pi4", "pi5", "pi6", "pi7"]

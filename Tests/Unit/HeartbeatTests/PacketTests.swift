@@ -1,6 +1,7 @@
-import Heartbeat
 import Testing
 import Wire
+
+@testable import Heartbeat
 
 @Suite struct PacketTests {
     /// Each kind, as the bytes that another daemon sends.

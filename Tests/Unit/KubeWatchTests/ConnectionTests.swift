@@ -248,15 +248,6 @@ import Wire
         #expect(bench.changes == ["+old@1", "synced", "interrupted", "-old", "synced"])
     }
 
-    @Test func nothingIsToldAfterTheEnd() throws {
-        let bench = try Bench()
-        try bench.serve { _ in .answer(200, JSON.page("ServiceList", "9", [JSON.service("a", "1")])) }
-        try bench.connect([.service])
-        bench.onChange = { [unowned bench] _ in bench.connection?.close() }
-        try bench.run { !bench.changes.isEmpty }
-        #expect(bench.changes == ["+a@1"])
-    }
-
     @Test(arguments: ["", "ftp://a", "10.0.0.1 6443", "https://user@host:1", "https://h:1/?q"])
     func aServerThatIsNoURLIsRefused(server: String) {
         #expect(throws: ConnectionError.server(server)) { _ = try ServerURL(server, tlsServerName: nil) }

@@ -1,7 +1,7 @@
-import KubeWatch
 import Testing
 import Wire
 
+@testable import KubeWatch
 @testable import MDNS
 
 /// The names of Services in `.local`, and the links to them.

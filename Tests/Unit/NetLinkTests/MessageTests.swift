@@ -1,6 +1,7 @@
-import NetLink
 import Testing
 import Wire
+
+@testable import NetLink
 
 @Suite struct MessageTests {
     private func messages(_ datagram: [UInt8]) throws -> [Message] {

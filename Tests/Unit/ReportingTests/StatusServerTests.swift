@@ -81,7 +81,6 @@ import Varlink
         let replies = client.bytes.split(separator: 0).map(Array.init)
         #expect(replies.count == 2 && replies[0] == replies[1])
         #expect(try Reply.parameters(NodeStatus.self, in: replies[0]).node == "pi")
-        #expect(bed.server.counters.calls == 2)
     }
 
     @Test func theSocketIsForItsOwnerAndGroupOnly() throws {
@@ -104,8 +103,7 @@ import Varlink
         let vandal = try bed.client { $0.isClosed }
         try vandal.send("GET / HTTP/1.1\r\n\r\n\0")
         #expect(try bed.loop.run() == 0)
-        #expect(vandal.bytes == [])
-        #expect(bed.server.counters.endings == [.malformed: 1])
+        #expect(vandal.bytes == [] && vandal.isClosed)
     }
 
     @Test func oneConnectionTooManyIsClosedAndThoseThereStay() throws {
@@ -113,17 +111,19 @@ import Varlink
         let clients = try (0..<StatusServer.maximumConnections).map { _ in try bed.client { $0.bytes.last == 0 } }
         let last = try bed.client { $0.isClosed }
         #expect(try bed.loop.run() == 0)
-        #expect(last.isClosed && bed.server.counters.refusedConnections == 1)
+        #expect(last.isClosed)
         #expect(clients.allSatisfy { !$0.isClosed })
     }
 
     @Test func aConnectionThatEndedMakesRoom() throws {
         let bed = try Bed()
         var clients: [Client] = []
+        var served: [Bool] = []
         func next() throws {
-            let client = try Client(bed.path, bed.loop) { _ in
+            let client = try Client(bed.path, bed.loop) { client in
+                served.append(client.bytes.last == 0)
                 clients = []
-                if bed.server.counters.connections > StatusServer.maximumConnections { return bed.loop.exit(0) }
+                if served.count > StatusServer.maximumConnections { return bed.loop.exit(0) }
                 do { try next() } catch { Issue.record(error) }
             }
             try client.send(Self.call)
@@ -131,7 +131,7 @@ import Varlink
         }
         try next()
         #expect(try bed.loop.run() == 0)
-        #expect(clients.isEmpty && bed.server.counters.refusedConnections == 0)
+        #expect(clients.isEmpty && !served.contains(false))
     }
 
     @Test func aSocketThatSomebodyLeftIsReplacedAndALongPathRefused() throws {
@@ -145,8 +145,8 @@ import Varlink
             history: { [] })
         let client = try bed.client { $0.bytes.last == 0 }
         try client.send(Self.call)
-        #expect(try bed.loop.run() == 0)
-        #expect(successor.counters.calls == 1)
+        #expect(try withExtendedLifetime(successor) { try bed.loop.run() } == 0)
+        #expect(try Reply.parameters(NodeStatus.self, in: client.bytes.dropLast()).node == "pi2")
         let long = "\(bed.folder)/\(String(repeating: "x", count: 120))"
         #expect(throws: Errno.self) {
             try StatusServer(

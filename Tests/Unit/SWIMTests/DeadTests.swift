@@ -1,5 +1,6 @@
-import SWIM
 import Testing
+
+@testable import SWIM
 
 @Suite struct DeadTests {
     /// memberlist tells a leave from a death by who says it.

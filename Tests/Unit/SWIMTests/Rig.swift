@@ -134,3 +134,11 @@ extension Member {
             name: .member(number), address: .host(number), metadata: metadata, incarnation: incarnation, status: status)
     }
 }
+
+extension Instance {
+    /// How poorly this node itself does, from 0 (well) to `Timing.awarenessMaximum` - 1 (Lifeguard).
+    var awarenessScore: Int { awareness.score }
+
+    /// The factor by which the times of `timing` are stretched for this member, from 1 to `Timing.maximumStretch`.
+    func stretch(of name: String) -> Double { list[name]?.roundTrip.stretch(timing) ?? 1 }
+}

@@ -1,11 +1,11 @@
 import ARP
 import Foundation
-import Heartbeat
 import SWIM
 import Testing
 import Wire
 
 @testable import Balancer
+@testable import Heartbeat
 
 /// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
 /// bytes, so that nodes can be upgraded one by one.

@@ -1,9 +1,9 @@
-import ARP
 import KubeWatch
 import TestStatus
 import Testing
 import Wire
 
+@testable import ARP
 @testable import Balancer
 @testable import Reporting
 @testable import Web

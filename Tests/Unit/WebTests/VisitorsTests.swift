@@ -1,7 +1,7 @@
-import HTTP
 import Testing
 import Wire
 
+@testable import HTTP
 @testable import Web
 
 /// Which requests the page's server answers.
