@@ -24,7 +24,7 @@ extension Instance {
         let text =
             "\(address) of \(names) is configured as an extra address on node \"\(settings.nodeName)\", so no other "
             + "node can announce it: remove it there with `\(leftover.removal)`"
-        guard survey.tell(text) else { return }
+        guard survey.tell(.leftover(address, text), at: turn.now) else { return }
         turn.record(
             .warning, .addressBarred, text, service: keys.first, address: address, node: settings.nodeName,
             interface: leftover.interface)

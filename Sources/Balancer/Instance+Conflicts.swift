@@ -141,7 +141,7 @@ extension Instance {
     private mutating func tellSecond(_ station: MACAddress, at address: IPAddress, in turn: inout Turn) {
         // One program on a node answers for many addresses.
         let subject = conflicts.stations.node(at: station) == nil ? "\(address) \(station)" : "\(station)"
-        guard announcer.current[address] != nil, survey.tell("second \(subject)") else { return }
+        guard announcer.current[address] != nil, survey.tell(.sighting(subject), at: turn.now) else { return }
         turn.record(.warning, .contested, second(station, at: address), address: address, node: settings.nodeName)
     }
 
@@ -219,8 +219,8 @@ extension Instance {
     ) {
         switch finding {
         case .used(by: let station) where station == allocator.conflictDetection.proxy:
-            let failure = AllocationFailure.answeredByOne(station)
-            if survey.tell("proxy \(station)") { turn.record(.warning, .addressUsedElsewhere, "\(failure)") }
+            let text = "\(AllocationFailure.answeredByOne(station))"
+            if survey.tell(.sighting(text), at: turn.now) { turn.record(.warning, .addressUsedElsewhere, text) }
         case .used(by: let station) where station != old:
             let host = conflicts.stations.describe(station)
             let consequence = rememberedHolders(of: address) == nil ? "no Service gets it" : "no node announces it"

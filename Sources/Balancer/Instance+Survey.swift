@@ -13,7 +13,12 @@ extension Instance {
         }
         guard allocator.isLeader, survey.isStale, allocator.hasPools else { return }
         survey.isStale = false
-        for pool in allocator.pools.pools { judge(pool, in: &turn) }
+        let flaws = allocator.pools.pools.flatMap(flaws)
+        let texts = Set(flaws.map(\.text))
+        survey.forget { if case .flaw(let text) = $0 { !texts.contains(text) } else { false } }
+        for flaw in flaws where survey.tell(.flaw(flaw.text), at: turn.now) {
+            turn.record(flaw.isMistake ? .warning : .notice, flaw.id, flaw.text, address: flaw.address)
+        }
     }
 
     /// Notes the gateways that were found, whatever they were looked up for.
@@ -50,6 +55,7 @@ extension Instance {
         let obstacles = Obstacles(
             presences: presences, nodes: cluster.nodes, gateways: survey.gateways, external: cluster.externalIPs)
         guard allocator.adopt(Subnets(presences.values), obstacles, in: &turn) else { return }
+        survey.forget { if case .leftover(let address, _) = $0 { obstacles[address] == nil } else { false } }
         survey.isStale = true
         survey.areNetworksNew = true
     }
@@ -68,13 +74,6 @@ extension Instance {
     func objection(to pools: Pools) -> String? {
         guard settings.isStrict, knowledge.isCurrent else { return nil }
         return pools.pools.lazy.compactMap { flaws(of: $0).first?.text }.first
-    }
-
-    /// Reports once what is wrong with a pool.
-    private mutating func judge(_ pool: Pool, in turn: inout Turn) {
-        for flaw in flaws(of: pool) where survey.tell(flaw.text) {
-            turn.record(flaw.isMistake ? .warning : .notice, flaw.id, flaw.text, address: flaw.address)
-        }
     }
 
     /// What is wrong with `pool` in these networks.

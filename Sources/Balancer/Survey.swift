@@ -1,12 +1,19 @@
 import NetLink
 import Wire
 
-/// The gateways around this node, and which flaws of the pools have been reported.
+/// The gateways around this node, and which faults of the network have been reported.
 struct Survey {
     /// How often the gateways are looked up: nothing reports a new default route.
     private static let period = Duration.seconds(60)
     /// How long after a change of an interface they are looked up: its routes come a little later.
     private static let delay = Duration.seconds(2)
+    /// The most reported faults that are remembered.
+    static let faultLimit = 1_024
+    /// Nothing shows the end of a `Fault.sighting`. It counts as over once it has not been seen for this long.
+    private static let sightingLifetime = Duration.seconds(3_600)
+
+    /// Something that is reported once while it lasts. Its text tells it from others.
+    enum Fault: Hashable { case flaw(String), leftover(IPAddress, String), sighting(String) }
 
     /// The gateways of this node's interfaces, by interface. One that is gone stays until another takes its place: it
     /// may come back.
@@ -21,15 +28,17 @@ struct Survey {
     var isStale = true
     /// Whether the networks have changed, so that a configuration which was refused for their sake is considered again.
     var areNetworksNew = false
-    private var told: Set<String> = []
+    /// When each reported fault was seen last.
+    private(set) var told: [Fault: Instant] = [:]
 
     /// An interface has changed.
     mutating func linksChanged(at now: Instant) { dueAt = now.advanced(by: Self.delay) }
 
-    /// Whether to look up the gateways now.
+    /// Whether to look up the gateways now. Old sightings are forgotten at the same pace.
     mutating func isDue(at now: Instant) -> Bool {
         guard let dueAt, dueAt <= now else { return false }
         self.dueAt = now.advanced(by: Self.period)
+        told = told.filter { if case .sighting = $0 { $1.duration(to: now) < Self.sightingLifetime } else { true } }
         return true
     }
 
@@ -46,6 +55,11 @@ struct Survey {
         return found != before
     }
 
-    /// Notes that `text` is reported. Returns whether that is for the first time.
-    mutating func tell(_ text: String) -> Bool { told.insert(text).inserted }
+    /// Notes that `fault` is seen. Returns whether to report it: it is new, and there are not too many.
+    mutating func tell(_ fault: Fault, at now: Instant) -> Bool {
+        (told.count < Self.faultLimit || told[fault] != nil) && told.updateValue(now, forKey: fault) == nil
+    }
+
+    /// Forgets the faults that are over, so that they are reported again if they return.
+    mutating func forget(where isOver: (Fault) -> Bool) { told = told.filter { !isOver($0.key) } }
 }

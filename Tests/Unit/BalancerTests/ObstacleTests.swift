@@ -220,6 +220,45 @@ import Wire
         #expect(leftovers.map(\.removal) == ["ip address del 192.168.1.240/32 dev INTERFACE"])
     }
 
+    // MARK: Faults that return
+
+    @Test func aFlawOfAPoolThatReturnsIsLoggedAgain() {
+        var rig = Rig.leader(pools: Rig.pools("192.168.1.12/32"))
+        for (address, count) in [(12, 1), (12, 1), (13, 1), (12, 2)] {
+            rig.renew("pi2", addresses: "192.168.1.\(address)/24")
+            rig.pass(.seconds(1))
+            #expect(warnings(in: rig, .addressBarred).count == count)
+        }
+    }
+
+    @Test func anExtraAddressThatReturnsIsLoggedAgain() {
+        var rig = Rig.leader(services: [.named("a", ingress: ["192.168.1.240"])])
+        rig.putEndpoints("a", on: ["pi1"])
+        for (extra, count) in [
+            (",192.168.1.240/32", 1), (",192.168.1.240/32,10.0.0.1/8", 1), ("", 1), (",192.168.1.240/32", 2),
+        ] {
+            rig.send(.links([Rig.link(2, "eth0", "192.168.1.11/24" + extra)]))
+            #expect(warnings(in: rig, .addressBarred).count { $0.contains("so no other node") } == count)
+        }
+    }
+
+    @Test func aHostThatWasNotSeenForAnHourIsLoggedAgain() {
+        var survey = Survey()
+        survey.linksChanged(at: .zero)
+        let logged = [0, 50, 100, 161].map { minutes in
+            let now = Instant.zero.advanced(by: .seconds(60 * minutes))
+            _ = survey.isDue(at: now)
+            return survey.tell(.sighting("a host"), at: now)
+        }
+        #expect(logged == [true, false, false, true])
+    }
+
+    @Test func theLoggedFaultsHaveALimit() {
+        var survey = Survey()
+        let logged = (0..<5_000).count { survey.tell(.sighting("host \($0)"), at: .zero) }
+        #expect(logged == Survey.faultLimit && survey.told.count == Survey.faultLimit)
+    }
+
     // MARK: Strictly
 
     @Test func strictlySuchPoolsAreRefusedUntilTheNetworkIsAnother() {
