@@ -11,7 +11,7 @@ extension Instance {
     /// them. `pool` is the one that gives them.
     private func leasedAddresses(of pool: String) -> [String: LeasedAddresses] {
         var held: [String: Set<IPAddress>] = [:]
-        for service in cluster.services.values where settings.serves(service) {
+        for service in cluster.services.values where settings.serves(service) || !service.isLoadBalancer {
             guard let pool = service.text(ofAnnotation: Service.poolAnnotation) else { continue }
             let addresses = service.ingressAddresses.filter { $0.family == .ipv4 }
             if !addresses.isEmpty { held[pool, default: []].formUnion(addresses) }

@@ -113,6 +113,22 @@ def test_a_full_range_is_told(cluster: Cluster, router: Dnsmasq) -> None:
     assert cluster.address(namespace, "second", 120) == FIRST
 
 
+def test_an_address_that_was_in_use_is_probed_when_the_router_gives_it_again(cluster: Cluster, router: Dnsmasq) -> None:
+    """The Service does not wait five minutes for the next regular probe."""
+    address = "192.168.2.45"
+    router.options = ("--no-ping",)
+    router.restart(address, address, forgets=True)
+    namespace = cluster.namespace()
+    device = cluster.lan.client.namespace
+    device.run("ip", "address", "add", f"{address}/32", "dev", "eth0")
+    try:
+        cluster.service(namespace, "web")
+        eventually("lbd declines it", lambda: "DHCPDECLINE" in (router.folder / "dhcp.log").read_text())
+    finally:
+        device.run("ip", "address", "del", f"{address}/32", "dev", "eth0")
+    assert cluster.address(namespace, "web", 3 * LEASE_SECONDS) == address
+
+
 def test_the_server_is_on_the_node_that_asks(cluster: Cluster, tmp_path: Path) -> None:
     """Pi-hole on a node: what the node sends by the wire does not reach its own programs."""
     with Dnsmasq(cluster.lan, tmp_path, FIRST, LAST, leader(cluster).host) as server:

@@ -142,6 +142,8 @@ extension Allocator {
         _ addresses: [IPAddress], to service: Service, for request: Request, in turn: inout Turn
     ) {
         giveUp(book.reserve(addresses, for: service.metadata.key, sharing: request.sharing), in: &turn)
+        // The other Services that share a lease may be deleted before this write takes effect.
+        for address in addresses where dhcpLeases.holder(of: address) != nil { keepLease(of: address, for: service) }
         let holdings = standing(of: service).holdings
         let remnants = remnants(of: holdings, beside: addresses, for: request, at: turn.now)
         // A Service that moves to another network keeps its address of the other family: that one is no news.

@@ -107,6 +107,11 @@ struct ConflictDetection {
         want(address)
     }
 
+    /// A DHCP server has given `address`. If it was in use, it may be probed again at once, to be used or declined.
+    mutating func reconsider(_ address: IPAddress, at now: Instant) {
+        if user(of: address) != nil { findings[address]?.since = now.advanced(by: .zero - Self.patience) }
+    }
+
     /// A Service has given `address` up. It counts as free, since nobody else can have had it meanwhile.
     mutating func release(_ address: IPAddress, at now: Instant) {
         if user(of: address) == nil { findings[address] = (.free, now) }

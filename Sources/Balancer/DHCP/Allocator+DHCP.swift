@@ -67,6 +67,7 @@ extension Allocator {
     /// Notes what became of a lease. Returns whether the leased addresses are others now.
     mutating func noteLease(_ report: DHCP.Client.Report, in turn: inout Turn) -> Bool {
         let services = dhcpLeases.note(report, in: &turn)
+        if case .granted(_, let address, _, _) = report { conflictDetection.reconsider(.v4(address), at: turn.now) }
         if isLeader { for key in services.sorted() { assignments.queue.append(key) } }
         return !services.isEmpty
     }
