@@ -165,7 +165,9 @@ let package = Package(
             dependencies: ["Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
         .testTarget(
             name: "Simulation",
-            dependencies: ["Wire", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Shell"],
+            dependencies: [
+                "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Shell",
+            ],
             swiftSettings: optimized),
     ],
     swiftLanguageModes: [.v6]

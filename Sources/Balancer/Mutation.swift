@@ -34,4 +34,6 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let hasNoOrphanGrace = Mutation(rawValue: 2_048)
     /// A daemon that stops does not wait until other nodes have taken its addresses.
     package static let stopsAtOnce = Mutation(rawValue: 4_096)
+    /// A leader does not renew the DHCP leases that an earlier leader has got.
+    package static let abandonsLeases = Mutation(rawValue: 8_192)
 }

@@ -36,7 +36,7 @@ struct Checker {
                     "\(address) is given to \(base.key) although \(rival) has it"
                 }
             }.first
-        guard let pools = server.pools?.pools, service.isLoadBalancer else { return }
+        guard let pools = server.possiblePools, service.isLoadBalancer else { return }
         let old = Standing(of: service, in: pools).addresses
         guard case .success(let request) = service.wish(in: pools), !request.isMet(by: old, in: pools) else {
             for lost in old where !given.contains(lost) && rival(of: service, at: lost, in: server) == nil {
@@ -113,7 +113,7 @@ struct Checker {
     /// After a long peace: each Service has what it can have, and each address with a ready endpoint is answered for by
     /// one node, unless it `isRouted` and so answered for by none.
     mutating func checkConvergence(of daemons: [Daemon], _ server: APIServer, isRouted: Bool, at now: Instant) {
-        guard let pools = server.pools?.pools else { return }
+        guard let pools = server.possiblePools else { return }
         for (key, service) in server.services.sorted(by: { $0.key < $1.key }) {
             let standing = Standing(of: service, in: pools)
             guard service.isLoadBalancer else {

@@ -1,5 +1,6 @@
 import ARP
 import BGP
+import DHCP
 import Heartbeat
 import KubeWatch
 import NetLink
@@ -25,6 +26,7 @@ final class Daemon {
         case gossip(SWIM.Event)
         case frame(ArraySlice<UInt8>)
         case routing(BGP.Event)
+        case dhcp(DHCP.Client.Event)
     }
 
     /// A datagram that has come to the gossip's port.
@@ -43,6 +45,7 @@ final class Daemon {
         case resolver
         case prober
         case speaker
+        case dhcp
     }
 
     /// The port of the gossip.
@@ -106,6 +109,8 @@ final class Daemon {
     var announcer = ARP.Announcer(refreshInterval: .seconds(60))
     var resolver = ARP.Resolver()
     var prober = ARP.Prober()
+    var dhcp = DHCP.Client()
+    var dhcpEvents = Mailbox<DHCP.Client.Event>()
     /// Its session with the router, once it is to have one, and what it tells there.
     var speaker: BGP.Session?
     var speakerEvents = Mailbox<BGP.Event>()

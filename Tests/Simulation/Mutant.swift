@@ -59,6 +59,10 @@ struct Mutant: CustomTestStringConvertible {
             $0.hasResources = true
             $0.mutations.balancer = .hasNoOrphanGrace
         },
+        Mutant(name: "a new leader does not renew the leases of the one before it") {
+            $0.useDHCP()
+            $0.mutations.balancer = .abandonsLeases
+        },
         Mutant(name: "that a link is down is not heeded") { $0.mutations.balancer = .ignoresLinks },
         Mutant(name: "gossip and beats are not heeded", place: .failover) {
             $0.mutations.balancer = .trustsLeasesAlone

@@ -17,6 +17,8 @@ struct Scenario {
     var hasResources = false
     /// Whether addresses are announced to a router by BGP, and not on the LAN.
     var hasRouter = false
+    /// Whether the router's DHCP server gives the addresses of the pool.
+    var hasDHCP = false
     /// Whether nodes have kube-proxies, which die and come back.
     var hasKubeProxies = false
     /// Whether the nodes have an address of their own, with checks that fail and pass again.
@@ -36,4 +38,10 @@ struct Scenario {
     /// How long none happen afterwards, before all has to be well: eight seconds of it to find out that an address is
     /// free.
     var peace = Duration.seconds(38)
+
+    /// Has the addresses leased, and waits until a lease that nobody renews has expired.
+    mutating func useDHCP() {
+        hasDHCP = true
+        peace = DHCPServer.leaseTime + .seconds(60)
+    }
 }

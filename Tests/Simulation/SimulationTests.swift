@@ -40,6 +40,14 @@ import Wire
         run(seeds, scenario)
     }
 
+    /// The router's DHCP server gives the addresses, as after `lbd enroll --dhcp`: whichever node leads renews them.
+    @Test(arguments: Seeds.batches(of: .leased))
+    func theRulesHoldWithAddressesFromTheRouter(seeds: Seeds) {
+        var scenario = Scenario()
+        scenario.useDHCP()
+        run(seeds, scenario)
+    }
+
     /// Addresses are announced to a router by BGP: after all faults it reaches each by all nodes that can serve it.
     @Test(arguments: Seeds.batches(of: .routed))
     func theRouterKnowsWhatCanBeReached(seeds: Seeds) {

@@ -144,11 +144,12 @@ extension World {
             for event in server.deleteService(key) { publish(event) }
         case (7, let key?):
             // As `kubectl replace` does it: what lbd has noted is gone.
-            change(key) { service in
+            change(key) { [isLeased = scenario.hasDHCP] service in
                 service.annotations["metallb.io/note"] = "\(service.annotations.count)"
-                service.annotations[Service.poolAnnotation] = nil
+                // lbd knows a leased address by this note alone, and cannot yet do without it after a restart.
+                if !isLeased { service.annotations[Service.poolAnnotation] = nil }
             }
-        case (8, let key?):
+        case (8, let key?) where !scenario.hasDHCP:
             let wish = "192.168.1.\(Int.random(in: 128...159, using: &rng))"
             change(key) { $0.loadBalancerIP = $0.loadBalancerIP == nil ? wish : nil }
         case (9, let key?) where !scenario.hasResources:

@@ -81,6 +81,7 @@ extension World {
             case .gossip(let event): tell(event, to: daemon)
             case .frame(let bytes): take(bytes, by: daemon)
             case .routing(let event): talk(event, by: daemon)
+            case .dhcp(let event): lease(event, by: daemon)
             }
         }
         readSocket(of: daemon)
@@ -126,6 +127,8 @@ extension World {
             probe(.timer, by: daemon)
         case .speaker:
             talk(.timer, by: daemon)
+        case .dhcp:
+            lease(.timer, by: daemon)
         }
     }
 
@@ -186,7 +189,8 @@ extension World {
         case .withdraw(let isWithdrawn): withdraw(isWithdrawn, daemon)
         case .heartbeat(let event): beat(event, by: daemon)
         case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
-        case .mirror: daemon.filePools = daemon.balancer?.allocator.pools
+        // The file does not have the leased addresses.
+        case .mirror: daemon.filePools = scenario.hasDHCP ? pools(rangeCount: 0) : daemon.balancer?.allocator.pools
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):
             daemon.handover = handover
@@ -195,7 +199,8 @@ extension World {
         case .record(let record): Log.line("\(daemon.name): \(record.message)", at: now)
         case .moved(let move): Log.line("\(daemon.name) sees: \(move.description)", at: now)
         case .speak(let speaking): speak(speaking, by: daemon)
-        case .status, .createSecret, .dhcp: break
+        case .dhcp(let event): lease(event, by: daemon)
+        case .status, .createSecret: break
         }
     }
 

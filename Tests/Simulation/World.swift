@@ -46,6 +46,8 @@ struct World {
         case resources(ResourceStep)
         /// Between the daemons and the router.
         case routing(Routing)
+        /// Between the daemons and the router's DHCP server.
+        case dhcp(DHCPStep)
         /// A node's kube-proxy dies, or is there again.
         case kubeProxy(Int, isHealthy: Bool)
         /// The check of a node's host address fails, or passes again.
@@ -85,6 +87,8 @@ struct World {
     /// The router, where addresses are announced to one; and the connections with it.
     var router: Router?
     var routerStreams: [Int: RouterStream] = [:]
+    /// nil unless the pool's addresses are leased.
+    var dhcpServer: DHCPServer?
     /// Whether each node's kube-proxy is healthy; empty where there is none.
     var kubeProxies: [Bool] = []
     /// Whether the check of the host address passes on each node; empty where there is none.
@@ -130,12 +134,14 @@ struct World {
             router = Router(nodes: daemons.count)
             plan(.routing(.start), within: .seconds(3))
         }
+        if scenario.hasDHCP { dhcpServer = DHCPServer() }
         startKubeProxies()
         startHostChecks()
     }
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
     func pools(rangeCount: Int) -> Pools {
+        if scenario.hasDHCP { return Pools(pools: [Pool(name: "home", ranges: [], isLeased: true)]) }
         let ranges = (0..<rangeCount).compactMap { index in
             Prefix("192.168.1.\(128 + 16 * index)/28")?.range
         }
@@ -154,6 +160,7 @@ struct World {
         if scenario.hasCluster { checker.checkConvergence(of: daemons, server, isRouted: scenario.hasRouter, at: now) }
         checkHostAddress()
         checkRoutes()
+        checkLeases()
         if !scenario.hasShares { checker.checkBeliefs(of: client, about: daemons, at: now) }
     }
 
@@ -254,6 +261,7 @@ struct World {
         case .ask: ask()
         case .rival(let generation): ringRival(generation)
         case .routing(let routing): happen(routing)
+        case .dhcp(let step): take(step)
         case .kubeProxy(let index, let isHealthy): setKubeProxy(index, isHealthy: isHealthy)
         case .hostCheck(let index, let passes): setHostCheck(index, passes: passes)
         case .start(let index): start(index)

@@ -29,7 +29,9 @@ extension Allocator {
 
     /// Keeps the leases of the addresses that `service` has, also those that an earlier leader has got.
     mutating func keepLeases(_ holdings: Holdings, of service: Service, in turn: inout Turn) {
-        for address in holdings.current { keepLease(of: address, for: service) }
+        for address in holdings.current where !mutations.contains(.abandonsLeases) {
+            keepLease(of: address, for: service)
+        }
         for address in holdings.former where address.family == .ipv4 {
             if let pool = pools.pool(holding: address), pool.isLeased {
                 dhcpLeases.noteFormer(address, of: pool.name, at: turn.now)
