@@ -61,6 +61,14 @@ def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) ->
     assert not is_pools or "ok: 0 pools" not in done.stdout
 
 
+def test_the_sources_that_the_architecture_names_exist() -> None:
+    sources = REPOSITORY / "Sources"
+    modules = "|".join(module.name for module in sources.iterdir())
+    paths = re.findall(rf"(?<![\w/.])(?:{modules})/[A-Za-z][\w/+]*", (DOCS / "architecture.md").read_text())
+    assert len(paths) > 50
+    assert [path for path in paths if not (sources / path).is_dir() and not (sources / f"{path}.swift").exists()] == []
+
+
 def test_the_bgp_recipe_has_the_frr_configuration_that_the_interop_tests_run() -> None:
     assert example("FRR") in (DOCS / "recipes.md").read_text()
 
