@@ -49,7 +49,7 @@ package enum SettingsLayout {
     }
 
     /// Whether the text of `file` holds settings rather than pools. With only comments in it, its name tells.
-    package static func isSettings(_ bytes: [UInt8], file: String) -> Bool {
+    static func isSettings(_ bytes: [UInt8], file: String) -> Bool {
         var diagnostics = Diagnostics(file: file)
         guard let root = YAML.compose(bytes, &diagnostics) else { return false }
         if root.isNull { return file.split(separator: "/").last == "lbd.yaml" }

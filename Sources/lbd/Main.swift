@@ -1,3 +1,4 @@
+import Config
 internal import Glibc
 import Reporting
 
@@ -14,9 +15,9 @@ enum Main {
             case .version: Console.print("lbd \(version)")
             case .check(let configuration, let pools): return Check.run(configuration: configuration, pools: pools)
             case .status(let configuration, let isJSON, let isHistory):
-                return Status.run(configuration: configuration, isJSON: isJSON, isHistory: isHistory)
+                return withSettings(at: configuration) { Status.run($0, isJSON: isJSON, isHistory: isHistory) }
             case .doctor(let configuration, let isJSON):
-                return Doctor.run(configuration: configuration, isJSON: isJSON)
+                return withSettings(at: configuration) { Doctor.run($0, isJSON: isJSON) }
             case .enroll(
                 let configuration, let kubeconfig, let server, let removesWebhook, let keepsMetalLB, let usesDHCP,
                 let joins):
@@ -32,6 +33,13 @@ enum Main {
         } catch {
             Console.error("lbd: \(error.message); see lbd --help")
             return ExitStatus.wrongUsage
+        }
+    }
+
+    private static func withSettings(at path: String?, _ command: (Configuration) -> Int32) -> Int32 {
+        do { return command(try Configuration.load(path)) } catch {
+            Console.error(error.description)
+            return ExitStatus.badConfiguration
         }
     }
 }

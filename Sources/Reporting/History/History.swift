@@ -25,9 +25,6 @@ struct History {
     /// The lowest number of an entry that is not in its file yet; nil if all are.
     private var unsaved: Int?
 
-    /// An empty history.
-    init() {}
-
     /// The history in `files`; those that cannot be read are left out.
     init(files: [[UInt8]]) {
         let read = files.compactMap { try? JSONDecoder().decode(File.self, from: Data($0)) }

@@ -16,7 +16,7 @@ package struct NodeStatus: Codable, Hashable {
     /// The addresses that this node has placed on its own interfaces.
     package struct Placement: Codable, Hashable {
         /// As in lbd.yaml: `interface` or `dummy`.
-        package var mode: String
+        var mode: String
         /// The placed addresses, ascending.
         var addresses: [String]
 
@@ -26,13 +26,13 @@ package struct NodeStatus: Codable, Hashable {
     /// Counters of the gossip since the daemon started.
     package struct GossipTraffic: Codable, Hashable {
         /// Packets received that could be read.
-        package var received: UInt64
+        var received: UInt64
         /// Packets sent.
-        package var sent: UInt64
+        var sent: UInt64
         /// Packets received that were not encrypted, or were encrypted with another secret.
-        package var undecryptable: UInt64
+        var undecryptable: UInt64
         /// Packets received that were malformed.
-        package var malformed: UInt64
+        var malformed: UInt64
         /// The hosts outside this cluster whose gossip cannot be read; nil from an older daemon.
         package var strangers: [String]?
         /// The members that get beats by unicast, as this node's multicast does not reach them; nil from an older
@@ -57,15 +57,15 @@ package struct NodeStatus: Codable, Hashable {
         /// The state of the session, as RFC 4271 names it: routes are announced in `Established`.
         package var state: String
         /// How long the session has been in this state, in whole seconds.
-        package var seconds: Int
+        var seconds: Int
         /// How many routes have been announced to it.
         package var announced: Int
         /// How many routes should be announced to it.
         package var wanted: Int
         /// How many routes it has announced itself; they are counted and dropped.
-        package var received: UInt64
+        var received: UInt64
         /// Its capabilities; empty unless the session is established.
-        package var capabilities: [String]
+        var capabilities: [String]
         /// The state of BFD with it: `Up` if both sides hear each other; nil if BFD is not used.
         package var bfd: String?
         /// Why the last session or attempt ended; nil if none has.

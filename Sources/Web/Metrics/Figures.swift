@@ -10,7 +10,7 @@ package struct Figures {
     static let addressLimit = 1_000
 
     /// The state as people see it.
-    package var status: NodeStatus
+    var status: NodeStatus
     /// How full the pools are; empty unless this node leads.
     package var pools: [(name: String, status: PoolStatus)] = []
     /// Whether there are pools in force.
@@ -30,7 +30,7 @@ package struct Figures {
     /// Input that was dropped as not valid, by protocol.
     package var dropped: [String: UInt64] = [:]
     /// What the process takes.
-    package var usage = ProcessUsage()
+    var usage = ProcessUsage()
     /// The entry of `status.problems` that counts the Services that wait for a free address.
     package var shortage: String?
 

@@ -7,14 +7,7 @@ enum Status {
     private static let timeoutSeconds = 5
 
     /// Prints the present state or, if `isHistory`, what happened; as text or JSON. Returns the exit status.
-    static func run(configuration path: String?, isJSON: Bool, isHistory: Bool) -> Int32 {
-        let configuration: Configuration
-        do {
-            configuration = try Configuration.load(path)
-        } catch {
-            Console.error(error.description)
-            return ExitStatus.badConfiguration
-        }
+    static func run(_ configuration: Configuration, isJSON: Bool, isHistory: Bool) -> Int32 {
         do throws(StatusClient.Failure) {
             if isHistory {
                 let entries = try StatusClient.history(

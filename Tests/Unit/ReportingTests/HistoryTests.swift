@@ -13,14 +13,14 @@ import Wire
     }
 
     private static func filled(_ count: Int) -> History {
-        var history = History()
+        var history = History(files: [])
         for number in 0..<count { history.append(entry(number)) }
         return history
     }
 
     /// The files after all of `history` was saved step by step.
     private static func files(_ count: Int, step: Int) -> [Int: [UInt8]] {
-        var history = History()
+        var history = History(files: [])
         var files: [Int: [UInt8]] = [:]
         for number in 0..<count {
             history.append(entry(number))
@@ -88,7 +88,7 @@ import Wire
     }
 
     @Test func whatRepeatsIsCounted() throws {
-        var history = History()
+        var history = History(files: [])
         for second in [5, 6, 9] { history.append(HistoryEntry(.warning, "no answer", time: second)) }
         #expect(history.entries.count == 1)
         let entry = try #require(history.entries.first)
