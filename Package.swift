@@ -14,6 +14,9 @@ let optimized: [SwiftSetting] = [
         .when(configuration: .debug))
 ]
 
+/// For what only commands run, once: a smaller program matters more there than speed.
+let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
+
 /// A target in Tests/Unit.
 func unitTests(
     _ name: String, dependencies: [Target.Dependency], exclude: [String] = [], swiftSettings: [SwiftSetting] = []
@@ -82,13 +85,15 @@ let package = Package(
         .target(
             name: "ClusterSetup", dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
             // Links to files in kubernetes/, so that a bare program can apply them.
-            resources: [.embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml")]),
+            resources: [.embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml")],
+            swiftSettings: small),
         .target(
             name: "DoctorChecks",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Balancer",
                 "YAMLParser", "Config", "Reporting", "ClusterSetup",
-            ]),
+            ],
+            swiftSettings: small),
         .target(
             name: "Shell",
             dependencies: [

@@ -3,8 +3,9 @@ import Wire
 
 /// What the Balancer knows of the cluster, read-only: its outlet for features.
 ///
-/// Do not store a view. It shares the Balancer's tables, so the Balancer's next write would copy them.
-package struct ClusterView {
+/// Do not store a view. It shares the Balancer's tables, so the Balancer's next write would copy them. It is a
+/// class so that features need no code to copy an `Instance`, which takes 200 kB in each.
+package final class ClusterView {
     /// The parts that an event can change. One may be reported although it is the same as before.
     package enum Part { case phase, leadership, services, ingresses, nodes, liveNodes, networks }
 
