@@ -22,24 +22,11 @@ public struct Member: Hashable, Sendable {
     /// Where it listens, by UDP and by TCP.
     public var address: SocketAddress
     /// What it says about itself, at most 512 bytes.
-    public var metadata: [UInt8]
+    public var metadata: [UInt8] = []
     /// The versions that it speaks.
-    public var versions: Versions
+    public var versions = Versions.current
     /// Grows each time the member refutes or changes what it says.
-    public var incarnation: UInt32
+    public var incarnation: UInt32 = 0
     /// Its state as this node sees it.
-    public var status: Status
-
-    /// A member with these fields.
-    public init(
-        name: String, address: SocketAddress, metadata: [UInt8] = [], versions: Versions = .current,
-        incarnation: UInt32 = 0, status: Status = .alive
-    ) {
-        self.name = name
-        self.address = address
-        self.metadata = metadata
-        self.versions = versions
-        self.incarnation = incarnation
-        self.status = status
-    }
+    public var status = Status.alive
 }

@@ -26,21 +26,17 @@ public struct Call: Hashable, Sendable {
     /// `method`: INTERFACE.METHOD.
     public var method: String
     /// `parameters`.
-    public var parameters: [String: Parameter]
+    public var parameters: [String: Parameter] = [:]
     /// `oneway`: the client wants no reply, not even an error.
-    public var isOneway: Bool
+    public var isOneway = false
     /// `more`: the client would accept several replies; one is always enough.
-    public var wantsMore: Bool
+    public var wantsMore = false
     /// `upgrade`: the client wants to speak another protocol from here on.
-    public var wantsUpgrade: Bool
+    public var wantsUpgrade = false
 
     /// A call without parameters or flags.
     public init(_ method: String) {
         self.method = method
-        parameters = [:]
-        isOneway = false
-        wantsMore = false
-        wantsUpgrade = false
     }
 
     /// Reads a message, without the NUL at its end.

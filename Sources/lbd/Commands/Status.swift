@@ -10,8 +10,7 @@ enum Status {
     static func run(_ configuration: Configuration, isJSON: Bool, isHistory: Bool) -> Int32 {
         do throws(StatusClient.Failure) {
             if isHistory {
-                let entries = try StatusClient.history(
-                    folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
+                let entries = try StatusClient.history(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
                 Console.print(isJSON ? Console.json(entries) : HistoryText.text(of: entries))
                 return ExitStatus.done
             }

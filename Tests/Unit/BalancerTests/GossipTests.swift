@@ -1,9 +1,9 @@
 import KubeWatch
-import SWIM
 import Testing
 import Wire
 
 @testable import Balancer
+@testable import SWIM
 
 @Suite struct GossipTests {
     private func changed(

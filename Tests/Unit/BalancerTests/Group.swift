@@ -1,8 +1,8 @@
 import Heartbeat
-import SWIM
 import Wire
 
 @testable import Balancer
+@testable import SWIM
 
 /// What a group of daemons tells the one under test.
 enum Group {

@@ -1,8 +1,8 @@
-import SWIM
 import Testing
 import Wire
 
 @testable import Balancer
+@testable import SWIM
 
 /// Which figures the gossip goes by.
 @Suite struct PaceTests {

@@ -2,10 +2,10 @@ import Balancer
 import Heartbeat
 import KubeWatch
 import NetLink
-import SWIM
 import Testing
 import Wire
 
+@testable import SWIM
 @testable import Shell
 
 @Suite struct RendezvousTests {

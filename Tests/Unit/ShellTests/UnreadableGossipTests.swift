@@ -1,7 +1,7 @@
-import SWIM
 import Testing
 import Wire
 
+@testable import SWIM
 @testable import Shell
 
 /// Whose unreadable gossip is a mistake, and whose is none of ours.

@@ -1,9 +1,9 @@
 import KubeWatch
 import NetLink
-import SWIM
 import Wire
 
 @testable import Balancer
+@testable import SWIM
 
 /// What libFuzzer calls with each input, which is what a daemon tells another: a direct message, what it says about
 /// itself, or the registers that it adds to the state that members exchange. Their first bytes tell them apart.
