@@ -13,7 +13,7 @@ final class StateFolder {
     let installationID: String
     /// The Balancer's data from the last daemon; nil if there is none, or it cannot be read.
     let saved: Saved?
-    /// The features' data, by their keys in the same file. All values in that file have this form.
+    /// The features' data, by their keys in the same file.
     var tables: [String: [String: [String]]]
     /// The gossip's data from the last daemon.
     let gossip: KeptGossip
@@ -49,7 +49,8 @@ final class StateFolder {
             problem = "\(error); all state is lost on restart: check `state` in lbd.yaml"
         }
         let file = try? System.File.read("\(path)/saved.json", limit: 16 << 20)
-        tables = file.flatMap { try? JSONDecoder().decode([String: [String: [String]]].self, from: Data($0)) } ?? [:]
+        let values = file.flatMap { try? JSONDecoder().decode([String: Value].self, from: Data($0)) }
+        tables = values?.compactMapValues(\.table) ?? [:]
         let remembered = tables.removeValue(forKey: "remembered") ?? [:]
         saved = tables.removeValue(forKey: "announced").map { Self.saved(announced: $0, remembered: remembered) }
         let bytes = try? System.File.read("\(path)/gossip.json", limit: 1 << 20)
@@ -64,6 +65,12 @@ final class StateFolder {
         let remembered = saved.remembered.map { ($0.key.description, $0.value.map(\.description)) }
         let own = ["announced": saved.announced, "remembered": Dictionary(uniqueKeysWithValues: remembered)]
         return (try? encoder.encode(tables.merging(own) { $1 })).map { Array($0) } ?? []
+    }
+
+    /// A value in that file. One that is no table, perhaps from a later release, is ignored.
+    private struct Value: Decodable {
+        var table: [String: [String]]?
+        init(from decoder: any Decoder) { table = try? [String: [String]](from: decoder) }
     }
 
     /// `remembered` has the `namespace/name` of Services, by address.

@@ -35,6 +35,11 @@ import Wire
         #expect(second.saved == Saved(announced: ["uid": ["192.168.1.240"]]))
     }
 
+    @Test func anUnknownKeyIsIgnored() throws {
+        let state = try folder(Array(#"{"announced": {"uid": ["192.168.1.240"]}, "version": 4, "names": null}"#.utf8))
+        #expect(state.saved == Saved(announced: ["uid": ["192.168.1.240"]]) && state.tables.isEmpty)
+    }
+
     @Test func theFileOfADaemonThatRememberedNothingIsRead() throws {
         #expect(
             try saved(Array(#"{"announced": {"uid": ["192.168.1.240"]}}"#.utf8))
@@ -51,6 +56,7 @@ import Wire
         let address = try #require(IPAddress("192.168.1.240"))
         let keys = ["a", "b"].map { ObjectKey(namespace: "default", name: $0) }
         #expect(try saved(Array(text.utf8)) == Saved(remembered: [address: keys]))
-        #expect(try saved(Array(#"{"announced": {}, "remembered": 5}"#.utf8)) == nil)
+        #expect(try saved(Array(#"{"announced": {}, "remembered": 5}"#.utf8)) == Saved())
+        #expect(try saved(Array(#"{"announced": 5}"#.utf8)) == nil)
     }
 }
