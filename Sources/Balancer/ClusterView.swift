@@ -9,7 +9,7 @@ package final class ClusterView {
     /// The parts that an event can change. One may be reported although it is the same as before.
     package enum Part { case phase, leadership, services, ingresses, nodes, liveNodes, networks }
 
-    /// Where the daemon is in its life cycle.
+    /// A stage of the daemon's life cycle.
     package enum Phase {
         /// The lists from the API server have not been complete yet, or there is no cluster.
         case starting
@@ -23,19 +23,24 @@ package final class ClusterView {
 
     private let instance: Instance
 
+    /// The view of `instance` as it is now.
     package init(_ instance: Instance) { self.instance = instance }
 
+    /// This node's name.
     package var nodeName: String { instance.settings.nodeName }
+    /// Where the daemon is in its life cycle.
     package var phase: Phase { instance.knowledge.phase }
     /// Whether this node assigns the addresses.
     package var isLeader: Bool { instance.allocator.isLeader }
-    /// The Services that lbd serves, in no order. This goes through all of them; `serviceCount` does not.
+    /// The Services that lbd serves, in no order. This goes through all of them.
     package var services: [Service] { instance.cluster.services.values.filter(instance.settings.serves) }
+    /// How many they are, at no cost.
     package var serviceCount: Int { instance.allocator.serviceCount }
     /// The Ingresses, in no order; nil until a feature has asked for them and that request has succeeded or failed.
     package var ingresses: [Ingress]? {
         instance.cluster.wasTried(.ingress) ? Array(instance.cluster.ingresses.values) : nil
     }
+    /// Whether RBAC has refused that request.
     package var areIngressesForbidden: Bool { instance.cluster.forbiddenKinds.contains(.ingress) }
     /// The internal addresses of each Node object, by its name.
     package var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }

@@ -17,8 +17,11 @@ package protocol Feature: AnyObject {
 
 /// What the daemon offers to its features.
 package protocol FeatureHost: AnyObject {
+    /// The loop for the feature's timers and sockets.
     var loop: Loop { get }
+    /// The journal.
     var report: Reporter { get }
+    /// The cluster as the Balancer sees it now.
     var view: ClusterView { get }
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.

@@ -10,9 +10,9 @@ import System
 import Web
 import Wire
 
-/// The Shell: owns every socket, timer and file of the daemon, passes their events to the Balancer, and carries out its
-/// directives. The Balancer decides about addresses; the Shell decides only about its own I/O, such as when to join the
-/// gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
+/// The Shell: owns the Balancer's sockets, timers and files, passes their events to it, carries out its directives, and
+/// then calls the features. The Balancer decides about addresses; the Shell decides only about its own I/O, such as
+/// when to join the gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
 package final class Daemon: FeatureHost {
     package let loop: Loop
     package let report: Reporter

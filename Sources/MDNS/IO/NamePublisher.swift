@@ -13,6 +13,7 @@ package final class NamePublisher: Feature {
     private var timer: Timer?
     private var avahi: Avahi?
 
+    /// Looks for Avahi, and publishes the saved names once it is found.
     package init(host: any FeatureHost) throws(Errno) {
         self.host = host
         names = Names(saved: host.savedTable(Self.stateKey))
