@@ -122,11 +122,11 @@ def test_an_address_that_was_in_use_is_probed_when_the_router_gives_it_again(clu
     device = cluster.lan.client.namespace
     device.run("ip", "address", "add", f"{address}/32", "dev", "eth0")
     try:
-        cluster.service(namespace, "web")
+        cluster.service(namespace, "printer")
         eventually("lbd declines it", lambda: "DHCPDECLINE" in (router.folder / "dhcp.log").read_text())
     finally:
         device.run("ip", "address", "del", f"{address}/32", "dev", "eth0")
-    assert cluster.address(namespace, "web", 3 * LEASE_SECONDS) == address
+    assert cluster.address(namespace, "printer", 3 * LEASE_SECONDS) == address
 
 
 def test_the_server_is_on_the_node_that_asks(cluster: Cluster, tmp_path: Path) -> None:
