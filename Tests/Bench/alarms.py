@@ -4,12 +4,16 @@ Nothing fails meanwhile, so every change of an owner is a false one. lbd and kee
 a LAN of their own each, and share the machine and its troubles. The state folders are on a file system for each node; all of
 them are frozen for two seconds now and then, as worn SD cards do it, while a Service comes or goes, so that there is something
 to write. Logs are elsewhere: the journal does not keep a daemon waiting.
+
+lbd's nodes also have kube-proxy and a pod each, and a client keeps connections to the pods open: a false bypass that
+lasts would reset them.
 """
 
 from __future__ import annotations
 
 import contextlib
 import fcntl
+import http.client
 import itertools
 import os
 import re
@@ -18,6 +22,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -25,6 +30,7 @@ from lab.lan import NODES, Host
 from lab.process import Process
 from lab.scope import Scope, in_background
 from lab.sniffer import decode, open_socket, request
+from lab.waiting import HANG_SECONDS, eventually
 
 from .bed import Bed
 from .failover.keepalived import Keepalived
@@ -32,6 +38,7 @@ from .journal import Journal, with_id
 from .progress import say
 
 SERVICES = 10
+CONNECTIONS = 30
 LOSS_PERCENT = 5
 STALL_SECONDS = 2.0
 _STALL_INTERVAL_SECONDS = 15.0
@@ -61,6 +68,44 @@ class Alarms:
     """How often one did not answer the gossip in time, which by itself has no consequence."""
     starved: int
     """How often a daemon found that it had been held up itself."""
+    bypasses: list[str] | None = None
+    """What the daemons logged where they began to bypass a node; nil for keepalived."""
+    broken: list[str] | None = None
+    """A sentence for each connection that broke; nil for keepalived."""
+
+
+class Connections(Scope):
+    """Keeps connections to Services open, from `with` to the end of it, and sends a request on each every second."""
+
+    def __init__(self, host: Host, addresses: list[str]) -> None:
+        self._host = host
+        self._addresses = addresses
+        self._ended = threading.Event()
+        self.broken: list[str] = []
+        """A sentence for each one that broke."""
+
+    def _begin(self) -> None:
+        threads = self._open.enter_context(ThreadPoolExecutor(CONNECTIONS))
+        self._open.callback(self._ended.set)
+        for address in itertools.islice(itertools.cycle(self._addresses), CONNECTIONS):
+            threads.submit(self._keep, eventually(f"a connection to {address}", lambda: self._connect(address)))
+
+    def _connect(self, address: str) -> http.client.HTTPConnection | None:
+        connection = http.client.HTTPConnection(address, timeout=1)
+        with self._host.namespace.entered(), contextlib.suppress(OSError):
+            connection.connect()
+            connection.sock.settimeout(HANG_SECONDS)
+            return connection
+        return None
+
+    def _keep(self, connection: http.client.HTTPConnection) -> None:
+        with contextlib.closing(connection):
+            try:
+                while not self._ended.wait(1):
+                    connection.request("GET", "/")
+                    connection.getresponse().read()
+            except (OSError, http.client.HTTPException) as error:
+                self.broken.append(f"the connection to {connection.host} broke: {error!r}")
 
 
 class Owners(Scope):
@@ -162,12 +207,15 @@ def soak(minutes: float) -> tuple[list[Alarms], int]:
     """Both for so many minutes; also how often the disks stalled."""
     with (
         Bed() as bed, Disks(bed.folder) as disks, Keepalived(0.1, disks.mounts) as keepalived,
-        contextlib.ExitStack() as journals,
+        contextlib.ExitStack() as journals, bed.control.data_path(bed.lan, bed.folder),
     ):
+        bed.start_pods()
         for node in bed.nodes:
             journals.enter_context(Journal(node.process))
         ours, theirs = _watchers(bed, keepalived, disks)
-        with ours, theirs:
+        eventually("the bypass is active", bed.whole_statuses)
+        addresses = [address for address in bed.services.addresses.values() if address is not None]
+        with ours, theirs, Connections(bed.lan.client, addresses) as connections:
             assert all(with_id(node.process.lines(), _STARTED) for node in bed.nodes), "no messages with IDs arrive"
             for owners in (ours, theirs):
                 owners.wait_for_all()
@@ -187,6 +235,7 @@ def soak(minutes: float) -> tuple[list[Alarms], int]:
         Alarms(
             "lbd", ours.changes, with_id(our_lines, _NODE_SILENT, _MEMBER_DEAD, _PEER_DEAD),
             len(with_id(our_lines, _MEMBER_SUSPECTED)), len(with_id(our_lines, _STARVED)),
+            _matching(our_lines, "^bypassing node"), connections.broken,
         ),
         Alarms(
             keepalived.name, theirs.changes, _matching(their_lines, "Entering MASTER STATE"), 0,

@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import itertools
 import shutil
+import sys
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 from lab.kube import KubeControlPlane
 from lab.lan import NODES, Lan, make_control_namespace
 from lab.node import LbdNode
 from lab.objects import CONFIG, LEASES, namespace, pools
+from lab.process import Process
 from lab.scope import Scope
+from lab.standin.health import healthy_proxies
 
 from . import objects
 from .client import Client
@@ -73,6 +77,21 @@ class Bed(Scope):
         """Replaces the configuration, also while the daemons run."""
         self.client.call("PUT", CONFIG, pools(text))
 
+    def imitate_kube_proxy(self) -> None:
+        """Answers kube-proxy's /healthz on every node from now on, so that the bypass is active."""
+        self._open.enter_context(healthy_proxies(self.lan))
+
+    def start_pods(self) -> dict[str, Process]:
+        """Starts the first pod of each node, which is the endpoint that all Services list. Returns them by node."""
+        argv = [sys.executable, "-I", str(Path(__file__).with_name("pod.py"))]
+        pods = {}
+        for name in self.lan.nodes:
+            pod = Process(f"pod on {name}", self.lan.add_pod(name, "web").namespace, argv, self.folder / "pods.log")
+            self._open.callback(pod.kill)
+            pod.start()
+            pods[name] = pod
+        return pods
+
     @staticmethod
     def pool_network_address(number: int) -> str:
         """The address of a host of the LAN in the pool's subnet."""
@@ -113,6 +132,17 @@ class Bed(Scope):
         """An error if a daemon has ended by itself: its figures would be worth nothing."""
         for node in self.nodes:
             assert node.is_running, f"{node.name}'s daemon has ended with status {node.process.status()}\n{node.tail()}"
+
+    def whole_statuses(self) -> list[dict[str, Any]]:
+        """The daemons' statuses. An error unless each sees all nodes and kube-proxies healthy, and bypasses none."""
+        statuses = [node.status() for node in self.nodes]
+        for node, status in zip(self.nodes, statuses):
+            fit = [each for each in status["members"] if each["alive"] and each.get("kubeProxy") == "healthy"]
+            alive = [each for each in status["gossip"] if each["status"] == "alive"]
+            assert len(fit) == len(alive) + 1 == len(self.nodes), f"{node.name}: {status['members']} {status['gossip']}"
+            assert "bypasses" not in status, f"{node.name}: {status['bypasses'][0]}"
+            assert node.settings.get("bypass") is False or "bypassProblem" not in status, status["bypassProblem"]
+        return statuses
 
     def tail(self) -> str:
         """The end of every daemon's log, for a person."""

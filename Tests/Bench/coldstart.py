@@ -51,7 +51,7 @@ def cold_start(bed: Bed, services: int) -> tuple[Row, dict[str, list[float]]]:
 def takeover(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
     """From the death of the daemon that has most of the addresses to the first answer of another one for the last of them.
     The daemons run at the start and at the end."""
-    node, lost = _largest_owner(bed)
+    node, lost = largest_owner(bed)
     floor = _answered(bed, lost, time.monotonic())
     start = time.monotonic()
     node.kill()
@@ -65,7 +65,7 @@ def takeover(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
 
 def stall(bed: Bed) -> Row:
     """The same from the end of a stall of that daemon, after which it has to ask what is still its own."""
-    node, own = _largest_owner(bed)
+    node, own = largest_owner(bed)
     floor = _answered(bed, own, time.monotonic())
     node.freeze()
     time.sleep(_STALL_SECONDS)
@@ -74,7 +74,7 @@ def stall(bed: Bed) -> Row:
     return Row(f"daemon stalled → its {len(own)} addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
 
 
-def _largest_owner(bed: Bed) -> tuple[LbdNode, list[str]]:
+def largest_owner(bed: Bed) -> tuple[LbdNode, list[str]]:
     """The node that answers for most addresses, and those."""
     addresses = [address for address in bed.services.addresses.values() if address is not None]
     owners = {address: mac for address, (mac, _) in arp.sweep(bed, bed.lan.client, addresses, _TIMEOUT_SECONDS).items()}

@@ -69,6 +69,7 @@ def _cost(size: int) -> Cost:
     say(f"cost with {size} nodes")
     with Bed(NODES[:size]) as bed:
         floor = _traffic(bed, _FLOOR_SECONDS)
+        bed.imitate_kube_proxy()
         bed.start_daemons()
         bed.services.ensure(SERVICES)
         time.sleep(SETTLE_SECONDS)

@@ -18,13 +18,14 @@ import time
 from pathlib import Path
 from typing import Any
 
-from Bench import allocation, arp, avahi, bgp, coldstart, cost, shares, startup, usage
+from Bench import allocation, arp, avahi, bgp, bypass, coldstart, cost, shares, startup, usage
 from Bench.bed import Bed
 from Bench.failover import report, run
 from Bench.failover.trials import Sample
 from Bench.progress import say
 from Bench.table import Row, table
 from lab.node import lbd_binary
+from lab.waiting import eventually
 
 FEW, MANY, BURST = 10, 500, 5000
 MOST = 10_000
@@ -68,6 +69,7 @@ def measure(services: int, trials: int, package: Path) -> Results:
         results.samples["startup"] = samples
 
         say("starting the daemons")
+        bed.imitate_kube_proxy()
         bed.start_daemons()
 
         row, samples = allocation.one_a_second(bed)
@@ -77,6 +79,7 @@ def measure(services: int, trials: int, package: Path) -> Results:
         arp_rows, samples = arp.answer(bed, names[0])
         results.add("arp_answer", arp_rows, samples)
 
+        eventually("the bypass is active", bed.whole_statuses)
         few = usage.idle(bed, FEW)
         aims = {"anonymous_mb": "5 MB", "resident_mb": "20 MB", "core_percent": "0.2 %"}
         results.add_usage("few", few, usage.rows(few, FEW, aims))
@@ -111,6 +114,7 @@ def measure(services: int, trials: int, package: Path) -> Results:
         row, samples = coldstart.takeover(bed)
         results.add("takeover", [row], samples)
         results.rows.append(coldstart.stall(bed))
+        results.rows += bypass.rows(bed, services)
     found = cost.costs()
     results.add("cost", cost.rows(found), [one.record() for one in found])
     results.rows += shares.rows()
@@ -120,10 +124,22 @@ def measure(services: int, trials: int, package: Path) -> Results:
     return results
 
 
+def measure_bypass(services: int) -> Results:
+    """Only the rows of the bypass."""
+    results = Results()
+    with Bed() as bed:
+        bed.imitate_kube_proxy()
+        bed.start_daemons()
+        say(f"creating {services} Services")
+        results.rows += bypass.rows(bed, services)
+    return results
+
+
 def main() -> int:
     """The command."""
     parser = argparse.ArgumentParser(description="Measure lbd beside its floors.")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write the figures and all samples here too")
+    parser.add_argument("--bypass", action="store_true", help="only the bypass, with BENCH_SERVICES Services")
     options = parser.parse_args()
     services = int(os.environ.get("BENCH_SERVICES", "10000"))
     if not FEW <= services <= MOST:
@@ -136,16 +152,18 @@ def main() -> int:
     if trials < 1:
         parser.error(f"TRIALS is {trials}; there must be one at least")
     package = Path(os.environ.get("LBD_PACKAGE", ""))
-    if not package.is_file():
+    if not (options.bypass or package.is_file()):
         parser.error("LBD_PACKAGE is to name the Debian package: make bench builds it")
     try:
-        results = measure(services, trials, package)
+        results = measure_bypass(services) if options.bypass else measure(services, trials, package)
     except KeyboardInterrupt:
         say("interrupted")
         return 130
     if options.json is not None:
         options.json.write_text(json.dumps(results.record(), indent=1) + "\n")
-    print(table(results.rows), report.tables(results.failover), sep="\n\n")
+    print(table(results.rows))
+    if results.failover:
+        print(f"\n{report.tables(results.failover)}")
     return 0
 
 

@@ -1,4 +1,5 @@
-"""Measures what a fault costs clients of several kinds and a newcomer, with lbd and with keepalived, and prints two tables.
+"""Counts the requests that are lost when a node fails with its pods. Then measures how long clients of several kinds
+and a newcomer lose an address, with lbd and with keepalived. Prints three tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of
 each fault, 100 unless told otherwise. With --docs, writes failover.svg, and docs/failover.md with new tables.
@@ -8,13 +9,14 @@ Exit status 0: all could be measured; no figure is judged.
 from __future__ import annotations
 
 import argparse
+import dataclasses
 import json
 import os
 import shutil
 import sys
 from pathlib import Path
 
-from Bench.failover import run
+from Bench.failover import requests, run
 from Bench.failover.histogram import histogram
 from Bench.failover.report import page, tables
 from Bench.progress import say
@@ -28,6 +30,7 @@ def main() -> int:
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all samples here too")
     parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write failover.md and failover.svg here")
     only = parser.add_mutually_exclusive_group()
+    only.add_argument("--requests", action="store_true", help="the table of lost requests alone")
     only.add_argument("--lbd", action="store_true", help="lbd on three nodes alone")
     only.add_argument("--seven", action="store_true", help="lbd on seven nodes alone")
     only.add_argument("--keepalived", type=float, metavar="SECONDS", help="keepalived alone, with this time between adverts")
@@ -38,26 +41,33 @@ def main() -> int:
         parser.error("network namespaces need root")
     if options.keepalived is None and not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    if not (options.lbd or options.seven) and shutil.which("keepalived") is None:
+    if not (options.requests or options.lbd or options.seven) and shutil.which("keepalived") is None:
         parser.error("keepalived is missing: install Debian's package")
+    samples, counted = [], []
     try:
-        if options.lbd:
+        if options.requests:
+            counted = requests.measure(options.trials)
+        elif options.lbd:
             samples = run.lbd(options.trials)
         elif options.seven:
             samples = run.lbd_on_seven(options.trials)
         elif options.keepalived is not None:
             samples = run.keepalived(options.keepalived, options.trials)
         else:
+            counted = requests.measure(options.trials)
             samples = run.all_contenders(options.trials)
     except KeyboardInterrupt:
         say("interrupted")
         return 130
     if options.json is not None:
-        options.json.write_text(json.dumps({"samples": [sample.record() for sample in samples]}, indent=1) + "\n")
+        records = {"samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)]}
+        options.json.write_text(json.dumps(records, indent=1) + "\n")
     if options.docs is not None:
-        (options.docs / "failover.md").write_text(page((REPOSITORY / "docs/failover.md").read_text(), samples))
-        (options.docs / "failover.svg").write_text(histogram(samples))
-    print(tables(samples))
+        text = (REPOSITORY / "docs/failover.md").read_text()
+        (options.docs / "failover.md").write_text(page(text, samples, counted))
+        if samples:
+            (options.docs / "failover.svg").write_text(histogram(samples))
+    print("\n\n".join(show(found) for show, found in ((requests.table, counted), (tables, samples)) if found))
     return 0
 
 

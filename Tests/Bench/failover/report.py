@@ -8,7 +8,11 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 
+from lab import traefik
+from lab.kube import programs
+
 from ..table import Row, aligned, percentile
+from . import requests
 from .faults import ENDINGS, KILLED, NAMES, POWER_CUT, STOPPED, UPGRADED
 from .recording import Figures
 from .trials import Sample
@@ -113,19 +117,22 @@ def rows(samples: list[Sample]) -> list[Row]:
 def machine() -> str:
     """What the figures were measured on, for a person."""
     version = subprocess.run(["keepalived", "--version"], text=True, capture_output=True).stderr.split()
-    return (
-        f"{platform.machine()}, {os.cpu_count()} cores, Linux {platform.release().split('-')[0]}, "
-        f"keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
-    )
+    return f"{_hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
 
 
-def page(text: str, samples: list[Sample]) -> str:
-    """The text of docs/failover.md with new figures between its markers."""
-    parts = {
-        "machine": f"Measured on {time.strftime('%-d %B %Y')}: {machine()}.",
-        "clients": kinds(samples),
-        "faults": table(samples),
-    }
+def _hardware() -> str:
+    return f"{platform.machine()}, {os.cpu_count()} cores, Linux {platform.release().split('-')[0]}"
+
+
+def page(text: str, samples: list[Sample], counted: list[requests.Sample]) -> str:
+    """The text of docs/failover.md with new figures between its markers. Tables without samples stay as they are."""
+    measured = f"Measured on {time.strftime('%-d %B %Y')}"
+    parts = {}
+    if counted:
+        versions = ", ".join(folder.name.replace("-", " ").title() for folder in (programs(), traefik.program().parent))
+        parts["requests"] = f"{requests.table(counted)}\n\n{measured}: {_hardware()}, {versions}."
+    if samples:
+        parts |= {"machine": f"{measured}: {machine()}.", "clients": kinds(samples), "faults": table(samples)}
     for name, part in parts.items():
         begin, end = f"<!-- begin generated: {name} -->", f"<!-- end generated: {name} -->"
         text = f"{text[:text.index(begin)]}{begin}\n\n{part}\n\n{text[text.index(end):]}"

@@ -1,0 +1,245 @@
+"""What clients lose when a node fails with its pods: directly and through Traefik, with and without the bypass.
+
+kube-proxy and Traefik are real. Kubernetes would drop the dead pod after about 50 s, long after a trial has ended, so
+no controller for that runs.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import signal
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+
+from lab import traefik
+from lab.node import LbdNode
+from lab.objects import endpoint, endpoints
+from lab.scope import Scope
+from lab.waiting import eventually
+
+from .. import objects
+from ..bed import Bed
+from ..progress import say
+from ..table import aligned, percentile
+
+_INTERVAL_SECONDS = 0.02
+_LATE_SECONDS = 0.5
+_LOST_SECONDS = 5
+_BEFORE_SECONDS = 0.5
+_TRIAL_SECONDS = 4
+_STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
+_SHUTDOWN_SECONDS = 0.5
+"""At a reboot, between the end of the pods and the end of the link."""
+_TRIALS_WITHOUT_BYPASS = 2
+_PORTS = {"direct": 80, "Traefik": traefik.PORT}
+
+
+@dataclass(frozen=True)
+class Fault:
+    """What happens to which node."""
+
+    name: str
+    is_owner: bool
+    has_server: bool = False
+    """Whether the API server goes with the node."""
+    is_planned: bool = False
+
+
+FAULTS = (
+    Fault("power cut: a worker", is_owner=False),
+    Fault("power cut: the owner", is_owner=True),
+    Fault("power cut: the control plane", is_owner=True, has_server=True),
+    Fault("reboot: a worker", is_owner=False, is_planned=True),
+    Fault("reboot: the owner", is_owner=True, is_planned=True),
+)
+
+
+@dataclass(frozen=True)
+class Sample:
+    """One trial on one path. The lists say when each such request began, in seconds after the fault."""
+
+    fault: str
+    path: str
+    has_bypass: bool
+    sent: int
+    lost: list[float]
+    late: list[float]
+
+    @property
+    def last(self) -> float:
+        """When the last lost or late request began; 0 if none began after the fault."""
+        return max([0.0, *self.lost, *self.late])
+
+
+def _request(address: str, port: int, timeout: float = _LOST_SECONDS) -> tuple[float, float | None]:
+    """Gets the page on a new connection. Returns when that began, and how long it took unless it failed."""
+    begin = time.monotonic()
+    with contextlib.closing(http.client.HTTPConnection(address, port, timeout)) as connection:
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            connection.request("GET", "/")
+            if connection.getresponse().read() == b"hello\n" and (seconds := time.monotonic() - begin) < timeout:
+                return begin, seconds
+    return begin, None
+
+
+class Site(Scope):
+    """Three nodes with a pod each, and Traefik on one that never fails. Both Services share one address, so that one
+    trial measures both paths, and two nodes own nothing."""
+
+    def _begin(self) -> None:
+        self._bed = bed = self._open.enter_context(Bed())
+        self._open.enter_context(bed.control.data_path(bed.lan, bed.folder))
+        self._pods = bed.start_pods()
+        bed.start_daemons()
+        shared = {"metallb.universe.tf/allow-shared-ip": "site"}
+        bed.services.create(["web"], is_floor=False, annotations=shared)
+        bed.services.create_endpoints(["web"])
+        bed.services.wait_served(["web"])
+        self._address = str(bed.services.addresses["web"])
+        ports = [{"protocol": "TCP", "port": traefik.PORT}]
+        bed.services.create(["traefik"], is_floor=False, annotations=shared, ports=ports, loadBalancerIP=self._address)
+        bed.services.wait_served(["traefik"])
+        owner = eventually("an owner", self._owner)
+        self._survivor = next(node for node in bed.nodes if node is not owner)
+        self._start_traefik()
+
+    def _start_traefik(self) -> None:
+        bed = self._bed
+        pod = bed.lan.add_pod(self._survivor.name, "traefik")
+        listed = {"endpoints": [endpoint(pod.address, pod.node)], "ports": [{"name": "", "port": traefik.PORT}]}
+        bed.client.call("POST", objects.slices_path("v1"), endpoints("traefik", [], objects.NAMESPACE) | listed)
+        bed.control.apply(traefik.ingress("web", objects.NAMESPACE))
+        process = traefik.process(bed.control, bed.lan, pod, bed.folder)
+        self._open.callback(process.kill)
+        process.start()
+
+    def switch_bypass_off(self) -> None:
+        """Restarts the daemons with `bypass: false`."""
+        self._settle()
+        for node in self._bed.nodes:
+            node.write_settings(bypass=False)
+            node.restart()
+
+    def trial(self, fault: Fault) -> list[Sample]:
+        """Inflicts the fault under both clients, and repairs it."""
+        bed = self._bed
+        owner = self._settle()
+        node = owner if fault.is_owner else next(each for each in bed.nodes if each not in (owner, self._survivor))
+        marks = [each.process.mark() for each in bed.nodes]
+        start, results = self._under_requests(lambda: self._inflict(fault, node))
+        samples = [
+            Sample(
+                fault.name, path, node.settings.get("bypass", True), len(found),
+                lost=[begin - start for begin, seconds in found if seconds is None],
+                late=[begin - start for begin, seconds in found if seconds and seconds > _LATE_SECONDS],
+            )
+            for path, found in results.items()
+        ]
+        say(f"  {fault.name}: " + "; ".join(
+            f"{one.path} {len(one.lost)} lost, {len(one.late)} late, last {one.last:.2f} s" for one in samples
+        ))
+        if any(one.has_bypass and one.last > _STILL_FAILING_SECONDS for one in samples):
+            for each, mark in zip(bed.nodes, marks):
+                say("\n".join([f"log of {each.name}:", *each.process.lines(mark)]))
+        if fault.has_server:
+            bed.lan.control.run("nft", "delete table ip unplugged")
+        bed.lan.rejoin(node.name)
+        self._pods[node.name].start()
+        node.start()
+        return samples
+
+    def _inflict(self, fault: Fault, node: LbdNode) -> float:
+        """Returns the instant of the fault."""
+        lan = self._bed.lan
+        if fault.has_server:
+            rules = "table ip unplugged { chain input { type filter hook input priority 0; iifname mgmt0 drop; }; }"
+            lan.control.run("nft", rules)
+        start = time.monotonic()
+        if fault.is_planned:
+            node.process.signal(signal.SIGUSR2)
+            node.process.wait()
+            self._pods[node.name].kill()
+            time.sleep(_SHUTDOWN_SECONDS)
+        lan.isolate(node.name)
+        node.kill()
+        self._pods[node.name].kill()
+        return start
+
+    def _under_requests(
+        self, inflict: Callable[[], float]
+    ) -> tuple[float, dict[str, list[tuple[float, float | None]]]]:
+        """The instant of the fault, and the requests by path. They begin on time however many others hang."""
+        count = round((_BEFORE_SECONDS + _TRIAL_SECONDS) / _INTERVAL_SECONDS)
+        # The pool's threads inherit the client's namespace.
+        with self._bed.lan.client.namespace.entered(), ThreadPoolExecutor(len(_PORTS) * count + 1) as pool:
+            sent = []
+            begin = time.monotonic()
+            for number in range(count):
+                time.sleep(max(0.0, begin + number * _INTERVAL_SECONDS - time.monotonic()))
+                if number == round(_BEFORE_SECONDS / _INTERVAL_SECONDS):
+                    fault = pool.submit(inflict)
+                sent.append({path: pool.submit(_request, self._address, port) for path, port in _PORTS.items()})
+        return fault.result(), {path: [each[path].result() for each in sent] for path in _PORTS}
+
+    def _settle(self) -> LbdNode:
+        """Waits until no trace of the last trial is left, and returns the owner, which is not Traefik's node."""
+        if eventually("all nodes are back", self._owner) is self._survivor:
+            self._survivor.exclude()
+            eventually("another owner", lambda: self._owner() not in (None, self._survivor))
+            self._survivor.exclude(False)
+        with self._bed.lan.client.namespace.entered():
+            ports = [*_PORTS.values()] * 20
+            eventually("all requests succeed", lambda: all(_request(self._address, port, 0.3)[1] for port in ports))
+        owner: LbdNode = eventually("an owner", self._owner)
+        return owner
+
+    def _owner(self) -> LbdNode | None:
+        """The address's owner, if the cluster is whole and all daemons name the same."""
+        owners = {
+            address.get("owner")
+            for status in self._bed.whole_statuses()
+            for service in status["services"]
+            for address in service["addresses"]
+        }
+        return next((node for node in self._bed.nodes if owners == {node.name}), None)
+
+
+def measure(trials: int) -> list[Sample]:
+    """So many trials of each fault with the bypass, and a few without."""
+    traefik.program()
+    samples = []
+    with Site() as site:
+        for has_bypass, rounds in ((True, trials), (False, min(trials, _TRIALS_WITHOUT_BYPASS))):
+            if not has_bypass:
+                site.switch_bypass_off()
+            for number in range(1, rounds + 1):
+                say(f"requests {'with' if has_bypass else 'without'} the bypass, round {number} of {rounds}")
+                for fault in FAULTS:
+                    samples += site.trial(fault)
+    return samples
+
+
+def table(samples: list[Sample]) -> str:
+    """A line for each fault, setting and path, in Markdown. Counts are means per trial."""
+
+    def last(chosen: list[Sample], share: float) -> str:
+        if percentile([len(one.lost + one.late) for one in chosen], share) == 0:
+            return "none"
+        seconds = percentile([one.last for one in chosen], share)
+        return "still failing" if seconds > _STILL_FAILING_SECONDS else f"{seconds:.2f} s"
+
+    lines = [["what happens", "bypass", "path", "trials", "lost", "late", "last began: median", "worst"]]
+    for fault in FAULTS:
+        name = fault.name
+        for has_bypass, setting in ((True, "on"), (False, "off")):
+            for path in _PORTS:
+                key = (fault.name, has_bypass, path)
+                chosen = [one for one in samples if (one.fault, one.has_bypass, one.path) == key]
+                counts = sum(len(one.lost) for one in chosen), sum(len(one.late) for one in chosen)
+                means = [f"{count / len(chosen):.1f}" for count in counts]
+                lines.append([name, setting, path, str(len(chosen)), *means, last(chosen, 0.5), last(chosen, 1)])
+                name = ""
+    return aligned(lines, left=3)
