@@ -15,7 +15,7 @@ def test_a_restart_moves_nothing_and_loses_nothing(served: Served) -> None:
     """`systemctl restart` on the owner and then on the leader: every request is answered, by the same node."""
     shelf = served.shelf
     events = shelf.events(served.namespace)
-    with served.probed() as probe:
+    with shelf.without_bypass(), served.probed() as probe:
         for node in {served.owner, shelf.nodes[shelf.leader() or ""]}:
             before = node.pid
             node.systemctl("restart", "lbd")
@@ -30,7 +30,7 @@ def test_an_upgrade_moves_nothing_and_loses_nothing(served: Served, package: Pat
     shelf = served.shelf
     version = shelf.repository.publish_next(package, tmp_path)
     events = shelf.events(served.namespace)
-    with served.probed() as probe:
+    with shelf.without_bypass(), served.probed() as probe:
         for node in shelf.nodes.values():
             before, restarts = node.pid, node.restarts
             node.apt("update")
@@ -53,9 +53,9 @@ def test_the_confined_daemon_may_publish_names(served: Served, tmp_path: Path) -
 
 
 def test_a_stop_hands_over_and_a_start_takes_nothing_back(served: Served) -> None:
-    """`systemctl stop` on the owner: another node answers before this one falls silent."""
+    """`systemctl stop` on the owner: another node answers before this one falls silent. Its pod stays in use."""
     shelf, owner = served.shelf, served.owner
-    with shelf.sniffer.move():
+    with shelf.without_bypass(), shelf.sniffer.move():
         with served.probed(stays=False) as probe:
             owner.systemctl("stop", "lbd")
         probe.assert_nothing_lost()
@@ -92,7 +92,7 @@ def test_a_daemon_that_hangs_is_started_again(served: Served) -> None:
     """`systemctl kill -s STOP`: another node takes over, the watchdog ends it, and systemd starts it."""
     shelf, owner = served.shelf, served.owner
     before, restarts, cursor = owner.pid, owner.restarts, owner.machine.cursor()
-    with shelf.sniffer.move(settle=15, returns=True):
+    with shelf.without_bypass(), shelf.sniffer.move(settle=15, returns=True):
         owner.systemctl("kill", "--signal=STOP", "lbd")
         eventually("systemd has started it again", lambda: owner.restarts == restarts + 1, 30)
         eventually("it is active", lambda: owner.is_running and owner.pid != before)

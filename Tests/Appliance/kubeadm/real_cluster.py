@@ -20,9 +20,9 @@ from lab.scope import Scope
 from lab.waiting import eventually
 from rig.machine import Machine, base_root
 
-PAGE = "hello from a real pod\n"
+GREETING = "hello from"
 WEB_IMAGE = "lab.invalid/web:1"
-"""Serves the page at port 80."""
+"""Serves the greeting and the name of its Pod at port 80."""
 
 _HERE = Path(__file__).parent
 _KERNEL = (
@@ -109,7 +109,8 @@ class RealCluster(Scope):
         self._open.callback(shutil.rmtree, images)
         busybox = Path(shutil.which("busybox") or "busybox")
         pack(images / "pause", "lab.invalid/pause:1", busybox, "sleep", "86400")
-        pack(images / "web", WEB_IMAGE, busybox, "sh", "-c", f"echo {PAGE.strip()} >index.html; exec busybox httpd -f")
+        serve = f"echo {GREETING} $HOSTNAME >index.html; exec busybox httpd -f"
+        pack(images / "web", WEB_IMAGE, busybox, "sh", "-c", serve)
         for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
             pack(images / name, f"lab.invalid/{name}:{version}", self._programs / name)
 

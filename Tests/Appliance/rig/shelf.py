@@ -145,6 +145,15 @@ class Shelf(Fleet[Pi]):
             eventually("the echo", lambda: is_echoed(self.lan.client, address))
             yield Served(self, namespace, address, owner)
 
+    @contextlib.contextmanager
+    def without_bypass(self) -> Iterator[None]:
+        """No node begins a bypass meanwhile."""
+        cursors = {node: node.machine.cursor() for node in self.nodes.values()}
+        yield
+        for node, cursor in cursors.items():
+            lines = [str(entry["MESSAGE"]) for entry in node.machine.journal("--unit=lbd", f"--after-cursor={cursor}")]
+            assert not any(line.startswith("bypassing node") for line in lines), f"on {node.name}: {lines}"
+
     def _each(self, act: Callable[[Pi], None]) -> None:
         with ThreadPoolExecutor() as threads:
             list(threads.map(act, self.nodes.values()))

@@ -1,0 +1,95 @@
+"""The bypass under the real unit and its sandbox: a node and its pod go away, and Kubernetes still lists the pod."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+
+import pytest
+from lab.waiting import eventually
+from rig.pi import Pi
+from rig.shelf import Served
+from rig.visitor import Visitor, bypassed, has_table
+
+
+@pytest.fixture
+def visitor(served: Served) -> Iterator[Visitor]:
+    """A client whom all three pods serve."""
+    shelf = served.shelf
+    for node in shelf.nodes.values():
+        eventually(f"kube-proxy on {node.name}", lambda node=node: shelf.curl(served.address, node.host))
+    with Visitor(shelf.lan.client, served.address) as visitor:
+        _wait_for_all_pods(served, visitor)
+        yield visitor
+
+
+def test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade(served: Served, visitor: Visitor) -> None:
+    """The restarts are the owner's, whose table all requests pass."""
+    shelf, owner, gone = served.shelf, served.owner, _bystander(served)
+    owner.apt("update")
+    cursor = owner.machine.cursor()
+    # The unplugged node hears no owner, so it takes the address until it is back.
+    with shelf.sniffer.move(settle=5, returns=True):
+        shelf.lan.isolate(gone.name)
+        _wait_for_bypass(served, gone, "unreachable")
+        since = time.monotonic()
+        before = owner.pid
+        owner.systemctl("restart", "lbd")
+        assert len(visitor.next_pages()) == 2
+        restarted = owner.pid
+        owner.apt("install", "--yes", "--reinstall", "lbd")
+        assert len({before, restarted, owner.pid}) == 3
+        assert len(visitor.next_pages()) == 2
+        _wait_for_bypass(served, gone, "unreachable")
+        assert visitor.failed(since) == []
+        assert [line for line in owner.warnings(cursor) if gone.name not in line] == []
+        shelf.lan.rejoin(gone.name)
+        _wait_for_all_pods(served, visitor)
+
+
+@pytest.mark.parametrize("is_owner", [True, False], ids=["the owner", "another, slowly"])
+def test_a_reboot_without_a_drain_loses_no_connection(served: Served, visitor: Visitor, is_owner: bool) -> None:
+    """The node's pod ends once systemd has stopped all units, and starts later than lbd."""
+    shelf = served.shelf
+    node = served.owner if is_owner else _bystander(served)
+    if not is_owner:
+        # A unit that stops after lbd. Meanwhile the host and its pod still answer, which must not end the bypass.
+        slow = ("--property=Before=lbd.service", "--property=ExecStop=/bin/sleep 3", "--remain-after-exit")
+        node.machine.run("systemd-run", *slow, "true")
+    since = time.monotonic()
+    with shelf.sniffer.move():
+        node.machine.halt("reboot")
+        shelf.lan.set_link(node.name, False, "cni0")
+        shelf.lan.leave_switch(node.name)
+        visitor.next_pages()
+        assert visitor.failed(since) == []
+        shelf.lan.join_switch(node.name)
+        node.machine.boot()
+        _wait_for_bypass(served, node, "recovering")
+        assert len(visitor.next_pages()) == 2
+        shelf.lan.set_link(node.name, True, "cni0")
+        _wait_for_all_pods(served, visitor)
+    assert visitor.failed(since) == []
+
+
+def _bystander(served: Served) -> Pi:
+    """A node that is neither the owner nor the leader."""
+    leader = served.shelf.leader()
+    return next(node for node in served.shelf.nodes.values() if node is not served.owner and node.name != leader)
+
+
+def _wait_for_bypass(served: Served, gone: Pi, cause: str) -> None:
+    for node in served.shelf.nodes.values():
+        if node is not gone:
+            eventually(
+                f"{node.name} bypasses {gone.name} ({cause})",
+                lambda node=node: bypassed(node.machine, f"{served.namespace}/web") == {gone.name: cause}, 30,
+            )
+            assert has_table(node.machine)
+
+
+def _wait_for_all_pods(served: Served, visitor: Visitor) -> None:
+    pages = {f"hello from web-{name}\n" for name in served.shelf.nodes}
+    eventually("all pods serve", lambda: visitor.next_pages(30) == pages, 30)
+    for node in served.shelf.nodes.values():
+        eventually(f"no table on {node.name}", lambda node=node: not has_table(node.machine), 30)
