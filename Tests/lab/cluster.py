@@ -67,9 +67,13 @@ class Fleet(abc.ABC, Generic[AnyNode]):
             self._open.callback(node.close)
             self.nodes[name] = node
             node.announce()
+        self.start_kubernetes()
+        self.watch = self._open.enter_context(ServiceWatch(self.control))
+
+    def start_kubernetes(self) -> None:
+        """Starts the data path and the kubelet of each node."""
         self.data_path = self._open.enter_context(self.control.data_path(self.lan, self.folder))
         self._open.enter_context(Kubelet(self.lan, self.control))
-        self.watch = self._open.enter_context(ServiceWatch(self.control))
 
     def close(self) -> None:
         """Ends everything but the control plane."""
@@ -292,12 +296,16 @@ class Cluster(Fleet[LbdNode]):
                 node.saved.unlink(missing_ok=True)
                 node.start()
         self.wait_settled()
-        eventually("all nodes are equally fit", self._assert_fit, 60)
+        self.wait_fit()
         # The Services are gone for everybody by now, so that no pool is held by one of them.
         self.control.forget_addresses()
         self.pools(POOL)
         self.sniffer.forget()
         self.watch.forget()
+
+    def wait_fit(self) -> None:
+        """Waits until no node ranks lower than another for a new address."""
+        eventually("all nodes are equally fit", self._assert_fit, 60)
 
     def _assert_fit(self) -> bool:
         """Each daemon counts on each node and its kube-proxy. Until then, an address moves to who is fit first."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -17,7 +19,12 @@ if TYPE_CHECKING:
 class KubeProxies(DataPath):
     """A kube-proxy in the namespace of each node of `lan`; what it has set up stays in the kernel after its end."""
 
-    def __init__(self, control: KubeControlPlane, lan: Lan, folder: Path) -> None:
+    def __init__(
+        self, control: KubeControlPlane, lan: Lan, folder: Path, options: Sequence[str] = (), tools: Path | None = None
+    ) -> None:
+        """`options` override the lab's own. Programs in the folder `tools` come before those on the PATH."""
+        self._options = options
+        self._prefix = ["env", f"PATH={tools}:{os.environ['PATH']}"] if tools else []
         self._control = control
         self._lan = lan
         self._proxies = {host.name: self._process(host, folder / host.name) for host in lan.nodes.values()}
@@ -71,6 +78,7 @@ class KubeProxies(DataPath):
     def _process(self, host: Host, folder: Path) -> Process:
         folder.mkdir(parents=True, exist_ok=True)
         argv = [
+            *self._prefix,
             str(self._control.programs / "kube-proxy"),
             f"--kubeconfig={self._control.kubeconfig_for('kube-proxy')}",
             f"--hostname-override={host.name}",
@@ -84,5 +92,6 @@ class KubeProxies(DataPath):
             "--conntrack-min=0",
             "--conntrack-tcp-timeout-established=0",
             "--conntrack-tcp-timeout-close-wait=0",
+            *self._options,
         ]
         return Process(f"kube-proxy on {host.name}", host.namespace, argv, folder / "kube-proxy.log")

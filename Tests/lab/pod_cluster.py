@@ -1,0 +1,280 @@
+"""A dual-stack cluster whose pods die with their node: they are processes, and their traffic crosses the LAN.
+
+No controller marks a Node as not ready, so Kubernetes lists a dead pod until a test says otherwise.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import shutil
+import sys
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from . import kubelet, objects
+from .cluster import Cluster
+from .fixtures import running
+from .kube import KubeControlPlane
+from .lan import Host
+from .namespace import Namespace
+from .node import UNPROBED
+from .order import ranked
+from .pools import POOL6
+from .process import Process
+from .proxies import KubeProxies
+from .traffic import Flow
+from .waiting import eventually
+
+_POD_NETWORKS = ("10.244.0.0/16", "fd00:244::/32")
+_PODS = "/api/v1/namespaces/default/pods"
+_POOLS = POOL6 + "- {name: routed, protocol: bgp, auto-assign: false, addresses: [10.9.0.0/24]}\n"
+
+PORTS = [
+    {"name": "tcp", "protocol": "TCP", "port": 80, "targetPort": 8080},
+    {"name": "udp", "protocol": "UDP", "port": 53, "targetPort": 8080},
+    {"name": "named", "protocol": "TCP", "port": 81, "targetPort": "own"},
+]
+"""The default ports of a Service. The port `own` has a different number on each node."""
+
+
+def lan_addresses(host: Host) -> tuple[str, str]:
+    """A host's IPv4 and IPv6 address on the LAN."""
+    return host.address, f"fd00:2::{host.number}"
+
+
+def _pod_addresses(host: Host, number: int | str) -> tuple[str, str]:
+    return f"{host.pod_network}.{number}", f"fd00:244:{host.number}::{number}"
+
+
+@dataclass(eq=False)
+class EchoPod:
+    """A pod that runs `lab.echo`."""
+
+    name: str
+    host: Host
+    namespace: Namespace
+    addresses: tuple[str, str]
+    process: Process
+
+    def start(self) -> None:
+        """Starts the process unless it runs, and waits until it listens."""
+        if not self.process.is_running:
+            mark = self.process.mark()
+            self.process.start()
+            self.process.wait_for_line("listening", since=mark)
+
+
+class PodCluster(Cluster):
+    """All its pods and Services are in the namespace `default`. Each node's FORWARD policy is DROP."""
+
+    control: KubeControlPlane
+
+    def __init__(self, control: KubeControlPlane, folder: Path, proxy: str, has_overlay: bool) -> None:
+        """`proxy` is `iptables-nft`, `iptables-legacy` or `nftables`. Pod traffic is routed, or uses VXLAN."""
+        super().__init__(control, folder, UNPROBED)
+        self._proxy = proxy
+        self._backend = "legacy" if proxy == "iptables-legacy" else "nft"
+        self._has_overlay = has_overlay
+        self._free = [
+            [f"192.168.2.{number}" for number in range(129, 250)],
+            [f"fd00:2::{number:x}" for number in range(0x1000, 0x1100)],
+        ]
+        self.echo_pods: dict[str, EchoPod] = {}
+
+    def start_kubernetes(self) -> None:
+        """The pod network and kube-proxy. There is no kubelet, which would end a terminating pod at once."""
+        self.lan.switch.ip("address", "add", "fd00:2::1/64", "dev", "lan", "nodad")
+        for host in (self.lan.client, *self.lan.nodes.values()):
+            host.namespace.ip("address", "add", f"{lan_addresses(host)[1]}/64", "dev", "eth0", "nodad")
+            host.namespace.ip("-6", "route", "add", "default", "via", "fd00:2::1")
+        for host in self.lan.nodes.values():
+            self._add_pod_network(host)
+            addresses = [{"type": "InternalIP", "address": address} for address in lan_addresses(host)]
+            self.control.api("PATCH", f"/api/v1/nodes/{host.name}/status", {"status": {"addresses": addresses}})
+        tools = self.folder / "tools"
+        tools.mkdir()
+        for name in ("iptables", "ip6tables"):
+            for suffix in ("", "-save", "-restore"):
+                (tools / f"{name}{suffix}").symlink_to(str(shutil.which(f"xtables-{self._backend}-multi")))
+        options = [f"--proxy-mode={self._proxy.partition('-')[0]}", f"--cluster-cidr={','.join(_POD_NETWORKS)}"]
+        self.data_path = self._open.enter_context(KubeProxies(self.control, self.lan, self.folder, options, tools))
+
+    def _add_pod_network(self, host: Host) -> None:
+        """What flannel sets up with its backend `vxlan` or `host-gw`, but without its masquerading, which would hide
+        a missing mark."""
+        namespace = host.namespace
+        namespace.sysctl("net.ipv6.conf.all.forwarding", 1)
+        # A stale UDP entry must not expire by itself during a test.
+        namespace.sysctl("net.netfilter.nf_conntrack_udp_timeout", 600)
+        namespace.ip("address", "add", f"{_pod_addresses(host, 1)[1]}/64", "dev", "cni0", "nodad")
+        for family, (program, device, length) in enumerate(
+            [("iptables", "flannel.1", 24), ("ip6tables", "flannel-v6.1", 64)]
+        ):
+            rules = "".join(f"-A FORWARD {side} {_POD_NETWORKS[family]} -j ACCEPT\n" for side in ("-s", "-d"))
+            restore = f"{program}-{self._backend}-restore"
+            namespace.run(restore, "--wait", stdin=f"*filter\n:FORWARD DROP\n{rules}COMMIT\n")
+            commands = []
+            if self._has_overlay:
+                commands += [
+                    f"link add {device} address 02:02:00:00:00:{host.number} up type vxlan id 1 dev eth0 "
+                    f"local {lan_addresses(host)[family]} dstport 8472 nolearning",
+                    f"address add {_pod_addresses(host, 0)[family]} dev {device}",
+                ]
+            others = [other for other in self.lan.nodes.values() if other is not host]
+            entries = ""
+            for other in others:
+                network, address = _pod_addresses(other, 0)[family], lan_addresses(other)[family]
+                if self._has_overlay:
+                    mac = f"02:02:00:00:00:{other.number}"
+                    commands += [
+                        f"neighbour add {network} lladdr {mac} dev {device}",
+                        f"route replace {network}/{length} via {network} dev {device} onlink",
+                    ]
+                    entries += f"fdb add {mac} dev {device} dst {address}\n"
+                else:
+                    commands.append(f"route replace {network}/{length} via {address}")
+            namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
+            namespace.run("bridge", "-batch", "-", stdin=entries)
+
+    # What the tests make
+
+    def add_pod(self, name: str, node: str) -> EchoPod:
+        """A ready pod that listens on 8080, 8081 and its port `own`."""
+        host, place = self.lan.nodes[node], self.lan.add_pod(node, name)
+        addresses = _pod_addresses(host, place.address.rpartition(".")[2])
+        place.namespace.ip("address", "add", f"{addresses[1]}/64", "dev", "eth0", "nodad")
+        place.namespace.ip("-6", "route", "add", "default", "via", _pod_addresses(host, 1)[1])
+        host.namespace.ip("link", "set", f"vethpod{host.pods_made}", "type", "bridge_slave", "hairpin", "on")
+        own = 9000 + host.number
+        argv = [sys.executable, "-IS", str(Path(__file__).with_name("echo.py")), name, "8080", "8081", str(own)]
+        process = Process(name, place.namespace, argv, self.folder / f"{name}.log")
+        self._open.callback(process.kill)
+        pod = self.echo_pods[name] = EchoPod(name, host, place.namespace, addresses, process)
+        pod.start()
+        manifest = objects.pod(name, "default", name, node)
+        manifest["spec"]["containers"][0]["ports"].append({"name": "own", "containerPort": own})
+        self.control.apply(manifest)
+        self.set_ready(pod, True)
+        return pod
+
+    def set_ready(self, pod: EchoPod, is_ready: bool) -> None:
+        """Writes the pod's status."""
+        path = f"{_PODS}/{pod.name}"
+        status = kubelet.status(self.control.get(path), pod.host, pod.addresses[0], is_ready)
+        status["status"]["podIPs"] = [{"ip": address} for address in pod.addresses]
+        self.control.api("PATCH", f"{path}/status", status)
+
+    def terminate(self, pod: EchoPod) -> None:
+        """Deletes the pod with a long grace period, in which it still serves."""
+        self.control.api("DELETE", f"{_PODS}/{pod.name}?gracePeriodSeconds=3600")
+
+    def select(self, service: str, pods: Iterable[EchoPod]) -> None:
+        """Labels these pods for a Service."""
+        for pod in pods:
+            self.control.api("PATCH", f"{_PODS}/{pod.name}", {"metadata": {"labels": {service: "yes"}}})
+
+    def add_service(self, name: str, pods: Iterable[EchoPod], owner: str | None = None, **spec: Any) -> objects.Json:
+        """A dual-stack Service of these pods, as the API server stored it. With `owner` it is a LoadBalancer whose
+        addresses go to that node first, and has them when this returns."""
+        self.select(name, pods)
+        spec = {
+            "type": "LoadBalancer" if owner else "ClusterIP", "selector": {name: "yes"}, "ports": PORTS,
+            "ipFamilyPolicy": "RequireDualStack",
+        } | spec
+        if owner:
+            wanted = [next(each for each in free if ranked(self.nodes, each)[0] == owner) for free in self._free]
+            for free, address in zip(self._free, wanted):
+                free.remove(address)
+            spec["annotations"] = spec.get("annotations", {}) | {"metallb.io/loadBalancerIPs": ",".join(wanted)}
+        self.control.api("POST", objects.SERVICES, objects.service(name, **spec))
+        if spec["type"] == "LoadBalancer":
+            self.control.address(name)
+        stored: objects.Json = self.control.get(f"{objects.SERVICES}/{name}")
+        return stored
+
+    def add_ingress(self, service: str) -> None:
+        """An Ingress with this Service's port 80 as its backend."""
+        backend = {"service": {"name": service, "port": {"number": 80}}}
+        path = {"path": "/", "pathType": "Prefix", "backend": backend}
+        ingress = {"metadata": {"name": service}, "spec": {"rules": [{"http": {"paths": [path]}}]}}
+        self.control.api("POST", "/apis/networking.k8s.io/v1/namespaces/default/ingresses", ingress)
+
+    # Faults
+
+    def stop_pods(self, node: str) -> None:
+        """Kills the processes of a node's pods."""
+        for pod in self.echo_pods.values():
+            if pod.host.name == node:
+                pod.process.kill()
+
+    def power_off(self, node: str) -> None:
+        """The node leaves both networks, and then lbd and the pods end."""
+        self.lan.isolate(node)
+        self.nodes[node].kill()
+        self.stop_pods(node)
+
+    def power_on(self, node: str) -> None:
+        """The host and lbd are back, but not yet the pods."""
+        self.lan.rejoin(node)
+        if not self.nodes[node].is_running:
+            self.nodes[node].start()
+
+    # What the tests see
+
+    def tables(self, node: str) -> set[str]:
+        """The families in which the node has an nftables table of lbd."""
+        listed = self.lan.nodes[node].namespace.run("nft", "list", "tables").stdout
+        return {line.split()[1] for line in listed.splitlines() if line.endswith(" lbd")}
+
+    def bypasses(self, node: str) -> dict[tuple[str, str], tuple[str, str]]:
+        """The cause and state in a node's status, by the Service's name and the failed node."""
+        return {
+            (each["service"].removeprefix("default/"), each["node"]): (each["cause"], each["state"])
+            for each in self.nodes[node].status().get("bypasses", [])
+        }
+
+    def wait_for_bypass(self, nodes: Iterable[str], failed: str, *services: str, cause: str = "unreachable") -> None:
+        """Waits until each of these nodes reports that the Services bypass the failed node."""
+
+        def is_reported(node: str) -> bool:
+            found = self.bypasses(node)
+            assert all(found.get((service, failed)) == (cause, "bypassed") for service in services), found
+            return True
+
+        for node in nodes:
+            eventually(f"{node} bypasses {failed}", lambda: is_reported(node), pause=0.05)
+
+
+def wait_for_pods(flow: Flow, pods: Iterable[EchoPod]) -> None:
+    """Waits until new connections reach exactly these pods, and none fails."""
+    names = {pod.name for pod in pods}
+
+    def is_reached() -> bool:
+        assert (found := flow.pods(timeout=1)) == names, found
+        return True
+
+    eventually(f"{flow} reaches {sorted(names)}", is_reached)
+
+
+def load_balancer_addresses(service: objects.Json) -> list[str]:
+    """The addresses in a Service's status, IPv4 first."""
+    return sorted(each["ip"] for each in service["status"]["loadBalancer"]["ingress"])
+
+
+@contextlib.contextmanager
+def pod_cluster(folder: Path, proxy: str = "iptables-nft", has_overlay: bool = True) -> Iterator[PodCluster]:
+    """A running cluster with its own control plane."""
+
+    def make(namespace: Namespace) -> KubeControlPlane:
+        control = KubeControlPlane(namespace, folder / "control")
+        control.server.argv.append("--service-cluster-ip-range=10.96.0.0/16,fd00:96::/112")
+        assert control.version >= (1, 31), "this needs a current Kubernetes: install micromamba, and run it again"
+        return control
+
+    with running(make) as control, contextlib.closing(PodCluster(control, folder, proxy, has_overlay)) as cluster:
+        cluster.start()
+        cluster.pools(_POOLS)
+        cluster.wait_fit()
+        yield cluster
