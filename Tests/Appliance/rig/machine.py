@@ -30,7 +30,7 @@ echo $$ >"$cgroup/cgroup.procs"
 mount --types overlay overlay --options "lowerdir=$base,upperdir=$disk/upper,workdir=$disk/work" "$root"
 exec systemd-nspawn --quiet --register=no --keep-unit --machine="$machine" --directory="$root" --boot \
   --network-namespace-path="/run/netns/$namespace" --resolv-conf=off --timezone=off --link-journal=no \
-  --notify-ready=yes --console=pipe "$@"
+  --capability=CAP_NET_ADMIN --notify-ready=yes --console=pipe "$@"
 """
 
 
