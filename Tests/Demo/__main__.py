@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 import http.client
-import itertools
 import os
 import pty
 import select
@@ -37,6 +36,7 @@ from lab.node import LbdNode, lbd_binary
 from lab.proxies import KubeProxies
 from lab.scope import Scope, in_background
 from lab.standin.control import StandInControlPlane
+from lab.standin.health import healthy_proxies
 
 TOOLS = ("curl", "dnsmasq", "ip", "kubectl", "nft")
 REAL_TOOLS = ("iptables", "openssl")
@@ -95,15 +95,15 @@ def wait_for(what: str, look: Callable[[], T | None]) -> T:
     raise RuntimeError(f"waited {LIMIT_SECONDS} s for {what}")
 
 
-def request(address: str) -> float | None:
-    """Gets the page on a new connection. Returns the time of the response, or None if the request failed."""
+def request(address: str) -> bool:
+    """Gets the page on a new connection. Returns whether that succeeded."""
     # The timeout is below TCP's first retransmission, so a lost SYN counts as a failure.
     with contextlib.closing(http.client.HTTPConnection(address, timeout=0.9)) as connection:
         try:
             connection.request("GET", "/")
-            return time.monotonic() if connection.getresponse().read().startswith(b"hello") else None
+            return connection.getresponse().read().startswith(b"hello")
         except (OSError, http.client.HTTPException):
-            return None
+            return False
 
 
 class Demo(Scope):
@@ -118,12 +118,12 @@ class Demo(Scope):
         self._open.callback(shutil.rmtree, self.directory, ignore_errors=True)
 
     def show(self, host: str, command: str) -> str:
-        """Prints a command, runs it on a host, and prints and returns its output."""
+        """Prints a shell command, runs it on a host, and prints and returns its output."""
         pause(0)
         print(f"{host}$ {command}", flush=True)
         # lbd enroll writes its summary for people only to a terminal.
         reader, writer = pty.openpty()
-        argv = ["timeout", str(LIMIT_SECONDS), "sh", str(self.directory / "on"), host, *shlex.split(command)]
+        argv = ["timeout", str(LIMIT_SECONDS), "sh", "-c", f'sh "$0" {host} {command}', str(self.directory / "on")]
         with subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=writer, stderr=writer) as child:
             os.close(writer)
             data = b""
@@ -154,6 +154,8 @@ class Demo(Scope):
         self.control.start()
         self.control.apply(*(objects.node(host) for host in self.lan.nodes.values()))
         self.data_path = self._open.enter_context(self.control.data_path(self.lan, self.directory))
+        if not self.is_real:
+            self._open.enter_context(healthy_proxies(self.lan))
         self._open.enter_context(Kubelet(self.lan, self.control))
         self._write_on()
         # Real nodes fetch this kubeconfig through lbd-join.socket, which needs systemd and a kubelet.
@@ -207,8 +209,9 @@ class Demo(Scope):
         }
         return owners.pop() if len(owners) == 1 and owners <= running.keys() else None
 
-    def _wait_for_pods(self, count: int) -> None:
-        """Waits until the Service has `count` endpoints and serves the laptop reliably."""
+    def _wait_for_pods(self) -> None:
+        """Waits until the Service has an endpoint on each node and serves the laptop reliably."""
+        count = len(self.nodes)
         for node in self.nodes.values():
             wait_for(f"{count} endpoints", lambda: node.assert_knows("default", "web", count))
         with self.lan.client.namespace.entered():
@@ -223,7 +226,7 @@ class Demo(Scope):
         self.show(first, "kubectl create service loadbalancer web --tcp=80:8080")
         self.address = wait_for("the Service's address", lambda: self.control.ingress("web"))[0]
         assert self.address in self.router.leases(), f"the router has no lease for {self.address}"
-        self._wait_for_pods(len(self.nodes))
+        self._wait_for_pods()
         self.show(first, "kubectl get service web")
         self.curl()
         self.show(first, "lbd status")
@@ -236,15 +239,11 @@ class Demo(Scope):
     def cut_power(self) -> None:
         """Cuts the owner's power under a running client, and prints what the client lost."""
         self.dead = name = wait_for("an owner", self._owner)
-        heading(f"3. Cut the power of {name}, which announces {self.address}.")
+        heading(f"3. Cut the power of {name}, which announces {self.address} and runs one of the three pods.")
         say(
-            "Its pod is deleted first, because of a limit: lbd moves the address, but kube-proxy keeps sending a share "
-            "of the requests to a dead node's pods until Kubernetes notices, after about 50 s."
+            "Kubernetes needs about 50 s to notice. Until then kube-proxy would send a third of the requests to the "
+            "dead pod. lbd moves the address and bypasses that pod."
         )
-        self.control.delete(f"/api/v1/namespaces/default/pods/web-{name}")
-        wait_for("the pod to end", lambda: not self.lan.nodes[name].pods)
-        self._wait_for_pods(len(self.nodes) - 1)
-        assert self._owner() == name, f"the address left {name} before the power cut"
 
         # The pool's threads inherit the laptop's namespace.
         with self.lan.client.namespace.entered(), ThreadPoolExecutor(64) as pool:
@@ -252,7 +251,7 @@ class Demo(Scope):
 
             def send(count: int) -> None:
                 for _ in range(count):
-                    sent.append(pool.submit(request, self.address))
+                    sent.append((time.monotonic(), pool.submit(request, self.address)))
                     pause(PAUSE_SECONDS)
 
             send(50)
@@ -260,24 +259,27 @@ class Demo(Scope):
             deadline = time.monotonic() + LIMIT_SECONDS
             while not cut.done():
                 send(1)
-            cut.result()
             send(100)
-            while not all(each.result() for each in sent[-75:-50]):  # These have had the time to finish.
-                assert time.monotonic() < deadline, f"{self.address} did not fail over"
+            while not all(each.result() for _, each in sent[-75:-50]):  # These have had the time to finish.
+                assert time.monotonic() < deadline, f"requests to {self.address} keep failing"
                 send(25)
-        times = sorted(filter(None, (each.result() for each in sent)))
-        gap = max(after - before for before, after in itertools.pairwise(times))
+        lost = [begin - cut.result() for begin, each in sent if not each.result()]
         heir = wait_for("a new owner", self._owner)
         say(f"The laptop connects every {PAUSE_SECONDS * 1000:.0f} ms. {name} loses power, and {heir} takes over.")
-        print(f"  Outage: {gap:.2f} s. {len(sent) - len(times)} of {len(sent)} requests failed.", flush=True)
+        last = f" The last of them began {max(0, *lost):.2f} s after the cut." if lost else ""
+        print(f"  {len(lost)} of {len(sent)} requests were lost.{last}", flush=True)
         self.curl()
+        self.show(heir, "lbd status | grep -A1 BYPASS")
 
-    def _power_off(self, name: str) -> None:
-        """Disconnects a node without a link event that could warn it, and kills its programs."""
+    def _power_off(self, name: str) -> float:
+        """Disconnects a node and its pod without a link event that could warn it, and kills its programs. Returns the
+        instant of the cut."""
+        instant = time.monotonic()
         self.lan.isolate(name)
         self.nodes[name].kill()
         if isinstance(self.data_path, KubeProxies):
             self.data_path.kill(name)
+        return instant
 
     def hold(self) -> None:
         """Brings the dead node back, says how to look around, and waits for Ctrl-C."""
@@ -286,10 +288,11 @@ class Demo(Scope):
         self.data_path.renew()
         self.nodes[name].start()
         wait_for(f"{name} to rejoin", lambda: self._is_whole() and self._owner())
+        wait_for("the bypass to end", lambda: all("bypasses" not in node.status() for node in self.nodes.values()))
         first = next(iter(self.nodes))
         port = self._relay_page(self.lan.nodes[first].address)
         on = f"sudo {shlex.quote(str(self.directory / 'on'))}"
-        heading(f"{name} is back, without its pod. Try these in a browser and in another terminal:")
+        heading(f"{name} is back. Try these in a browser and in another terminal:")
         print(f"  http://127.0.0.1:{port}/   (its links to 192.168.2.x work only inside the demo)")
         for command in ("lbd doctor", "lbd status", "kubectl get services,pods"):
             print(f"  {on} {first} {command}")
