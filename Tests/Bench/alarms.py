@@ -53,6 +53,8 @@ _MEMBER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1c"
 _PEER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c0d"
 _MEMBER_SUSPECTED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1b"
 _STARVED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1f"
+# In Sources/Reporting/MessageID.swift
+_BYPASS_BEGUN = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca2"
 
 
 @dataclass(frozen=True)
@@ -235,7 +237,7 @@ def soak(minutes: float) -> tuple[list[Alarms], int]:
         Alarms(
             "lbd", ours.changes, with_id(our_lines, _NODE_SILENT, _MEMBER_DEAD, _PEER_DEAD),
             len(with_id(our_lines, _MEMBER_SUSPECTED)), len(with_id(our_lines, _STARVED)),
-            _matching(our_lines, "^bypassing node"), connections.broken,
+            with_id(our_lines, _BYPASS_BEGUN), connections.broken,
         ),
         Alarms(
             keepalived.name, theirs.changes, _matching(their_lines, "Entering MASTER STATE"), 0,

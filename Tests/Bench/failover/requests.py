@@ -190,6 +190,10 @@ class Site(Scope):
             self._survivor.exclude()
             eventually("another owner", lambda: self._owner() not in (None, self._survivor))
             self._survivor.exclude(False)
+        # Traefik would keep the connections that the last bypass has led to other pods, and so avoid the failed node.
+        for pod in self._pods.values():
+            pod.kill()
+            pod.start()
         with self._bed.lan.client.namespace.entered():
             ports = [*_PORTS.values()] * 20
             eventually("all requests succeed", lambda: all(_request(self._address, port, 0.3)[1] for port in ports))
