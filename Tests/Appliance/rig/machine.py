@@ -30,8 +30,9 @@ echo $$ >"$cgroup/cgroup.procs"
 mount --types overlay overlay --options "lowerdir=$base,upperdir=$disk/upper,workdir=$disk/work" "$root"
 exec systemd-nspawn --quiet --register=no --keep-unit --machine="$machine" --directory="$root" --boot \
   --network-namespace-path="/run/netns/$namespace" --resolv-conf=off --timezone=off --link-journal=no \
-  --capability=CAP_NET_ADMIN --notify-ready=yes --console=pipe "$@"
+  --capability=CAP_NET_ADMIN --notify-ready=yes --console=pipe "$@" systemd.mask=systemd-networkd-wait-online.service
 """
+"""The test sets up the network, so a machine whose first boot enables systemd-networkd would wait for it in vain."""
 
 
 SUITE = os.environ.get("LBD_SUITE", "trixie")
