@@ -48,7 +48,7 @@ def test_relative_links_and_anchors_resolve(page: Path) -> None:
 ])
 def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) -> None:
     first, *_ = yaml.safe_load_all(text)
-    if first.get("kind") in ("Service", "HelmChartConfig") or "scrape_configs" in first:
+    if first.get("kind") in ("Service", "Deployment", "HelmChartConfig") or "scrape_configs" in first:
         return
     block, pools = tmp_path / "block.yaml", tmp_path / "pools.yaml"
     block.write_text(text)
