@@ -67,6 +67,8 @@ class Sample:
     sent: int
     lost: list[float]
     late: list[float]
+    slowest: float
+    """How many seconds the slowest successful request took."""
 
     @property
     def last(self) -> float:
@@ -135,6 +137,7 @@ class Site(Scope):
                 fault.name, path, node.settings.get("bypass", True), len(found),
                 lost=[begin - start for begin, seconds in found if seconds is None],
                 late=[begin - start for begin, seconds in found if seconds and seconds > _LATE_SECONDS],
+                slowest=max(seconds or 0 for _, seconds in found),
             )
             for path, found in results.items()
         ]
@@ -235,7 +238,7 @@ def table(samples: list[Sample]) -> str:
         seconds = percentile([one.last for one in chosen], share)
         return "still failing" if seconds > _STILL_FAILING_SECONDS else f"{seconds:.2f} s"
 
-    lines = [["what happens", "bypass", "path", "trials", "lost", "late", "last began: median", "worst"]]
+    lines = [["what happens", "bypass", "path", "trials", "lost", "late", "slowest", "last began: median", "worst"]]
     for fault in FAULTS:
         name = fault.name
         for has_bypass, setting in ((True, "on"), (False, "off")):
@@ -243,7 +246,8 @@ def table(samples: list[Sample]) -> str:
                 key = (fault.name, has_bypass, path)
                 chosen = [one for one in samples if (one.fault, one.has_bypass, one.path) == key]
                 counts = sum(len(one.lost) for one in chosen), sum(len(one.late) for one in chosen)
-                means = [f"{count / len(chosen):.1f}" for count in counts]
-                lines.append([name, setting, path, str(len(chosen)), *means, last(chosen, 0.5), last(chosen, 1)])
+                cells = [f"{count / len(chosen):.1f}" for count in counts]
+                cells.append(f"{max(one.slowest for one in chosen):.1f} s")
+                lines.append([name, setting, path, str(len(chosen)), *cells, last(chosen, 0.5), last(chosen, 1)])
                 name = ""
     return aligned(lines, left=3)
