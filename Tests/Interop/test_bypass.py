@@ -290,6 +290,8 @@ def test_the_address_of_a_dead_ingress_backend_leads_to_a_living_one(outage: Out
 def test_a_pod_of_a_headless_service_is_not_replaced(outage: Outage) -> None:
     """Although an Ingress names another of its Services."""
     assert not connected(outage.to_headless)
+    reasons = {each["service"]: each.get("reason") for each in outage.cluster.nodes[NEAR].status()["bypasses"]}
+    assert "the headless Service default/peers" in reasons["default/web"]
 
 
 def test_only_connections_to_replaceable_dead_pods_are_reset(outage: Outage) -> None:

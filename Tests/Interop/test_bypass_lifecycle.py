@@ -118,11 +118,6 @@ def get(node: LbdNode, path: str) -> str:
     return node.host.namespace.run("curl", "-sS", "--max-time", "20", f"http://127.0.0.1:7472{path}").stdout
 
 
-def doctor(node: LbdNode) -> list[dict[str, str]]:
-    """The doctor's findings about the bypass."""
-    return [each for each in json.loads(lbd(node, "doctor", "--json"))["findings"] if each["topic"] == "bypass"]
-
-
 def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     cluster, near = home.cluster, home.near
     assert not {"bypasses", "bypassProblem"} & near.status().keys()
@@ -131,8 +126,8 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     mark = near.process.mark()
     home.cut_power()
 
-    assert {(each["service"], each["node"], each["cause"], each["state"], "reason" in each) for each in
-            json.loads(lbd(near, "status", "--json"))["bypasses"]} == {
+    entries = json.loads(lbd(near, "status", "--json"))["bypasses"]
+    assert {(each["service"], each["node"], each["cause"], each["state"], "reason" in each) for each in entries} == {
         ("default/single", DEAD, "unreachable", "down", True),
         ("default/site", DEAD, "unreachable", "bypassed", False),
         ("default/web", DEAD, "unreachable", "bypassed", False),
@@ -143,10 +138,10 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     outages = {each["name"]: each.get("outage") for each in near.status()["services"]}
     assert outages["web"] is None
     assert (outages["single"]["kind"], outages["single"]["state"]) == ("node-down", "down")
-    assert re.search(r"Kubernetes .*replace", outages["single"]["advice"]), outages
-    page = html.unescape(re.sub(r"<[^>]*>", "", get(near, "/")))
+    assert "Kubernetes replaces them in about" in outages["single"]["advice"]
+    page = html.unescape(re.sub(r"<[^>]*>", "", get(near, "/").partition("<main")[2].partition("</section>")[0]))
     assert f'default/web bypasses its pods on node "{DEAD}" (unreachable)' in page
-    assert re.search(r"Kubernetes [^.]*replace", page), page
+    assert "default/single" in page and "Kubernetes replaces them in about" in page, page
     assert f'lbd_bypass{{service="default/web",node="{DEAD}",state="bypassed"}} 1' in get(near, "/metrics")
 
     near.wait_for_line(f'bypassing node "{DEAD}" .unreachable. for 2 Services: default/site, default/web', since=mark)
@@ -181,6 +176,7 @@ def test_a_node_is_bypassed_only_if_its_host_is_unreachable(home: Home, ends: co
 
 
 def test_a_cable_that_is_back_within_two_seconds_breaks_nothing(home: Home, ends: contextlib.ExitStack) -> None:
+    """Yet the node is bypassed meanwhile: its heartbeats stop long before the gossip calls it dead."""
     cluster = home.cluster
     for _ in range(5):
         held = home.connections_to("web-dead", ends)
@@ -189,11 +185,11 @@ def test_a_cable_that_is_back_within_two_seconds_breaks_nothing(home: Home, ends
         cluster.wait_for_bypass([NEAR], DEAD, "web")
         held[0].send(b"?")
         cluster.lan.rejoin(DEAD)
-        if time.monotonic() - began < RESET_SECONDS - 0.5:
+        if time.monotonic() - began < RESET_SECONDS - 0.5 and home.near.group()[DEAD] != "dead":
             break
         home.restore()
     else:
-        pytest.fail("the cable was never back in time")
+        pytest.fail("the node was never bypassed in time")
     time.sleep(RESET_SECONDS + 1)
     assert held[0].recv(100).startswith(b"web-dead "), "the request that was sent in the outage"
     assert {ask(connection).pod for connection in held} == {"web-dead"}
@@ -345,5 +341,6 @@ def test_the_doctor_names_a_missing_kube_proxy(single: LbdNode) -> None:
     single.pools.write_text(POOL)
     single.start()
     assert "kube-proxy" in eventually("the problem", lambda: single.status().get("bypassProblem"))
-    (finding,) = doctor(single)
+    findings = json.loads(lbd(single, "doctor", "--json"))["findings"]
+    (finding,) = [each for each in findings if each["topic"] == "bypass"]
     assert "kube-proxy" in finding["what"], finding

@@ -33,7 +33,7 @@ def _serve_udp(bound: socket.socket) -> None:
 
 if __name__ == "__main__":
     for port in map(int, sys.argv[2:]):
-        tcp = socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)
+        tcp = socket.create_server(("::", port), family=socket.AF_INET6, backlog=4096, dualstack_ipv6=True)
         udp = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
         udp.bind(("::", port))
         threading.Thread(target=_serve_tcp, args=(tcp,)).start()
