@@ -94,7 +94,10 @@ def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest
     new = report.page(old, samples)
     generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
     assert generated.sub("", new) == generated.sub("", old)
-    machine, clients, faults = (" ".join(part.split()) for part in generated.findall(new))
+    assert generated.findall(new)[0] == generated.findall(old)[0]
+    with_requests = generated.findall(report.page(old, [], "| new requests |"))
+    assert "| new requests |" in with_requests[0] and with_requests[1:] == generated.findall(old)[1:]
+    _, machine, clients, faults = (" ".join(part.split()) for part in generated.findall(new))
     assert "another machine" in machine
     assert "| lbd | 3 | 777 |" in clients
     assert "| lbd | 3 | 2 | 777 | 2 | 777 | 0 | 0 |" in faults

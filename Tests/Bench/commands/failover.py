@@ -59,15 +59,16 @@ def main() -> int:
     except KeyboardInterrupt:
         say("interrupted")
         return 130
+    lost = requests.table(counted) if counted else ""
     if options.json is not None:
         records = {"samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)]}
         options.json.write_text(json.dumps(records, indent=1) + "\n")
     if options.docs is not None:
         text = (REPOSITORY / "docs/failover.md").read_text()
-        (options.docs / "failover.md").write_text(page(text, samples, counted))
+        (options.docs / "failover.md").write_text(page(text, samples, lost))
         if samples:
             (options.docs / "failover.svg").write_text(histogram(samples))
-    print("\n\n".join(show(found) for show, found in ((requests.table, counted), (tables, samples)) if found))
+    print("\n\n".join(filter(None, [lost, samples and tables(samples)])))
     return 0
 
 

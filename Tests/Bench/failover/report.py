@@ -8,11 +8,7 @@ import subprocess
 import time
 from collections.abc import Callable, Sequence
 
-from lab import traefik
-from lab.kube import programs
-
 from ..table import Row, aligned, percentile
-from . import requests
 from .faults import ENDINGS, KILLED, NAMES, POWER_CUT, STOPPED, UPGRADED
 from .recording import Figures
 from .trials import Sample
@@ -124,13 +120,13 @@ def _hardware() -> str:
     return f"{platform.machine()}, {os.cpu_count()} cores, Linux {platform.release().split('-')[0]}"
 
 
-def page(text: str, samples: list[Sample], counted: list[requests.Sample]) -> str:
-    """The text of docs/failover.md with new figures between its markers. Tables without samples stay as they are."""
+def page(text: str, samples: list[Sample], requests: str = "") -> str:
+    """The text of docs/failover.md with new figures between its markers: the tables of `samples`, and the table of
+    `requests`. What was not measured stays as it is."""
     measured = f"Measured on {time.strftime('%-d %B %Y')}"
     parts = {}
-    if counted:
-        versions = ", ".join(folder.name.replace("-", " ").title() for folder in (programs(), traefik.program().parent))
-        parts["requests"] = f"{requests.table(counted)}\n\n{measured}: {_hardware()}, {versions}."
+    if requests:
+        parts["requests"] = f"{measured}: {_hardware()}.\n\n{requests}"
     if samples:
         parts |= {"machine": f"{measured}: {machine()}.", "clients": kinds(samples), "faults": table(samples)}
     for name, part in parts.items():
