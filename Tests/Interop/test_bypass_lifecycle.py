@@ -145,7 +145,8 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     assert f'lbd_bypass{{service="default/web",node="{DEAD}",state="bypassed"}} 1' in get(near, "/metrics")
 
     near.wait_for_line(f'bypassing node "{DEAD}" .unreachable. for 2 Services: default/site, default/web', since=mark)
-    near.wait_for_line(f'reset {len(held)} connections to pods on node "{DEAD}"', since=mark)
+    line = near.wait_for_line(rf'^reset \d+ connections to pods on node "{DEAD}"', since=mark)
+    assert int(line.split()[1]) >= len(held), "those that were just being closed may count too"
 
     def reasons(service: str) -> list[str]:
         found = [event["reason"] for event in cluster.control.events("default", service)]
