@@ -73,7 +73,7 @@ extension Frame {
         let length = Int(first & 0x0F) * 4
         guard first >> 4 == 4, length >= headerLength else { throw .invalid(field: "version", value: UInt64(first)) }
         let header = try reader.read(length)
-        guard checksum(of: header) == 0 else { throw .invalid(field: "checksum", value: 0) }
+        guard internetChecksum(of: header) == 0 else { throw .invalid(field: "checksum", value: 0) }
         return header
     }
 
@@ -104,7 +104,7 @@ extension Frame {
             writer.write(destinationAddress)
             return writer.bytes
         }
-        return header(checksum: Self.checksum(of: header(checksum: 0)[...]))
+        return header(checksum: internetChecksum(of: header(checksum: 0)[...]))
     }
 
     private func udpDatagram(_ body: [UInt8]) -> [UInt8] {
@@ -123,17 +123,9 @@ extension Frame {
         pseudo.write(destinationAddress)
         pseudo.write(UInt16(Self.udp))
         pseudo.write(length)
-        let sum = Self.checksum(of: (pseudo.bytes + datagram(checksum: 0))[...])
+        let sum = internetChecksum(of: (pseudo.bytes + datagram(checksum: 0))[...])
         // 0 would mean that there is no checksum.
         return datagram(checksum: sum == 0 ? 0xFFFF : sum)
-    }
-
-    /// The checksum of RFC 1071; 0 if `bytes` include the right one.
-    private static func checksum(of bytes: ArraySlice<UInt8>) -> UInt16 {
-        var sum: UInt64 = 0
-        for (offset, byte) in bytes.enumerated() { sum += UInt64(byte) << (offset % 2 == 0 ? 8 : 0) }
-        while sum > 0xFFFF { sum = sum >> 16 + sum & 0xFFFF }
-        return ~UInt16(sum)
     }
 }
 

@@ -51,6 +51,9 @@ public enum IPAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The 4 or 16 bytes, in network byte order.
+    public var bytes: [UInt8] { withUnsafeBytes(of: rawValue.bigEndian) { Array($0.suffix(family.bitWidth / 8)) } }
+
     /// Whether it stands for the host itself: in 127.0.0.0/8 (RFC 1122 section 3.2.1.3), or ::1 (RFC 4291 section
     /// 2.5.3).
     public var isLoopback: Bool {

@@ -19,11 +19,7 @@ public enum OwnConnections {
     ///
     /// - Throws: `Errno` if the kernel gives no socket.
     public static func abort(to address: IPAddress) throws(Errno) {
-        var end = ByteWriter()
-        switch address {
-        case .v4(let address): end.write(address)
-        case .v6(let address): end.write(address)
-        }
+        let end = address.bytes
         var buffer = [UInt8](repeating: 0, count: 32_768)
         let socket = try NetlinkSocket(.sockets, groups: 0, receiveBufferBytes: Int32(4 * buffer.count))
         try socket.send(request(list, address.family, id: ArraySlice(repeating: 0, count: idLength)))
@@ -34,7 +30,7 @@ public enum OwnConnections {
             while let message = try? Message.next(in: &reader), message.type == list {
                 // In struct inet_diag_msg it follows the family, the state and two bytes about timers.
                 let id = message.payload.dropFirst(4).prefix(idLength)
-                if id.dropFirst(4).starts(with: end.bytes), id.dropFirst(20).starts(with: end.bytes) { own.append(id) }
+                if id.dropFirst(4).starts(with: end), id.dropFirst(20).starts(with: end) { own.append(id) }
             }
         }
         for id in own { try socket.send(request(destroy, address.family, id: id)) }
