@@ -9,6 +9,8 @@ public struct NetlinkSocket: ~Copyable, Sendable {
         case routing
         /// sock_diag(7).
         case sockets
+        /// nfnetlink: nftables and conntrack.
+        case netfilter
     }
 
     /// What came with a datagram.
@@ -25,7 +27,12 @@ public struct NetlinkSocket: ~Copyable, Sendable {
     /// `receiveBufferBytes`, or less if the process may not exceed net.core.rmem_max.
     public init(_ family: Family = .routing, groups: UInt32, receiveBufferBytes: Int32) throws(Errno) {
         let type = Int32(SOCK_RAW.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
-        let number = family == .routing ? NETLINK_ROUTE : NETLINK_SOCK_DIAG
+        let number =
+            switch family {
+            case .routing: NETLINK_ROUTE
+            case .sockets: NETLINK_SOCK_DIAG
+            case .netfilter: NETLINK_NETFILTER
+            }
         let opened = try FileDescriptor(result: socket(AF_NETLINK, type, number), "open a netlink socket")
         var bytes = receiveBufferBytes
         let size = socklen_t(MemoryLayout<Int32>.size)
@@ -43,6 +50,16 @@ public struct NetlinkSocket: ~Copyable, Sendable {
         }
         guard result == 0 else { throw Errno.last("bind a netlink socket") }
         descriptor = opened
+    }
+
+    /// Takes over a socket of the previous process.
+    public init(adopting descriptor: consuming FileDescriptor) {
+        self.descriptor = descriptor
+    }
+
+    /// Allows requests of this size, if the process has CAP_NET_ADMIN. Otherwise a long one fails with EMSGSIZE.
+    public func allowRequests(ofBytes count: Int) {
+        try? descriptor.set(SOL_SOCKET, SO_SNDBUFFORCE, Int32(clamping: count), "enlarge a netlink socket")
     }
 
     /// The kernel's number, for an event loop that borrows it.

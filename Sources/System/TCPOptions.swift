@@ -2,7 +2,7 @@ internal import CLinux
 internal import Glibc
 internal import Wire
 
-/// Options of a TCP connection that a router may require of its peers (tcp(7), ip(7)).
+/// Options of a TCP connection, mostly those that a router may require of its peers (tcp(7), ip(7)).
 public struct TCPOptions: Hashable, Sendable {
     /// The longest key that the kernel accepts, in bytes.
     public static let longestKeyBytes = 80
@@ -14,6 +14,8 @@ public struct TCPOptions: Hashable, Sendable {
     /// The most hops that the other side may be away, so that no host farther off can interfere (RFC 5082). Both sides
     /// then send with the highest TTL or hop limit. Nil for any distance and the kernel's own TTL.
     public var hops: Int?
+    /// SO_PRIORITY, by which firewall rules can recognize the packets. Needs CAP_NET_ADMIN.
+    public var priority: UInt32?
 
     /// These options; by default none.
     public init(key: [UInt8] = [], hops: Int? = nil) {
@@ -23,6 +25,7 @@ public struct TCPOptions: Hashable, Sendable {
 
     func apply(to socket: borrowing FileDescriptor, _ peer: SocketAddress) throws(Errno) {
         try limit(socket, peer)
+        if let priority { try socket.set(SOL_SOCKET, SO_PRIORITY, priority, "connect to \(peer)") }
         if !key.isEmpty { try socket.sign(what: peer, with: key, family: peer.address.family) }
     }
 

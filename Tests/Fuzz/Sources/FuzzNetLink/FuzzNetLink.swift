@@ -8,6 +8,8 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
     guard let choice = bytes.first else { return 0 }
     let input = bytes.dropFirst()
+    var reader = ByteReader(input)
+    while let message = try? Message.next(in: &reader) { _ = try? Flow(message) }
     var driver = Driver()
     driver.handle(.started)
     switch choice % 3 {
