@@ -5,7 +5,7 @@ extension EndpointSlice {
     static let serviceLabel = "kubernetes.io/service-name"
 
     private enum CodingKeys: String, CodingKey {
-        case addressType, endpoints, subsets
+        case addressType, endpoints, ports, subsets
     }
 
     private struct Backend: Decodable {
@@ -15,11 +15,18 @@ extension EndpointSlice {
         let topology: Topology?
 
         var endpoint: Endpoint {
-            Endpoint(
+            var endpoint = Endpoint(
                 nodeName: nodeName ?? topology?.hostname,
                 isServing: conditions?.isServing ?? true,
                 address: addresses?.first)
+            endpoint.isDraining = endpoint.isServing && conditions?.ready == false
+            return endpoint
         }
+    }
+
+    private struct PortSpec: Decodable {
+        let name: String?
+        let port: Int?
     }
 
     private struct Conditions: Decodable {
@@ -58,6 +65,9 @@ extension EndpointSlice {
         self.init(
             metadata: metadata.identity, serviceName: metadata.labels[Self.serviceLabel] ?? "",
             addressFamily: family ?? .ipv4, endpoints: backends.map(\.endpoint))
+        ports = (try members.decodeIfPresent([PortSpec].self, forKey: .ports) ?? []).compactMap { spec in
+            spec.port.flatMap(UInt16.init(exactly:)).map { Port(name: spec.name ?? "", number: $0) }
+        }
     }
 
     /// Reads core/v1 Endpoints, which bear the name of their Service.

@@ -1,3 +1,5 @@
+import Wire
+
 extension Service {
     private enum CodingKeys: String, CodingKey {
         case spec, status
@@ -12,6 +14,10 @@ extension Service {
         let ipFamilies: [String]?
         let ipFamilyPolicy: String?
         let clusterIP: String?
+        let clusterIPs: [String]?
+        let internalTrafficPolicy: String?
+        let sessionAffinity: String?
+        let loadBalancerSourceRanges: [String]?
         let ports: [PortSpec]?
         let selector: [String: String]?
     }
@@ -19,6 +25,7 @@ extension Service {
     private struct PortSpec: Decodable {
         let `protocol`: String?
         let port: UInt16
+        let nodePort: UInt16?
         let name: String?
         let appProtocol: String?
     }
@@ -62,10 +69,22 @@ extension Service {
             selector: spec?.selector ?? [:], ingress: status?.loadBalancer?.ingress?.compactMap(\.ingress) ?? [],
             externalIPs: spec?.externalIPs ?? [])
         createdAt = metadata.createdAt
+        if let spec { proxying = Self.proxying(spec, ports: ports) }
         let web = (spec?.ports ?? []).filter { $0.protocol ?? "TCP" == "TCP" }
             .compactMap { WebPort($0.port, name: $0.name, appProtocol: $0.appProtocol) }
         // No certificate is valid for an address at home.
         webPort = web.first { !$0.isSecure } ?? web.first
+    }
+
+    private static func proxying(_ spec: Spec, ports: [Port]) -> Proxying {
+        // The API server allows spaces around a range.
+        let ranges = (spec.loadBalancerSourceRanges ?? []).map { Prefix($0.filter { !$0.isWhitespace }) }
+        return Proxying(
+            ports: zip(spec.ports ?? [], ports).map { .init(name: $0.name ?? "", port: $1, nodePort: $0.nodePort) },
+            secondClusterIP: spec.clusterIPs?.dropFirst().first.flatMap { IPAddress($0) },
+            sourceRanges: ranges.isEmpty ? nil : ranges.compactMap { $0 },
+            isInternalTrafficLocal: spec.internalTrafficPolicy == "Local",
+            hasAffinity: spec.sessionAffinity == "ClientIP")
     }
 
     private static func unlessEmpty(_ text: String?) -> String? {

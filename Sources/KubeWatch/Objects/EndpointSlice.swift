@@ -9,6 +9,8 @@ public struct EndpointSlice: Hashable, Sendable {
         public var nodeName: String?
         /// Whether kube-proxy sends traffic to it: conditions.ready is true or unset, or conditions.serving is true.
         public var isServing: Bool
+        /// Whether it serves but is terminating. kube-proxy uses it only if no endpoint is ready.
+        public var isDraining = false
         /// endpoints[].addresses[0], which kube-proxy sends to. It identifies a backend that is in two slices.
         public var address: String?
 
@@ -20,6 +22,14 @@ public struct EndpointSlice: Hashable, Sendable {
         }
     }
 
+    /// One of `ports`: where the slice's backends listen.
+    public struct Port: Hashable, Sendable {
+        /// The name of the Service's port that it belongs to.
+        public var name: String
+        /// The number, with a named `targetPort` resolved.
+        public var number: UInt16
+    }
+
     /// Namespace, name, uid and resourceVersion.
     public var metadata: ObjectMeta
     /// The label kubernetes.io/service-name: the Service, in the same namespace, that the slice belongs to.
@@ -28,6 +38,8 @@ public struct EndpointSlice: Hashable, Sendable {
     public var addressFamily: AddressFamily
     /// endpoints.
     public var endpoints: [Endpoint]
+    /// ports; empty for core/v1 Endpoints.
+    public var ports: [Port] = []
 
     /// A slice of the backends of the Service `serviceName`.
     public init(

@@ -1,5 +1,13 @@
 /// The part of networking.k8s.io/v1 Ingress that lbd uses.
 public struct Ingress: Hashable, Sendable {
+    /// A port of a Service in the Ingress's namespace.
+    public struct Backend: Hashable, Sendable {
+        /// The Service's name.
+        public var service: String
+        /// The port's name, or its number in decimal. A name always has a letter.
+        public var port: String
+    }
+
     /// Namespace, name, uid and resourceVersion.
     public var metadata: ObjectMeta
     /// metadata.creationTimestamp.
@@ -12,4 +20,6 @@ public struct Ingress: Hashable, Sendable {
     public var tlsHosts: [String] = []
     /// status.loadBalancer.ingress[].ip: where its controller is reached. As text: they need not parse.
     public var addresses: [String]
+    /// spec.defaultBackend and spec.rules[].http.paths[].backend.
+    public var backends: [Backend] = []
 }

@@ -98,6 +98,8 @@ public struct Service: Hashable, Sendable {
     public var clusterIP: String
     /// spec.ports.
     public var ports: [Port]
+    /// How kube-proxy forwards its traffic.
+    public var proxying = Proxying()
     /// spec.selector.
     public var selector: [String: String]
     /// status.loadBalancer.ingress.

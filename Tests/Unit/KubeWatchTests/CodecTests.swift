@@ -36,7 +36,34 @@ import Wire
             selector: ["app": "kube-verify"], ingress: [.ip("192.168.2.130")])
         service.createdAt = CreationTime("2026-11-24T00:00:00Z")
         service.webPort = WebPort(80, name: nil, appProtocol: nil)
+        service.proxying.ports = [
+            .init(name: "", port: .init(.tcp, 80), nodePort: 31491), .init(name: "", port: .init(.udp, 53)),
+        ]
         #expect(try decode(.service, json) == .service(service))
+    }
+
+    @Test func aServicesRestrictionsAreRead() throws {
+        let json = #"""
+            {"metadata":{"name":"web"},"spec":{"internalTrafficPolicy":"Local","sessionAffinity":"ClientIP",
+            "loadBalancerSourceRanges":[" 10.0.0.0/8 ","nonsense"]}}
+            """#
+        guard case .service(let service) = try decode(.service, json) else {
+            throw WireError.invalid(field: "kind", value: 0)
+        }
+        #expect(service.proxying.isInternalTrafficLocal && service.proxying.hasAffinity)
+        #expect(service.proxying.sourceRanges?.map(\.description) == ["10.0.0.0/8"])
+    }
+
+    @Test func anIngressesBackendsAreRead() throws {
+        let json = #"""
+            {"metadata":{"name":"site"},"spec":{"defaultBackend":{"service":{"name":"web","port":{"number":80}}},
+            "rules":[{"host":"a.local"},{"http":{"paths":[{"backend":{"resource":{"kind":"Bucket","name":"icons"}}},
+            {"backend":{"service":{"name":"api","port":{"name":"http"}}}}]}}]}}
+            """#
+        guard case .ingress(let ingress) = try decode(.ingress, json) else {
+            throw WireError.invalid(field: "kind", value: 0)
+        }
+        #expect(ingress.backends == [.init(service: "web", port: "80"), .init(service: "api", port: "http")])
     }
 
     /// Kubernetes 1.36.
@@ -54,13 +81,15 @@ import Wire
             "status":{"loadBalancer":{"ingress":[{"ip":"fd00::240","ipMode":"VIP","ports":[{"port":443,"protocol":"SCTP"}]},
             {"hostname":"pi1.local"},{}]},"conditions":[]}}
             """#
-        let service = Service(
+        var service = Service(
             metadata: meta("default", "web", "9f", "90"), labels: ["app": "web"],
             annotations: ["metallb.io/allow-shared-ip": "k", "kube-vip.io/loadbalancerIPs": "fd00::240"],
             isBeingDeleted: true, finalizers: ["service.kubernetes.io/load-balancer-cleanup"],
             loadBalancerClass: "example.com/lbd", isTrafficLocal: true,
             ipFamilies: ["IPv6", "IPv4"], ipFamilyPolicy: .requireDual, clusterIP: "fd00::1",
             ports: [.init(.sctp, 443)], ingress: [.ip("fd00::240"), .hostname("pi1.local")])
+        service.proxying.ports = [.init(name: "q", port: .init(.sctp, 443), nodePort: 30000)]
+        service.proxying.secondClusterIP = IPAddress("10.0.0.1")
         #expect(try decode(.service, json) == .service(service))
     }
 
@@ -90,13 +119,14 @@ import Wire
             {"addresses":["10.1.0.4"],"conditions":{}},{"addresses":["10.1.0.5"]}],
             "ports":[{"name":"","protocol":"TCP","port":8080}]}
             """#
-        let slice = EndpointSlice(
+        var slice = EndpointSlice(
             metadata: meta("default", "web-x7k2p", "1", "2"), serviceName: "web",
             endpoints: [
                 .init(nodeName: "pi1", address: "10.1.0.1"), .init(nodeName: "pi2", address: "10.1.0.2"),
                 .init(nodeName: "pi3", isServing: false, address: "10.1.0.3"),
                 .init(nodeName: nil, address: "10.1.0.4"), .init(nodeName: nil, address: "10.1.0.5"),
             ])
+        (slice.endpoints[1].isDraining, slice.ports) = (true, [.init(name: "", number: 8080)])
         #expect(try decode(.endpointSlice, json) == .endpointSlice(slice))
         #expect(slice.serviceKey == ObjectKey(namespace: "default", name: "web"))
     }
