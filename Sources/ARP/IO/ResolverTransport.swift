@@ -3,12 +3,16 @@ public import System
 public import Wire
 
 /// Carries out a `Resolver`'s directives. It has a packet socket for each interface and address family with a question,
-/// open as long as answers are awaited.
+/// open until no question has been asked for a while.
 public final class ResolverTransport {
+    /// Closing a packet socket blocks for some milliseconds, so it is kept for a question that recurs each second.
+    private static let lingerTime = Duration.seconds(2)
+
     private let loop: Loop
     private let onReport: (Resolver.Report) -> Void
     private var resolver = Resolver()
     private var timer: Timer?
+    private var closer: Timer?
     private var ports: [PortID: Port] = [:]
 
     /// A resolver without questions; their results go to `onReport`.
@@ -19,9 +23,9 @@ public final class ResolverTransport {
         self.onReport = onReport
         timer = try loop.timer { [unowned self] in
             handle(.timer)
-            // Not on an answer: that would close a port while it is handling a frame.
-            closeUnused()
+            closer?.arm(at: loop.now.advanced(by: Self.lingerTime))
         }
+        closer = try loop.timer(slack: .seconds(1)) { [unowned self] in closeUnused() }
     }
 
     /// Sets the interfaces that frames can be sent on; replaces the previous ones.
