@@ -1,3 +1,4 @@
+import ARP
 import KubeWatch
 import Wire
 
@@ -7,7 +8,7 @@ import Wire
 /// class so that features need no code to copy an `Instance`, which takes 200 kB in each.
 package final class ClusterView {
     /// The parts that an event can change. One may be reported although it is the same as before.
-    package enum Part { case phase, leadership, services, ingresses, nodes, liveNodes, networks }
+    package enum Part { case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks }
 
     /// A stage of the daemon's life cycle.
     package enum Phase {
@@ -21,6 +22,16 @@ package final class ClusterView {
         case leaving
     }
 
+    /// The objects by which kube-proxy and ingress controllers forward traffic. Another thread may read them.
+    package struct Routing: Sendable {
+        /// All Services, of any type.
+        package var services: [ObjectKey: Service]
+        /// All EndpointSlices.
+        package var slices: [ObjectKey: EndpointSlice]
+        /// The Ingresses, once a feature has asked for them.
+        package var ingresses: [ObjectKey: Ingress]
+    }
+
     private let instance: Instance
 
     /// The view of `instance` as it is now.
@@ -30,12 +41,19 @@ package final class ClusterView {
     package var nodeName: String { instance.settings.nodeName }
     /// Where the daemon is in its life cycle.
     package var phase: Phase { instance.knowledge.phase }
+    /// Whether the API server is reachable, so that Services and endpoints are up to date. Part of `phase`.
+    package var isUpToDate: Bool { instance.isViewCurrent }
     /// Whether this node assigns the addresses.
     package var isLeader: Bool { instance.allocator.isLeader }
     /// The Services that lbd serves, in no order. This goes through all of them.
     package var services: [Service] { instance.cluster.services.values.filter(instance.settings.serves) }
     /// How many they are, at no cost.
     package var serviceCount: Int { instance.allocator.serviceCount }
+    /// The parts `services`, `endpoints` and `ingresses` at once, at no cost.
+    package var routing: Routing {
+        let cluster = instance.cluster
+        return Routing(services: cluster.services, slices: cluster.slices, ingresses: cluster.ingresses)
+    }
     /// The Ingresses, in no order; nil until a feature has asked for them and that request has succeeded or failed.
     package var ingresses: [Ingress]? {
         instance.cluster.wasTried(.ingress) ? Array(instance.cluster.ingresses.values) : nil
@@ -46,6 +64,14 @@ package final class ClusterView {
     package var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
     /// The nodes on which lbd is alive. A dead one leaves this set with the event that starts the failover.
     package var liveNodes: Set<String> { Set(instance.nodes.live.byName.keys) }
+    /// What the other nodes' daemons show of their hosts. A node without lbd has no entry.
+    package var signals: [String: NodeSignal] { instance.nodes.reported.signals }
+    /// The port on which each daemon listens. Part of `signals`.
+    package var gossipPort: UInt16 { instance.nodes.reported.port }
+    /// Whether a kube-proxy has been seen, on this node or another. Part of `signals`.
+    package var hasKubeProxy: Bool { instance.nodes.reported.hasKubeProxy }
+    /// The interfaces that lbd uses, by index. Part of `networks`.
+    package var interfaces: [UInt32: Resolver.Station] { instance.localNetworks.stations }
     /// This node's addresses on the interfaces that lbd uses, with their prefix lengths.
     package var networks: [Prefix] { instance.localNetworks.all.map(\.prefix) }
     /// The default gateways of those interfaces, by interface index.

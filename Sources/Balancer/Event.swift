@@ -98,10 +98,14 @@ public enum Event: Hashable, Sendable {
     case kernel(isAnswering: Bool)
     /// The check of the entry of `hostAddresses` with this number has another result than before.
     case checked(CheckResult, entry: Int)
+    /// A feature wants a Kubernetes Event of the type Warning about this Service.
+    case warning(about: ObjectKey, reason: String, message: String)
     /// The instant asked for by the last `Directive.wake` has come; also harmless at any other time.
     case timer
     /// SIGTERM: hand over and end.
     case stop
+    /// SIGUSR2: the same, and the host is shutting down.
+    case shutdown
     /// SIGUSR1: end at once and keep everything for the daemon that follows.
     case restart
 }

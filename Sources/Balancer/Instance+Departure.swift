@@ -3,9 +3,13 @@ import Wire
 
 /// How the daemon ends.
 extension Instance {
-    mutating func beginDeparture(in turn: inout Turn) {
-        guard !knowledge.isLeaving else { return }
-        knowledge.leave(Departure(startedAt: turn.now))
+    mutating func beginDeparture(isShutdown: Bool, in turn: inout Turn) {
+        if var departure = knowledge.departure {
+            // At a shutdown both signals come within a millisecond.
+            departure.isShutdown = departure.isShutdown || isShutdown
+            return knowledge.leave(departure)
+        }
+        knowledge.leave(Departure(startedAt: turn.now, isShutdown: isShutdown))
         turn.record(.notice, .stopping, "stopping: handing over this node's addresses")
         allocator.leadership.retire()
         speaker.drain(in: &turn)
@@ -24,6 +28,8 @@ extension Instance {
         // If no other node would report that it has taken an address, the end of the grace period must do.
         let isHandedOver = (isLate || !isAwaitingHeir) && departure.silenceAt <= turn.now
         guard isHandedOver || mutations.contains(.stopsAtOnce) else { return }
+        // The farewell would end the gossip about the shutdown, which makes up for a lost direct message.
+        guard departure.earliestEnd <= turn.now else { return }
         guard hasSpeakersWarned(in: &turn) else { return }
         releaseAll(in: &turn)
         speaker.end(node: settings.nodeName, in: &turn)

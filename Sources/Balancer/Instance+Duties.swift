@@ -57,7 +57,7 @@ extension Instance {
         Duty({ $0.tellGroup(in: &$1) }),
         Duty({ $0.describe(in: &$1) }),
         Duty({ $0.nodes.gossip.setPace(in: &$1) }),
-        Duty({ $0.announcer.beat(in: &$1) }),
+        Duty({ $0.beat(in: &$1) }),
         Duty(
             { $0.ownership.tell(answeringFor: $0.announcer.servedCount, in: &$1) },
             at: { [$0.ownership.exchange.nextDeadline] }),

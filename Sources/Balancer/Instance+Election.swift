@@ -21,6 +21,7 @@ extension Instance {
         if let due = nodes.live.reviewDue, due <= turn.now { turn.markNodes() }
         guard turn.takeNodesMark() else { return }
         turn.mark(hostAddresses.all)
+        nodes.noteSignals(in: &turn)
         guard knowledge.takesPart else { return }
         if knowledge.isCurrent, nodes.membership.alive[settings.nodeName] != nil { nodes.lacksLease = false }
         let before = nodes.live
@@ -59,6 +60,13 @@ extension Instance {
             in: &turn)
     }
 
+    /// Sets whether and where this node sends heartbeats.
+    mutating func beat(in turn: inout Turn) {
+        nodes.gossip.beatSteadily(settings.bypasses && !knowledge.isLeaving, in: &turn)
+        let others = nodes.gossip.isSteady && announcer.servedCount == 0 ? nodes.gossip.addresses : []
+        announcer.beat(alsoOn: others.compactMap(localNetworks.neighbouringInterface), in: &turn)
+    }
+
     /// This node's place in the order of each address may have changed. The others hear of it before an address moves.
     mutating func presenceChanged(in turn: inout Turn) {
         tellGroup(in: &turn)
@@ -79,6 +87,7 @@ extension Instance {
         presence.isWireless =
             settings.election.putsWiredFirst && localNetworks.isWireless(for: pools.filter.ranges ?? [])
         presence.isReturning = nodes.isolation.isHolding || knowledge.isOffline
+        presence.isShuttingDown = knowledge.departure?.isShutdown ?? false
         presence.kubeProxy = detour == nil ? nodes.dataPath.kubeProxy : .silent
         presence.chosenInterfaces = localNetworks.names(among: pools.chosenInterfaces)
         presence.unheard = nodes.toldUnheard

@@ -35,7 +35,7 @@ extension Instance {
         case .alone(true): loseOthers(in: &turn)
         case .differs(let name): ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
-        case .answering: break
+        case .answering, .lost: break
         }
         turn.markNodes()
     }

@@ -62,7 +62,7 @@ public struct Instance: Sendable {
     ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)
-        let (wasLeader, phase) = (allocator.isLeader, knowledge.phase)
+        let (wasLeader, phase, wasCurrent) = (allocator.isLeader, knowledge.phase, isViewCurrent)
         allocator.leadership.enforceDeadline(in: &turn)
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
@@ -72,7 +72,7 @@ public struct Instance: Sendable {
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !knowledge.isOver { report(in: &turn) }
         if allocator.isLeader != wasLeader { changes.insert(.leadership) }
-        if knowledge.phase != phase { changes.insert(.phase) }
+        if knowledge.phase != phase || isViewCurrent != wasCurrent { changes.insert(.phase) }
         changes.formUnion(turn.changes)
         rng = turn.rng
         return turn.directives
@@ -99,6 +99,7 @@ public struct Instance: Sendable {
         case .change(let change):
             apply(change, in: &turn)
             if change.kind == .ingress { turn.changes.insert(.ingresses) }
+            if change.kind == .service || change.kind == .endpointSlice { turn.changes.insert(.endpoints) }
         case .wrote(let id, let outcome):
             if let sent = api.finish(id, outcome, in: &turn) { finished(sent, outcome, in: &turn) }
         case .gossip(let report):
@@ -149,8 +150,12 @@ public struct Instance: Sendable {
             // A timer that fired slightly early is set again.
             lastWake = nil
             announcer.backlog.resume()
+        case .warning(about: let key, let reason, let message):
+            if let service = cluster.services[key] { turn.tell(service, .warning, reason, message) }
         case .stop:
-            beginDeparture(in: &turn)
+            beginDeparture(isShutdown: false, in: &turn)
+        case .shutdown:
+            beginDeparture(isShutdown: true, in: &turn)
         case .restart:
             announcer.save(atOnce: true, in: &turn)
             turn.emit(.heartbeat(.pause(RestartHandover.gap)))

@@ -58,6 +58,8 @@ public struct Settings: Hashable, Sendable {
     /// `addresses.strict`: whether a configuration is refused if its pools hold addresses that no Service can have in
     /// the nodes' networks.
     public var isStrict: Bool
+    /// `bypass`, in a cluster: whether this node sends heartbeats also without addresses.
+    public var bypasses = false
     /// `NAMESPACE/NAME` of the pools' ConfigMap; used only in messages.
     public var configMap: String
     /// The Secret with the gossip's key, which the leader creates if it is missing; nil if the gossip has another key.

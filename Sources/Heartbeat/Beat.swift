@@ -2,7 +2,8 @@ internal import Wire
 
 /// A sign of life.
 public struct Beat: Hashable, Sendable {
-    /// How many addresses the sender answers for. A sender with none falls silent after a few beats that say so.
+    /// How many addresses the sender answers for. A sender with none falls silent after a few beats that say so,
+    /// unless it `isSteady`.
     public var claimCount: UInt32
     /// A digest of these addresses. A receiver that believes the sender to answer for others gets a different one.
     public var digest: UInt64 = 0
@@ -11,20 +12,28 @@ public struct Beat: Hashable, Sendable {
     /// How long the sender may be silent from now on because it is being restarted, in milliseconds; otherwise 0.
     /// Receivers allow 5 s at most.
     public var pauseMilliseconds: UInt16 = 0
+    /// Whether the sender keeps sending although it has no address.
+    public var isSteady = false
 }
 
 extension Beat {
+    /// `isSteady` is the top bit of the interval. Releases up to 0.3 refuse a longer packet, and ignore the interval of
+    /// a sender without addresses.
+    private static let steadyBit: UInt16 = 0x8000
+
     init(from reader: inout ByteReader) throws(WireError) {
         claimCount = try reader.read()
         digest = try reader.read()
         intervalMilliseconds = try reader.read()
         pauseMilliseconds = try reader.read()
+        isSteady = claimCount == 0 && intervalMilliseconds & Self.steadyBit != 0
+        if isSteady { intervalMilliseconds &= ~Self.steadyBit }
     }
 
     func write(to writer: inout ByteWriter) {
         writer.write(claimCount)
         writer.write(digest)
-        writer.write(intervalMilliseconds)
+        writer.write(isSteady ? intervalMilliseconds | Self.steadyBit : intervalMilliseconds)
         writer.write(pauseMilliseconds)
     }
 }

@@ -2,6 +2,8 @@
 public enum Event: Hashable, Sendable {
     /// The number of addresses that this node answers for from now on, and their digest.
     case claims(count: Int, digest: UInt64 = 0)
+    /// Whether to send heartbeats also without addresses, so that the others notice this node's failure quickly.
+    case steady(Bool)
     /// The digests of the addresses that other nodes are believed to answer for; 0 for none.
     case digests([String: UInt64])
     /// The other nodes that the gossip calls alive, each with the instance that its daemon has told there. This node

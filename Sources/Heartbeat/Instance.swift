@@ -38,6 +38,7 @@ public struct Instance: Sendable {
     private var sentCount: UInt64 = 0
     private var claimCount: UInt32 = 0
     private var digest: UInt64 = 0
+    private var isSteady = false
     private var farewellsLeft = 0
     private var beatAt: Instant?
     private var lastBeatAt: Instant?
@@ -79,6 +80,10 @@ public struct Instance: Sendable {
         case .claims(let count, let digest):
             self.digest = digest
             claim(UInt32(clamping: count), at: now)
+        case .steady(let isOn):
+            guard isOn != isSteady else { break }
+            isSteady = isOn
+            if claimCount == 0 { announceChange(at: now) }
         case .digests(let digests):
             self.digests = digests
             expectOwners(at: now)
@@ -122,21 +127,23 @@ public struct Instance: Sendable {
         guard count != claimCount else { return }
         let hasBegun = claimCount == 0
         claimCount = count
-        if count == 0 { farewellsLeft = timing.farewellCount }
-        // The others must know at once that there is an owner to listen for, or none any more.
-        if hasBegun || count == 0 {
-            beatAt = lastBeatAt.map { max(now, $0.advanced(by: Self.shortestInterval)) } ?? now
-        }
+        if hasBegun || count == 0 { announceChange(at: now) }
+    }
+
+    /// The others must know at once that there is a node to listen for, or none any more.
+    private mutating func announceChange(at now: Instant) {
+        farewellsLeft = timing.farewellCount
+        beatAt = lastBeatAt.map { max(now, $0.advanced(by: Self.shortestInterval)) } ?? now
     }
 
     private mutating func beatIfDue(at now: Instant, _ directives: inout [Directive]) {
         guard let due = beatAt, due <= now else { return }
         if !mutations.contains(.neverBeats) { directives += beatToAll(at: now) }
         lastBeatAt = now
-        if claimCount == 0 { farewellsLeft -= 1 }
+        if claimCount == 0, !isSteady { farewellsLeft -= 1 }
         // Counted from when this beat was due, so that small delays do not add up.
         let next = max(due.advanced(by: timing.interval), now.advanced(by: timing.interval.scaled(1, over: 2)))
-        beatAt = claimCount > 0 || farewellsLeft > 0 ? next : nil
+        beatAt = claimCount > 0 || isSteady || farewellsLeft > 0 ? next : nil
     }
 
     /// The same packet goes to all. A receiver that gets it twice drops the second one.
@@ -154,8 +161,9 @@ public struct Instance: Sendable {
     private mutating func beat(to audience: Audience, pauseMilliseconds: UInt16 = 0) -> Directive {
         let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
         let beat = Beat(
-            claimCount: claimCount, digest: digest, intervalMilliseconds: interval, pauseMilliseconds: pauseMilliseconds
-        )
+            claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
+            pauseMilliseconds: pauseMilliseconds,
+            isSteady: isSteady && claimCount == 0)
         return send(.beat(beat), to: audience)
     }
 
@@ -200,7 +208,7 @@ public struct Instance: Sendable {
         case .beat:
             break
         case .inquiry(let number, name):
-            if claimCount > 0 { unreached.hear(number, from: packet.sender, at: now) }
+            if claimCount > 0 || isSteady { unreached.hear(number, from: packet.sender, at: now) }
             directives.append(beat(to: .member(packet.sender)))
         case .inquiry(let number, let node):
             let silence = peers[node].map { $0.heardAt.duration(to: now).nanoseconds / 1_000_000 }
@@ -315,7 +323,7 @@ public struct Instance: Sendable {
         inquiryNumber &+= 1
         inquiryCount += 1
         // If no node at all was heard lately, this node is cut off, or all the others are.
-        if aloneSince == nil, lastHeardAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true {
+        if aloneSince == nil, !peer.isSteady, lastHeardAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true {
             aloneSince = now
             directives.append(.report(.alone(true)))
         }
@@ -358,7 +366,8 @@ public struct Instance: Sendable {
         guard let heardAt = peers[node]?.heardAt else { return }
         peers[node]?.searchAt = now.advanced(by: Self.searchInterval)
         peers[node]?.inquiry = nil
-        directives.append(.report(.silent(node, for: heardAt.duration(to: now))))
+        let hadAddresses = peers[node]?.isSteady != true || isOwner(node)
+        directives.append(.report(hadAddresses ? .silent(node, for: heardAt.duration(to: now)) : .lost(node)))
     }
 
     /// When there is something to do about another node.

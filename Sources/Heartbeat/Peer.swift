@@ -67,13 +67,16 @@ struct Peer: Hashable {
     /// Whether it answers for addresses, and is heard.
     var isAnswering: Bool { beat.map { $0.claimCount > 0 } ?? false && !isSilent }
 
+    /// Whether its last beat said that it keeps sending without addresses.
+    var isSteady: Bool { beat?.isSteady ?? false }
+
     /// Whether it was silent for too long.
     var isSilent: Bool { searchAt != nil }
 
     /// When its silence has lasted too long; nil if it need not be heard. A node that has sent no beat yet must be
     /// heard if it `isOwner`, as others say.
     func deadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
-        guard isAnswering || beat == nil && isOwner() && !isSilent else { return nil }
+        guard isAnswering || !isSilent && (isSteady || beat == nil && isOwner()) else { return nil }
         let due = heardAt.advanced(by: limit(timing))
         return pausedUntil.map { max($0, due) } ?? due
     }
@@ -98,5 +101,5 @@ struct Peer: Hashable {
 extension Beat {
     fileprivate var interval: Duration { Duration(nanoseconds: Int64(intervalMilliseconds) * 1_000_000) }
     /// Whether another beat follows after the interval.
-    fileprivate var isRegular: Bool { claimCount > 0 && pauseMilliseconds == 0 }
+    fileprivate var isRegular: Bool { (claimCount > 0 || isSteady) && pauseMilliseconds == 0 }
 }

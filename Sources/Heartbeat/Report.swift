@@ -2,7 +2,9 @@
 public enum Report: Hashable, Sendable {
     /// A node that answers for addresses was not heard for this time, and no node that was asked has heard it.
     case silent(String, for: Duration)
-    /// A silent node is heard again, or a node is heard that the gossip does not call alive. The latter is reported
+    /// The same for a node that sent heartbeats without having an address.
+    case lost(String)
+    /// A silent or lost node is heard again, or a node is heard that the gossip does not call alive. The latter is reported
     /// once a second at most.
     case heard(String)
     /// Whether a node answers for addresses, as its beats tell. While it does, `silent` reports when it is gone. A node

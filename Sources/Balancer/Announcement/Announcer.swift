@@ -60,9 +60,9 @@ struct Announcer {
     }
 
     /// Sends beats on the interfaces on which addresses are answered for. After the last address is released they go on
-    /// where it was: they tell the others that none is left.
-    mutating func beat(in turn: inout Turn) {
-        let interfaces = Set(shares.carrying).union(countByInterface.keys).sorted()
+    /// where it was: they tell the others that none is left. `others` are further interfaces.
+    mutating func beat(alsoOn others: [UInt32], in turn: inout Turn) {
+        let interfaces = Set(shares.carrying + others).union(countByInterface.keys).sorted()
         guard !interfaces.isEmpty, interfaces != beating else { return }
         beating = interfaces
         turn.emit(.beat(on: interfaces))

@@ -1,3 +1,4 @@
+import ARP
 import DHCP
 import NetLink
 import Wire
@@ -148,6 +149,14 @@ struct LocalNetworks: Hashable {
 
     /// The Ethernet address of the interface `index`, while it is usable.
     func hardwareAddress(of index: UInt32) -> MACAddress? { ports.first { $0.index == index }?.hardwareAddress }
+
+    /// All interfaces as their networks see them, by index.
+    var stations: [UInt32: Resolver.Station] {
+        let pairs = ports.compactMap { port in
+            port.hardwareAddress.map { (port.index, Resolver.Station($0, addresses: port.prefixes)) }
+        }
+        return Dictionary(pairs) { $1 }
+    }
 
     /// All interfaces, ascending.
     var interfaces: [UInt32] { ports.map(\.index) }

@@ -16,7 +16,7 @@ struct Cluster {
     private(set) var namespaces: [String: [String: String]] = [:]
     /// Empty unless a feature has asked for them.
     var ingresses: [ObjectKey: Ingress] = [:]
-    private var slices: [ObjectKey: EndpointSlice] = [:]
+    private(set) var slices: [ObjectKey: EndpointSlice] = [:]
     private var slicesByService: [ObjectKey: Set<ObjectKey>] = [:]
     private var listedKinds: Set<Kind> = []
     private var interruptedKinds: Set<Kind> = []

@@ -11,8 +11,12 @@ struct Departure {
     static let speakerGrace = Duration.milliseconds(300)
     /// How long to wait, in all, for the leader's Lease to be released.
     static let releaseLimit = Duration.milliseconds(2_500)
+    /// How long the others get to bypass this node's pods before the shutdown of its host goes on.
+    static let shutdownGrace = Duration.milliseconds(500)
 
     let startedAt: Instant
+    /// Whether the host is shutting down, not just the daemon.
+    var isShutdown = false
     /// When this node's Lease was gone, or was given up on.
     var leftAt: Instant?
     /// When this node said farewell to the gossip group while it still answered.
@@ -21,9 +25,12 @@ struct Departure {
     /// When to stop answering.
     var silenceAt: Instant { (leftAt ?? startedAt.advanced(by: Self.limit)).advanced(by: Self.grace) }
 
+    /// The earliest time for the farewell.
+    var earliestEnd: Instant { startedAt.advanced(by: isShutdown ? Self.shutdownGrace : .zero) }
+
     /// When there is something to do.
     var deadlines: [Instant] {
-        [silenceAt, startedAt.advanced(by: Self.limit), startedAt.advanced(by: Self.releaseLimit)]
+        [silenceAt, earliestEnd, startedAt.advanced(by: Self.limit), startedAt.advanced(by: Self.releaseLimit)]
             + (farewellAt.map { [$0.advanced(by: Self.speakerGrace)] } ?? [])
     }
 }

@@ -11,6 +11,8 @@ struct Gossip {
         var since: Instant
         /// Whether it answered for addresses, and no node hears it on the network any more.
         var isSilent = false
+        /// The same if it had no address. Only features act on that.
+        var isLost = false
         /// When a node last heard it, if it is silent.
         var heardAt: Instant?
         /// Whether it answers for addresses, as its beats show. While it does, only the beats tell when it is gone. A
@@ -41,7 +43,9 @@ struct Gossip {
             // It may have told something newer directly.
             if !isSameDaemon || told?.sequence ?? 0 >= metadata?.sequence ?? 0 { known.metadata = told }
             // The beats begin anew with each daemon, and with each return.
-            known.isSilent = isSilent && isSameDaemon && (member.isListening || !fresh.isListening)
+            let isUnbroken = isSameDaemon && (member.isListening || !fresh.isListening)
+            known.isSilent = isSilent && isUnbroken
+            known.isLost = isLost && isUnbroken
             known.isAnswering = isAnswering && isSameDaemon && fresh.status != .left
             if fresh.address != member.address { known.stretch = 1 }
             known.lacksDatagrams = lacksDatagrams && fresh.isListening
@@ -82,6 +86,8 @@ struct Gossip {
     /// so by then it has gone or joined.
     private static let strangerTime = Duration.seconds(3)
     private static let strangerLimit = 128
+    /// The largest group in which nodes without addresses send heartbeats. Each node reads those of all others.
+    private static let steadyLimit = 10
     /// The most former members that are remembered.
     private static let formerLimit = 128
 
@@ -102,6 +108,8 @@ struct Gossip {
     private var sequence: UInt32 = 0
     private var toldMembers: [String: UInt64]?
     private var toldAlive: [String] = []
+    /// Whether this node sends heartbeats also without addresses.
+    private(set) var isSteady = false
     /// False once all beats have ceased at a time. Then no witness answers either, so no owner is reported silent.
     private var hearsBeats = true
     private var pace = Pace()
@@ -214,7 +222,10 @@ struct Gossip {
                     + "heartbeat for \(milliseconds) ms",
                 node: name)
             if members[name]?.isForgotten == true { retire(name) }
+        case .lost(let name):
+            members[name]?.isLost = true
         case .heard(let name):
+            members[name]?.isLost = false
             if strangers[name] != nil { strangers[name] = turn.now.advanced(by: Self.strangerTime) }
             guard members[name]?.isSilent == true else { return }
             members[name]?.isSilent = false
@@ -293,6 +304,14 @@ struct Gossip {
             toldAlive = alive
             turn.emit(.gossip(.knownAlive(alive)))
         }
+    }
+
+    /// Sends heartbeats also without addresses, if that `isWanted` and the group is small.
+    mutating func beatSteadily(_ isWanted: Bool, in turn: inout Turn) {
+        let isOn = isWanted && members.count < Self.steadyLimit && knowsOthers
+        guard isOn != isSteady else { return }
+        isSteady = isOn
+        turn.emit(.heartbeat(.steady(isOn)))
     }
 
     /// Makes the gossip use the times that suit its members, once that is due.
@@ -379,8 +398,21 @@ struct Gossip {
         return Metadata.isYetToCome(known.member.metadata) ? .away : .unknown
     }
 
+    /// What the other members' daemons show of their hosts.
+    var signals: [String: NodeSignal] {
+        members.merging(former) { $1 }.filter { $0.key != nodeName }.compactMapValues { known in
+            let presence = known.metadata?.presence
+            if presence?.isShuttingDown == true { return .shuttingDown }
+            if known.isSilent || known.isLost { return presence?.isWireless == true ? .absent : .silent }
+            return known.isHeard && known.member.status == .alive ? .alive : .absent
+        }
+    }
+
+    /// The members' addresses, in no order.
+    var addresses: [IPAddress] { members.values.map(\.member.address.address) }
+
     /// Where the gossip listens: the port of this node, and of all others.
-    var port: UInt16 { members[nodeName]?.member.address.port ?? 7946 }
+    var port: UInt16 { members.values.lazy.map(\.member.address.port).min() ?? 7946 }
 
     /// Whether the node `name` has said farewell.
     func hasLeft(_ name: String) -> Bool { farewell(of: name) != nil }

@@ -21,6 +21,8 @@ struct Nodes {
     private(set) var election = Election()
     /// Whether the cluster has no Node of this node's name.
     private(set) var isUnknown = false
+    /// The part `signals` of the `ClusterView`, as it was last reported.
+    private(set) var reported: (signals: [String: NodeSignal], port: UInt16, hasKubeProxy: Bool) = ([:], 7946, false)
 
     init(_ settings: Settings) {
         ownName = settings.nodeName
@@ -41,6 +43,13 @@ struct Nodes {
         live = LiveNodes(
             membership, gossip, nodeName: ownName, isCutOff: isolation.isCutOff, unleased: lacksLease ? own : nil,
             after: live, at: now)
+    }
+
+    /// Tells the features what the other daemons show of their hosts, if that has changed.
+    mutating func noteSignals(in turn: inout Turn) {
+        let fresh = (gossip.signals, gossip.port, dataPath.isExpected)
+        if fresh != reported { turn.changes.insert(.signals) }
+        reported = fresh
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.

@@ -7,6 +7,7 @@ import Wire
 ///   subnet; `unnumbered` where one of the named ones has no address of IPv4
 /// - `preferred` where this node is to come before others, and `wireless` where it is to come after those with a cable
 /// - `returning`, in the gossip alone, where this node comes after all others for now
+/// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
 /// - `@eth0` for an interface that an L2Advertisement chooses
@@ -24,6 +25,7 @@ struct Presence: Hashable {
     private static let preferredWord = "preferred"
     private static let wirelessWord = "wireless"
     private static let returningWord = "returning"
+    private static let shutdownWord = "shutdown"
     private static let proxyWord = "kube-proxy"
     private static let silenceMark: Character = "!"
     private static let interfaceMark: Character = "@"
@@ -52,6 +54,8 @@ struct Presence: Hashable {
     /// It was cut off until just now and takes nothing over yet, or it serves from memory. The other nodes are not to
     /// wait for it.
     var isReturning = false
+    /// Its host is shutting down, so its pods are about to stop.
+    var isShuttingDown = false
     /// The state of its kube-proxy; nil if that is not known, or there is none in the cluster.
     var kubeProxy: KubeProxy?
     /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
@@ -108,6 +112,7 @@ struct Presence: Hashable {
             case Self.preferredWord: isPreferred = true
             case Self.wirelessWord: isWireless = true
             case Self.returningWord: isReturning = true
+            case Self.shutdownWord: isShuttingDown = true
             default: if let prefix = Prefix(word) { prefixes.append(prefix) } else { readInterface(word) }
             }
         }
@@ -124,7 +129,7 @@ struct Presence: Hashable {
         let words = [
             (hasNamedInterface, mark + Self.namedWord), (hasUnnumberedInterface, Self.unnumberedWord),
             (isPreferred, Self.preferredWord), (isWireless, Self.wirelessWord), (isReturning, Self.returningWord),
-            (kubeProxy == .healthy, Self.proxyWord),
+            (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy, Self.proxyWord),
             (kubeProxy == .silent && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
         ]
         let networks = prefixes.map { mark + $0.description }

@@ -11,6 +11,12 @@ struct Advice: CustomStringConvertible {
         self.command = command
     }
 
+    init(nodesDown nodes: Set<String>) {
+        self.init(
+            "Check the power and network of \(Hindrance.named(nodes)), and that lbd runs there. With a replica on a "
+                + "second node, the Service would fail over.")
+    }
+
     var description: String { command.map { "\(text) \($0)" } ?? text }
 }
 
@@ -37,9 +43,7 @@ extension Hindrance {
         case .noEndpointNode:
             Advice("Set nodeName in its EndpointSlice, or let any node announce the Service:", anyNode)
         case .nodesDown(let nodes):
-            Advice(
-                "Check the power and network of \(Self.named(nodes)), and that lbd runs there. With a replica on a "
-                    + "second node, the Service would fail over.")
+            Advice(nodesDown: nodes)
         case .noDaemon(let nodes):
             Advice(
                 "Install and start lbd on \(Self.named(nodes)), move the pod, or let any node announce the Service:",

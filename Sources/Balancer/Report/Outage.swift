@@ -51,6 +51,13 @@ extension Overview {
             self.command = command
         }
 
+        /// The outage of a Service whose endpoints are all on these nodes, which are down.
+        package init(nodesDown nodes: [String]) {
+            self.init(
+                .nodeDown, cause: Hindrance.nodesDown(Set(nodes)).description, advice: Advice(nodesDown: Set(nodes)))
+            self.nodes = nodes.sorted()
+        }
+
         init(_ kind: Kind, _ state: State = .down, cause: String, advice: Advice) {
             self.init(kind, state, cause: cause, advice: advice.text, command: advice.command)
         }

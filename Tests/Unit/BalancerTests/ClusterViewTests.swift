@@ -15,8 +15,47 @@ import Wire
         var (changes, rng) = (Set<ClusterView.Part>(), PRNG(seed: 1))
         let silence = Event.heartbeat(.silent("pi2", for: .milliseconds(214)))
         _ = rig.node.handle(silence, at: rig.now, using: &rng, noting: &changes)
-        #expect(changes == [.liveNodes])
+        #expect(changes == [.liveNodes, .signals])
         #expect(ClusterView(rig.node).liveNodes == ["pi1"])
+    }
+
+    @Test func aDaemonsStateIsItsNodesSignal() {
+        var rig = Rig.leader()
+        func signal() -> NodeSignal? { ClusterView(rig.node).signals["pi2"] }
+        #expect(signal() == nil)
+        rig.renew("pi2")
+        rig.send(Group.member("pi2"))
+        #expect(signal() == .alive)
+        rig.send(.heartbeat(.lost("pi2")))
+        #expect(signal() == .silent)
+        #expect(
+            ClusterView(rig.node).liveNodes.contains("pi2"), "only the gossip decides about a node without addresses")
+        rig.send(.heartbeat(.heard("pi2")))
+        #expect(signal() == .alive)
+        rig.send(Group.member("pi2", .left))
+        #expect(signal() == .absent)
+        rig.send(Group.member("pi2", instance: 8, presence: "192.168.1.12/24,wireless"))
+        rig.send(.heartbeat(.lost("pi2")))
+        #expect(signal() == .absent)
+    }
+
+    @Test func aNodeWithoutAddressesSendsHeartbeatsInASmallGroup() {
+        var gossip = Gossip(nodeName: "pi1")
+        var turn = Turn(at: .zero, using: PRNG(seed: 1))
+        for number in 2...11 {
+            if case .gossip(let report) = Group.member("pi\(number)") { gossip.hear(report, in: &turn) }
+            gossip.beatSteadily(true, in: &turn)
+            #expect(gossip.isSteady == (number <= 10))
+        }
+    }
+
+    @Test func aShutdownIsRememberedUntilTheNextDaemon() {
+        var rig = Rig.leader()
+        rig.send(Group.member("pi2", .left, takesPart: false, presence: "192.168.1.12/24,shutdown"))
+        rig.send(.gossip(.forgotten("pi2")))
+        #expect(ClusterView(rig.node).signals == ["pi2": .shuttingDown])
+        rig.send(Group.member("pi2", instance: 8))
+        #expect(ClusterView(rig.node).signals == ["pi2": .alive])
     }
 
     @Test func anIdleClusterReportsNoChange() {

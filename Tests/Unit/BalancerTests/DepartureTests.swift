@@ -28,6 +28,24 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240", "the status stays")
     }
 
+    /// systemd sends both signals at a shutdown, and they may be read in either order.
+    @Test(arguments: [[Balancer.Event.shutdown, .stop], [.stop, .shutdown]])
+    func aShutdownIsAnnouncedAndDelaysTheExit(signals: [Balancer.Event]) {
+        var rig = announcing()
+        for signal in signals { rig.send(signal) }
+        #expect(rig.node.nodes.gossip.told?.presence.text.hasSuffix(",shutdown") == true)
+        rig.pass(.milliseconds(490))
+        #expect(!rig.directives.contains(.exit))
+        rig.pass(.milliseconds(20))
+        #expect(rig.directives.last == .exit)
+    }
+
+    @Test func aStopIsNoShutdown() {
+        var rig = announcing()
+        rig.send(.stop)
+        #expect(rig.node.nodes.gossip.told?.presence.isShuttingDown == false)
+    }
+
     /// They take over when they hear the farewell, and need a moment for it.
     @Test func speakersOfMetalLBHearOfItBeforeItFallsSilent() {
         var rig = Rig.leader()

@@ -25,6 +25,26 @@ import Wire
         #expect(worst >= .milliseconds(203), "the test is to see the worst case")
     }
 
+    @Test func aNodeWithoutAddressesIsLostAsQuicklyAsAnOwner() {
+        var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
+        for name in ["pi1", "pi2", "pi3"] { network.handle(.steady(true), by: name) }
+        network.run(for: .seconds(2))
+        network.nodes["pi1"]?.isUp = false
+        network.run(for: .milliseconds(244))
+        #expect(network.told.map(\.report) == [.lost("pi1"), .lost("pi1")])
+    }
+
+    @Test func aNodeThatEndsItsSteadyHeartbeatsIsNotLost() {
+        var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
+        network.handle(.steady(true), by: "pi1")
+        network.run(for: .seconds(2))
+        network.handle(.steady(false), by: "pi1")
+        network.run(for: .seconds(1))
+        network.packetCount = 0
+        network.run(for: .seconds(5))
+        #expect(network.told.isEmpty && network.packetCount == 0)
+    }
+
     /// A switch or an access point drops multicast: the owner beats for each by itself, and its death is known as soon.
     @Test func aDeathIsKnownAsSoonWhereMulticastIsDropped() {
         var worst = Duration.zero

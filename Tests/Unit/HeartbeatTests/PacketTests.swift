@@ -20,6 +20,15 @@ import Wire
             ]
         ),
         (
+            Packet(
+                sender: "a", instance: 1, counter: 1,
+                body: .beat(Beat(claimCount: 0, intervalMilliseconds: 80, isSteady: true))),
+            [
+                1, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 1, 0x61, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x80,
+                80, 0, 0,
+            ]
+        ),
+        (
             Packet(sender: "a", instance: 1, counter: 2, body: .inquiry(number: 7, node: "pi2")),
             [2, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2, 1, 0x61, 0, 0, 0, 7, 3, 0x70, 0x69, 0x32]
         ),
