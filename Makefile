@@ -25,8 +25,9 @@ DEMO_PROGRAM := $(if $(shell command -v swift),$(RELEASE),$(PACKAGED))
 WORKERS := 8
 # These look for gaps of tenths of a second, so they run when the others are done.
 UNDISTURBED := test_moving.py test_moving_page.py
-# What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart.
-ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_restart_moves_nothing_and_loses_nothing
+# What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass.
+ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_restart_moves_nothing_and_loses_nothing \
+  test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade
 VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
 DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs kubernetes monitoring systemd)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
@@ -41,7 +42,7 @@ RELEASES := 0.1 0.2 0.3
 # Debian packages: to build; to try out; to package; to check. kubectl may come from elsewhere.
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
-  libncurses6 libsqlite3-0 libxml2
+  libnftnl-dev libmnl-dev libncurses6 libsqlite3-0 libxml2
 QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-yaml
 DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
 DEB_PACKAGES := make git mmdebstrap systemd-container debian-archive-keyring
@@ -175,7 +176,7 @@ check-arm64: root packages-check release $(DEB_ARM64) ## an arm64 machine that b
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
 	  $(PYTEST) arm64
 
-check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and Pods (needs micromamba)
+check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
 	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) kubeadm
 
@@ -218,19 +219,21 @@ check-release: root ## everything, for a release: also fuzzing, upgrades, a seco
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
 
-bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100)
+bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100; ONLY=bypass)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MODULE) Bench.commands.bench
+	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MODULE) Bench.commands.bench $(ONLY:%=--%)
+ifndef ONLY
 	@echo "In simulation, packets and bytes a second from each node: beats, gossip, direct messages"
 	@SIM_COST=1 $(SWIFT) test --filter 'Simulation\.CostTests' | grep '^|'
+endif
 
-bench-failover: root ## what faults cost, beside keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100)
+bench-failover: root ## what faults cost, beside keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests; needs micromamba)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.failover --docs docs
+	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
 bench-api-server: root ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
 	@scripts/require-swift

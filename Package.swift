@@ -48,6 +48,7 @@ let package = Package(
         library("CMicrohttpd", "libmicrohttpd", debian: "libmicrohttpd-dev"),
         library("CYAML", "yaml-0.1", debian: "libyaml-dev"),
         library("CCrypto", "libcrypto", debian: "libssl-dev"),
+        library("CNftnl", "libnftnl", debian: "libnftnl-dev"),
         library("CLinux"),
 
         .target(name: "Crypto", dependencies: ["CCrypto"]),
@@ -72,10 +73,16 @@ let package = Package(
             name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"]),
         .target(
             name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"]),
-        .target(name: "FeatureAPI", dependencies: ["EventLoop", "Balancer", "Reporting"]),
+        .target(name: "FeatureAPI", dependencies: ["EventLoop", "KubeWatch", "Balancer", "Reporting"]),
         .target(
             name: "MDNS",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"]),
+        .target(
+            name: "Bypass",
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
+                "CNftnl",
+            ]),
         .target(
             name: "Web",
             dependencies: [
@@ -98,7 +105,7 @@ let package = Package(
             name: "Shell",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
-                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Web",
+                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
             ]),
         .executableTarget(
             name: "lbd",
@@ -134,6 +141,9 @@ let package = Package(
                 "Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestFiles", "TestStatus",
             ]),
         unitTests("MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
+        unitTests(
+            "BypassTests",
+            dependencies: ["Wire", "ARP", "KubeWatch", "Balancer", "Reporting", "Bypass", "TestClock", "TestStatus"]),
         unitTests(
             "WebTests",
             dependencies: [
@@ -171,7 +181,8 @@ let package = Package(
         .testTarget(
             name: "Simulation",
             dependencies: [
-                "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Shell",
+                "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Reporting",
+                "Bypass", "Shell",
             ],
             swiftSettings: optimized),
     ],

@@ -14,6 +14,9 @@
 # Whether this node publishes the names of Services in .local (mDNS). Needs Avahi.
 #names: true
 
+# Whether this node redirects connections away from the pods of a failed node. Needs kube-proxy.
+#bypass: true
+
 #kubernetes:
 # Set to false on hosts without a cluster. lbd then serves only hostAddresses.
 #  enabled: true

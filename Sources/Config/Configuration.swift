@@ -118,6 +118,8 @@ package struct Configuration: Hashable, Sendable {
     package var hostAddresses: [HostAddress] = []
     /// `names`: whether this node publishes the names of Services in `.local`.
     package var publishesNames = true
+    /// `bypass`: whether this node keeps traffic away from the pods of unreachable nodes.
+    package var bypasses = true
     /// `gossip`.
     package var gossip = Gossip()
     /// `bgp.listen`: the address that routers may connect to; nil for none.
@@ -132,7 +134,7 @@ package struct Configuration: Hashable, Sendable {
 
     /// The settings for the Balancer.
     package func balancerSettings(installationID: String, instance: UInt64) -> Settings {
-        Settings(
+        var settings = Settings(
             nodeName: node, installationID: installationID, instance: instance,
             leaseNamespace: kubernetes.leaseNamespace,
             loadBalancerClass: kubernetes.loadBalancerClass, allocation: allocate,
@@ -142,6 +144,8 @@ package struct Configuration: Hashable, Sendable {
             withdraws: withdraws, isStrict: isStrict,
             configMap: kubernetes.configMapName,
             gossipSecret: gossip.isEncrypted ? kubernetes.gossipSecret : nil)
+        settings.bypasses = bypasses && kubernetes.isEnabled
+        return settings
     }
 
     /// Whether a change from `old` takes effect only after a restart: any change but one of `interfaces`.

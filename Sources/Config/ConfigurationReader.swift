@@ -96,6 +96,7 @@ struct ConfigurationReader {
             configuration.hostAddresses = HostAddressReader.read(node, &diagnostics)
         }
         set(&configuration.publishesNames, "names", in: section)
+        set(&configuration.bypasses, "bypass", in: section)
         readGossip(section, into: &configuration.gossip)
         if let bgp = subsection("bgp", of: section) {
             var listen = ""

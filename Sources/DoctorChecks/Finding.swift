@@ -20,6 +20,7 @@ package struct Finding: Codable, Hashable {
     /// The topics, in the order in which they are printed.
     enum Topic: String, Codable, CaseIterable {
         case services
+        case bypass
         case daemon
         case pools
         case dhcp
@@ -39,6 +40,7 @@ package struct Finding: Codable, Hashable {
         var title: String {
             switch self {
             case .services: "LoadBalancer Services"
+            case .bypass: "Bypass of failed nodes"
             case .daemon: "Daemon"
             case .pools: "Pools and interfaces"
             case .dhcp: "DHCP server"

@@ -1,5 +1,6 @@
 import Balancer
 import EventLoop
+import KubeWatch
 import Reporting
 
 /// A part of the daemon that reacts to the Balancer's decisions and changes none. It runs on the daemon's loop, so it
@@ -26,6 +27,12 @@ package protocol FeatureHost: AnyObject {
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()
+
+    /// Has a Kubernetes Event of the type Warning written about a Service.
+    func warn(about service: ObjectKey, reason: String, message: String)
+
+    /// The folder for what the next daemon needs after a restart. A boot or a stop empties it.
+    var runtimeFolder: String { get }
 
     /// What a feature has saved under `key` in the state file, in this process or an earlier one.
     func savedTable(_ key: String) -> [String: [String]]

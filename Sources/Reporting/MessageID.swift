@@ -45,4 +45,12 @@ package enum MessageID: String, CaseIterable {
     case peerPasswordMissing = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c94"
     /// Another host has a name in `.local` that a Service would get.
     case localNameTaken = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca0"
+    /// This node keeps traffic away from the pods of a failed node.
+    case bypassBegun = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca2"
+    /// It does not any more.
+    case bypassEnded = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca3"
+    /// Connections to the pods of an unreachable node were reset.
+    case connectionsReset = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca4"
+    /// The kernel refuses the bypass, or a Service cannot be bypassed.
+    case cannotBypass = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca5"
 }

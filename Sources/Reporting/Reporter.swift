@@ -111,6 +111,12 @@ package final class Reporter {
         send(.warning, text, id?.rawValue)
     }
 
+    /// Writes a notice that the history keeps too.
+    package func notifyAndKeep(_ text: String, _ id: MessageID) {
+        history?.note(.notice, text, nil)
+        notify(text, id)
+    }
+
     /// Writes a notice, which stays out of the history.
     package func notify(_ text: String, _ id: MessageID) { send(.notice, text, id.rawValue) }
 

@@ -38,6 +38,7 @@ final class ClusterConnection {
     private var credentials: Credentials?
     private var joiner: Joiner?
     private var isAbsent = false
+    private var watchesIngresses = false
     private var acceptance = Acceptance()
     /// Why there is no kubeconfig that works, if lbd-join@.service knows.
     private var advice: String?
@@ -155,6 +156,13 @@ final class ClusterConnection {
     func readSecret(_ name: String) {
         // Nobody waits for the outcome: 0 is the number of no write.
         write(0, .readSecret(ObjectKey(namespace: settings.namespace, name: name)))
+    }
+
+    /// Begins to watch the Ingresses. Further calls do nothing.
+    func watchIngresses() {
+        guard !watchesIngresses else { return }
+        watchesIngresses = true
+        write(0, .relist(.ingress))
     }
 
     /// Closes all connections before another byte leaves on them.

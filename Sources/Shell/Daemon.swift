@@ -1,4 +1,5 @@
 import Balancer
+import Bypass
 import Config
 import DHCP
 import EventLoop
@@ -73,6 +74,14 @@ package final class Daemon: FeatureHost {
             let handover = RuntimeFolder(configuration.runtime).takeHandover()
             let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in handle($0) }
             self.network = network
+            var tables: NFTables?
+            ServiceManager.takeStored { (name: String, descriptor: consuming FileDescriptor) in
+                if name == NFTables.storedName {
+                    tables = NFTables(adopting: descriptor)
+                } else {
+                    network.adopt(descriptor, storedAs: name)
+                }
+            }
             let gossip = try startGossip()
             self.gossip = gossip
             clients = ClientKeeper(network.announcer, gossip, kept: state.clients, loop: loop) { [unowned self] in
@@ -95,6 +104,9 @@ package final class Daemon: FeatureHost {
                 supervision.becomeReady()
             }
             if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
+            if balancer.settings.bypasses { features.append(try Bypasser(host: self, inherited: tables)) }
+            // Otherwise an inherited table would stay although the bypass is switched off now.
+            tables = nil
             openStatus()
             if let metrics = configuration.metrics { try startWeb(metrics) }
             try supervision.startWatchdog()
@@ -333,7 +345,13 @@ package final class Daemon: FeatureHost {
 
     package var view: ClusterView { ClusterView(balancer) }
 
-    package func watchIngresses() { cluster?.write(0, .relist(.ingress)) }
+    package func watchIngresses() { cluster?.watchIngresses() }
+
+    package func warn(about service: ObjectKey, reason: String, message: String) {
+        handle(.warning(about: service, reason: reason, message: message))
+    }
+
+    package var runtimeFolder: String { configuration.runtime }
 
     package func savedTable(_ key: String) -> [String: [String]] { state.tables[key] ?? [:] }
 

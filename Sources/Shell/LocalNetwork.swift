@@ -30,7 +30,7 @@ final class LocalNetwork {
     /// All of them; nil until they are known.
     private var interfaces: [Interface]?
 
-    /// Takes over the sockets that the previous daemon left. Events go to `deliver`.
+    /// Events go to `deliver`.
     ///
     /// - Throws: `Errno` if the kernel gives no socket, or the loop cannot add a source.
     init(
@@ -54,12 +54,14 @@ final class LocalNetwork {
         prober = try ProberTransport(loop: loop) { [unowned introductions] in introductions.introduce($0) }
         announcer.onTrouble = { [unowned self] in report.problem(.answering, troubleText($0)) }
         placement.onProblem = { report.problem(.placement, $0) }
-        ServiceManager.takeStored { [announcer, prober] (name: String, descriptor: consuming FileDescriptor) in
-            if ProberTransport.isStored(as: name) {
-                prober.adopt(descriptor, storedAs: name)
-            } else {
-                announcer.adopt(descriptor, storedAs: name)
-            }
+    }
+
+    /// Takes over a socket that the previous daemon left.
+    func adopt(_ descriptor: consuming FileDescriptor, storedAs name: String) {
+        if ProberTransport.isStored(as: name) {
+            prober.adopt(descriptor, storedAs: name)
+        } else {
+            announcer.adopt(descriptor, storedAs: name)
         }
     }
 

@@ -29,11 +29,11 @@ final class Supervision {
 
     func watchSignals(deliver: @escaping (Balancer.Event) -> Void, reload: @escaping () -> Void) throws(Errno) {
         signal(SIGPIPE, SIG_IGN)
-        for number in [SIGTERM, SIGINT] {
+        for number in [SIGTERM, SIGINT, SIGUSR2] {
             signals.append(
                 try loop.watch(signal: number) {
                     ServiceManager.stopping()
-                    deliver(.stop)
+                    deliver(number == SIGUSR2 ? .shutdown : .stop)
                 })
         }
         signals.append(try loop.watch(signal: SIGUSR1) { deliver(.restart) })

@@ -96,6 +96,10 @@ package struct NodeStatus: Codable, Hashable {
     package var servicesCurrent: Bool?
     /// The Services that lbd leaves to others; nil if there are none, or from an older daemon.
     package var others: [Overview.Other]?
+    /// The Services with endpoints on failed nodes, ascending; nil if there are none, or from an older daemon.
+    package var bypasses: [Bypass]?
+    /// Why this node cannot bypass failed nodes; nil if it can, if that is switched off, or from an older daemon.
+    package var bypassProblem: String?
     /// In the order of the configuration.
     package var pools: [Overview.Pool]
     /// Ascending by name.

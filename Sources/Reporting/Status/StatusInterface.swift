@@ -51,6 +51,18 @@ package enum StatusInterface {
           clients: int
         )
 
+        # A Service with endpoints on a failed node. cause: unreachable, shutting-down or recovering. state: bypassed,
+        # skipped or down. reason: why it is skipped or down, or which of its traffic is not redirected. seconds: how
+        # long ago the node failed.
+        type Bypass (
+          service: string,
+          node: string,
+          cause: string,
+          state: string,
+          reason: ?string,
+          seconds: int
+        )
+
         # An address of the hosts themselves, from hostAddresses in lbd.yaml. checks: one for each node that has it there.
         type HostAddress (
           address: Address,
@@ -217,6 +229,8 @@ package enum StatusInterface {
           services: []Service,
           servicesCurrent: ?bool,
           others: ?[]Other,
+          bypasses: ?[]Bypass,
+          bypassProblem: ?string,
           pools: []Pool,
           members: []Member,
           gossip: []GossipMember,

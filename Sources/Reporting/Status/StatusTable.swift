@@ -7,7 +7,7 @@ package enum StatusTable {
     package static func text(of status: NodeStatus, describing: (MACAddress) -> String = { $0.description }) -> String {
         let parts = [
             head(status) + (status.page.map { ["Status page: \(printable($0))"] } ?? []), problems(status),
-            hostAddresses(status), services(status), shares(status), names(status), others(status),
+            hostAddresses(status), services(status), bypasses(status), shares(status), names(status), others(status),
             pools(status, describing),
             members(status), peers(status),
             gossip(status), lastError(status),
@@ -79,6 +79,17 @@ package enum StatusTable {
                 ["\(service.readyEndpoints)"],
             ]
             table.rows.append(.init(cells: cells, remark: service.problem.map(printable)))
+        }
+        return table.lines
+    }
+
+    private static func bypasses(_ status: NodeStatus) -> [String] {
+        guard let bypasses = status.bypasses else { return [] }
+        let titles = ["SERVICE", "FAILED NODE", "CAUSE", "BYPASS"]
+        var table = TextTable(columns: titles.map { .init(title: $0) } + [.init(title: "AGE", isRightAligned: true)])
+        for entry in bypasses {
+            let cells = [entry.service, entry.node, entry.cause, entry.state, age(entry.seconds)]
+            table.rows.append(.init(cells: cells.map { [printable($0)] }, remark: entry.reason.map(printable)))
         }
         return table.lines
     }

@@ -16,6 +16,7 @@ extension Figures {
         addCluster(to: &metrics)
         addAddresses(to: &metrics)
         addShares(to: &metrics)
+        addBypasses(to: &metrics)
         addRouters(to: &metrics)
         addOwnership(to: &metrics)
         addProcess(to: &metrics)
@@ -93,6 +94,14 @@ extension Figures {
         metrics.add(
             "lbd_carried_clients", .gauge, "Clients of an address with lbd.io/share that this node serves.",
             carried.sorted { $0.key < $1.key }.prefix(Self.addressLimit).map { ([("ip", $0.key)], Double($0.value)) })
+    }
+
+    private func addBypasses(to metrics: inout MetricsText) {
+        metrics.add(
+            "lbd_bypass", .gauge, "1 for each Service with endpoints on a failed node.",
+            (status.bypasses ?? []).prefix(Self.addressLimit).map {
+                ([("service", $0.service), ("node", $0.node), ("state", $0.state)], 1)
+            })
     }
 
     private func addRouters(to metrics: inout MetricsText) {

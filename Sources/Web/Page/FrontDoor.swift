@@ -13,7 +13,10 @@ struct FrontDoor {
             if service.addresses.isEmpty {
                 self = .noAddress
             } else if service.addresses.contains(where: { $0.owner != nil || !$0.advertisers.isEmpty }) {
-                self = .slight
+                // Kubernetes may still count the pods of an unreachable node as ready.
+                let isDown =
+                    service.outage?.nodes != nil && service.outage?.state == Overview.Outage.State.down.rawValue
+                self = isDown && service.problem == nil ? .notRunning : .slight
             } else {
                 self = service.readyEndpoints == 0 ? .notRunning : .unanswered
             }

@@ -62,7 +62,11 @@ struct Page {
         }
         // The leader also counts the Services that wait for an address.
         let others = status.problems.filter { $0 != shortage }
-        return FrontDoor(services: status.services).troubles + (dead + others).map { "\($0)" }
+        let all = status.bypasses ?? []
+        let bypassed = NodeStatus.Bypass.State.bypassed.rawValue
+        let (failing, working) = (all.filter { $0.state != bypassed }, all.filter { $0.state == bypassed })
+        let lines = failing.map { "\($0.sentence)." } + dead + others + working.map { "\($0.sentence)." }
+        return FrontDoor(services: status.services).troubles + lines.map { "\($0)" }
     }
 
     private func summary(_ title: String) -> Markup {
@@ -102,7 +106,8 @@ struct Page {
 
     /// The nodes, and whether they are heard. The gossip knows that before their Leases end.
     private var known: [(name: String, isAlive: Bool, problem: String?)] {
-        let unheard = Set(status.gossip.filter { $0.status != "alive" }.map(\.name))
+        let failed = status.bypasses?.filter { $0.cause == NodeStatus.Bypass.Cause.unreachable.rawValue }.map(\.node)
+        let unheard = Set(status.gossip.filter { $0.status != "alive" }.map(\.name) + (failed ?? []))
         var known = status.members.map {
             (name: $0.name, isAlive: $0.isAlive && !unheard.contains($0.name), problem: $0.problem)
         }

@@ -24,8 +24,11 @@ import Testing
         "YAMLParser": ["Wire"],
         "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
         "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
-        "FeatureAPI": ["EventLoop", "Balancer", "Reporting"],
+        "FeatureAPI": ["EventLoop", "KubeWatch", "Balancer", "Reporting"],
         "MDNS": ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
+        "Bypass": [
+            "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
+        ],
         "Web": [
             "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
         ],
@@ -36,7 +39,7 @@ import Testing
         ],
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Web",
+            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -48,11 +51,11 @@ import Testing
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("MDNS", true),
+        ("MDNS", true), ("Bypass", true),
     ]
 
     /// The C libraries.
-    static let cModules = ["Glibc", "CLinux", "CSystemd", "CCurl", "CYAML", "CCrypto", "CMicrohttpd"]
+    static let cModules = ["Glibc", "CLinux", "CSystemd", "CCurl", "CYAML", "CCrypto", "CMicrohttpd", "CNftnl"]
 
     /// What would bring I/O, time, randomness or concurrency into pure code.
     static let impureWords = [

@@ -126,12 +126,16 @@ import Varlink
         let types = Described.types(in: description)
         #expect(
             types.keys.sorted() == [
-                "Address", "Carrier", "Check", "Conflict", "Entry", "GetHistory", "GetStatus", "GossipMember",
+                "Address", "Bypass", "Carrier", "Check", "Conflict", "Entry", "GetHistory", "GetStatus", "GossipMember",
                 "GossipTraffic",
                 "HostAddress", "LastError", "Link", "Member", "Other", "Outage", "Peer", "Placement", "Pool",
                 "Reserved", "Service",
             ])
-        let status = try NodeStatus(json: NodeStatus.busyJSON)
+        var status = try NodeStatus(json: NodeStatus.busyJSON)
+        status.bypasses = [
+            .init(service: "default/db", node: "pi2", cause: .unreachable, state: .down, reason: "why", seconds: 3)
+        ]
+        status.bypassProblem = "what"
         guard
             case .success(let bytes) = StatusInterface.reply(
                 to: Call("io.lbd.GetStatus"), status: { status }, history: { [] })

@@ -1,0 +1,147 @@
+import ARP
+import Balancer
+import EventLoop
+import FeatureAPI
+internal import Glibc
+import Reporting
+import System
+import Wire
+
+/// The feature that keeps traffic away from the pods of failed nodes: it carries out the directives of `Instance`.
+package final class Bypasser: Feature {
+    /// After the sockets, so that a reply that has arrived is read before its deadline is judged.
+    static let timerPriority: Int64 = 10
+
+    private unowned let host: any FeatureHost
+    private let worker: Worker
+    private let plane: DataPlane
+    private var instance: Instance
+    private var events = Mailbox<Instance.Event>()
+    private var timer: Timer?
+    private var resolver: ResolverTransport?
+    private var probes: [SocketAddress: Probe] = [:]
+    /// What the previous daemon knew. It stands in for the cluster's objects until they are listed.
+    private var handover: Handover?
+    private var isListed = false
+    private var isKernelChecked = false
+    private var kernelProblem: String?
+
+    /// Continues what the previous daemon left in the runtime folder. `inherited` has its tables.
+    package init(host: any FeatureHost, inherited: NFTables?) throws(Errno) {
+        self.host = host
+        let (loop, path) = (host.loop, Self.handoverPath(host))
+        handover = (try? File.read(path, limit: AtomicFile.maximumLength)).flatMap { Handover($0, at: loop.now) }
+        unlink(path)
+        worker = try Worker(loop: loop)
+        plane = DataPlane(inherited: handover == nil ? nil : inherited)
+        instance = Instance(nodeName: host.view.nodeName, failures: handover?.failures ?? [:], at: loop.now)
+        timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
+        resolver = try ResolverTransport(loop: loop) { [unowned self] in handle(.resolved($0)) }
+        update([.networks])
+    }
+
+    private static func handoverPath(_ host: any FeatureHost) -> String { "\(host.runtimeFolder)/bypass.json" }
+
+    package func update(_ changes: Set<ClusterView.Part>) {
+        if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
+        let isNewlyListed = !isListed && noticeLists()
+        guard isListed || handover != nil && !host.view.interfaces.isEmpty else { return }
+        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
+            let surroundings = Surroundings(host.view, inherited: handover?.nodes)
+            if surroundings != instance.surroundings { handle(.surroundings(surroundings)) }
+            checkKernel()
+        }
+        if isNewlyListed || !changes.isDisjoint(with: [.services, .endpoints, .ingresses]) { handle(.routingChanged) }
+    }
+
+    /// Returns whether all lists are complete now. A plan from partial ones could drop an endpoint or a restriction.
+    private func noticeLists() -> Bool {
+        guard host.view.phase == .current else { return false }
+        host.watchIngresses()
+        guard host.view.ingresses != nil else { return false }
+        (isListed, handover) = (true, nil)
+        return true
+    }
+
+    private func checkKernel() {
+        let surroundings = instance.surroundings
+        guard !isKernelChecked, surroundings.hasKubeProxy, let own = surroundings.nodes[surroundings.nodeName] else {
+            return
+        }
+        isKernelChecked = true
+        worker.run { [plane] in
+            plane.check(for: own)
+        } completion: { [unowned self] problem in
+            kernelProblem = problem
+            if let problem { host.report.notify("\(problem): failed nodes are not bypassed", .cannotBypass) }
+        }
+    }
+
+    package var statusPart: @Sendable (inout NodeStatus) -> Void {
+        let problem =
+            instance.surroundings.hasKubeProxy ? kernelProblem : "no kube-proxy has answered at 127.0.0.1:10256"
+        return { [report = instance.report, now = host.loop.now] status in
+            status.bypassProblem = problem
+            report.describe(&status, at: now)
+        }
+    }
+
+    package func stop(isRestart: Bool) {
+        let failures = instance.failures
+        guard isRestart, !failures.isEmpty else { return }
+        let left = Handover(
+            nodes: instance.surroundings.nodes, ports: ports(for: failures)(), failures: failures, at: host.loop.now)
+        do throws(Errno) {
+            try AtomicFile.write(path: Self.handoverPath(host), contents: left.bytes, mode: 0o600, isDurable: false)
+            plane.bequeath()
+        } catch {
+            host.report.warn("\(error); after the restart, no node is bypassed until the API server responds")
+        }
+    }
+
+    /// Reads the ports that these failures concern. The result can be called on another thread.
+    private func ports(for failures: [String: Failure]) -> @Sendable () -> [ServicePort] {
+        { [inherited = handover?.ports, routing = host.view.routing, surroundings = instance.surroundings] in
+            inherited ?? ServicePort.all(in: routing, on: Set(failures.keys), surroundings)
+        }
+    }
+
+    private func handle(_ event: Instance.Event) {
+        events.append(event)
+        while let event = events.begin() {
+            for directive in instance.handle(event, at: host.loop.now) { carryOut(directive) }
+            events.end()
+        }
+    }
+
+    private func carryOut(_ directive: Instance.Directive) {
+        switch directive {
+        case .wake(at: let instant): timer?.arm(at: instant)
+        case .ask(let address): resolver?.ask(address)
+        case .connect(let address): connect(to: address)
+        case .apply(let failures):
+            worker.run { [plane, ports = ports(for: failures), surroundings = instance.surroundings] in
+                plane.apply(Plan(ports(), failures, surroundings))
+            } completion: { [unowned self] in
+                handle(.applied($0))
+            }
+        case .log(let text, let id): host.report.notifyAndKeep(text, id)
+        case .warn(about: let service, let reason, let message):
+            host.warn(about: service, reason: reason, message: message)
+        }
+    }
+
+    private func connect(to address: SocketAddress) {
+        let finish = { [unowned self] (result: Probes.Result) in
+            probes[address] = nil
+            handle(.connected(address, result))
+        }
+        let probe = Probe()
+        probes[address] = probe
+        do throws(Errno) {
+            try probe.start(address, on: host.loop, finish: finish)
+        } catch {
+            finish(.failed)
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import NetLink
+internal import Synchronization
+import System
+import Wire
+
+/// Applies plans to the kernel. That may take seconds, so it is not for the loop.
+final class DataPlane: Sendable {
+    private struct State {
+        var tables: NFTables?
+        /// What the kernel has; nil for the previous daemon's tables.
+        var installed: Plan.Table?
+        var overdue: Set<IPAddress> = []
+    }
+
+    private static let families: [AddressFamily] = [.ipv4, .ipv6]
+
+    private let state: Mutex<State>
+
+    init(inherited: NFTables?) {
+        state = Mutex(State(tables: inherited, installed: inherited == nil ? Plan.Table() : nil))
+    }
+
+    /// Has the kernel check a sample table for each address's family, and discard it. This also loads its modules,
+    /// which would otherwise delay the first bypass. Returns what is wrong.
+    func check(for addresses: [IPAddress]) -> String? {
+        var sample = Plan.Table()
+        for address in addresses {
+            for (port, choice) in [(UInt16(1), Route.Choice.random), (2, .affinity)] {
+                let end = SocketAddress(address, port: port)
+                sample.routes[Destination(transport: .tcp, address: end)] = Route(
+                    scope: .cluster, choice: choice, living: [end])
+            }
+        }
+        return state.withLock { state in
+            do throws(Errno) {
+                try Self.send(try Self.batch(replacingBy: sample, overdue: []), &state)
+                return nil
+            } catch {
+                return "\(error)"
+            }
+        }
+    }
+
+    /// Installs the plan's table, and then frees the flows that are stuck.
+    func apply(_ plan: Plan) -> Outcome {
+        state.withLock { state in
+            var outcome = plan.outcome
+            let (overdue, earlier) = (plan.overdue, state.overdue)
+            do throws(Errno) {
+                try Self.install(plan.table, overdue: overdue, &state)
+            } catch {
+                outcome.problem = "\(error)"
+                // The old table would lead to endpoints that may be gone.
+                try? Self.install(Plan.Table(), overdue: [], &state)
+                return outcome
+            }
+            // Without this, the flows only take longer to fail.
+            outcome.resetCounts = (try? Self.freeFlows(plan, resetting: overdue.subtracting(earlier))) ?? [:]
+            return outcome
+        }
+    }
+
+    /// Leaves the tables to the next daemon.
+    func bequeath() { state.withLock { $0.tables?.bequeath() } }
+
+    private static func install(_ table: Plan.Table, overdue: Set<IPAddress>, _ state: inout State) throws(Errno) {
+        var batch = Batch()
+        if table != state.installed {
+            batch = try Self.batch(replacingBy: table, overdue: overdue)
+        } else if overdue != state.overdue {
+            for family in families where table.routes.keys.contains(where: { $0.address.address.family == family }) {
+                try batch.refill(Ruleset.overdueSet(overdue, family: family), family)
+            }
+        } else {
+            return
+        }
+        batch.end()
+        try send(batch, &state)
+        (state.installed, state.overdue) = (table, overdue)
+    }
+
+    private static func batch(replacingBy table: Plan.Table, overdue: Set<IPAddress>) throws(Errno) -> Batch {
+        var batch = Batch()
+        for family in families {
+            try batch.deleteTable(family)
+            if let ruleset = Ruleset(table, overdue: overdue, family: family) { try batch.add(ruleset) }
+        }
+        return batch
+    }
+
+    private static func send(_ batch: Batch, _ state: inout State) throws(Errno) {
+        if state.tables == nil { state.tables = try NFTables.open() }
+        try state.tables?.send(batch)
+    }
+
+    /// Deletes and resets flows as the plan says, but resets only those to `addresses`. Returns how many, by node.
+    private static func freeFlows(_ plan: Plan, resetting addresses: Set<IPAddress>) throws(Errno) -> [String: Int] {
+        guard !plan.table.routes.isEmpty else { return [:] }
+        func treatment(_ flow: Flow) -> Plan.Treatment {
+            Destination.Transport(rawValue: flow.transport).map { transport in
+                plan.treatment(
+                    of: Destination(transport: transport, address: flow.destination), server: flow.server.address,
+                    isEstablished: flow.isEstablished)
+            } ?? .keep
+        }
+        let flows = try Conntrack.flows { treatment($0) != .keep }
+        try Conntrack.delete(flows.filter { treatment($0) == .delete })
+        var counts: [String: Int] = [:]
+        for family in Set(addresses.map(\.family)) {
+            let socket = try RawSocket(family, priority: Ruleset.ticklePriority)
+            for flow in flows where flow.client.address.family == family && addresses.contains(flow.server.address) {
+                guard case .reset(let node) = treatment(flow) else { continue }
+                // A client that this does not reach is reset when it next sends.
+                try? socket.send(Tickle.packet(from: flow.destination, to: flow.client), to: flow.client.address)
+                counts[node, default: 0] += 1
+            }
+        }
+        return counts
+    }
+}

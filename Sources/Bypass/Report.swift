@@ -1,0 +1,115 @@
+import Balancer
+import KubeWatch
+import Reporting
+import Wire
+
+/// What people are told about the plan in force: the journal, Kubernetes Events and the status.
+struct Report: Sendable {
+    /// Kubernetes' defaults: the node controller's grace period, and a pod's toleration of an unreachable node.
+    private static let (graceSeconds, tolerationSeconds) = (50, 300)
+    /// The most Services that a line of the journal names.
+    private static let nameLimit = 5
+    /// The most Events, and lines about single Services, for one failure.
+    private static let eventLimit = 50
+
+    private var outcome = Outcome()
+    private var failures: [String: Failure] = [:]
+
+    /// Takes the outcome of the plan for the failures `new`. Returns the lines and Events for what has changed.
+    mutating func adopt(_ fresh: Outcome, of new: [String: Failure], writesEvents: Bool) -> [Instance.Directive] {
+        let old = self
+        (outcome, failures) = (fresh, new)
+        var directives: [Instance.Directive] = []
+        if let problem = outcome.problem, problem != old.outcome.problem {
+            directives.append(.log("\(problem): failed nodes are not bypassed", .cannotBypass))
+        }
+        for node in Set(failures.keys).union(old.failures.keys).sorted() {
+            let (redirected, wasBypassed) = (redirected(from: node), !old.redirected(from: node).isEmpty)
+            if let cause = failures[node]?.cause {
+                let isNews = cause != old.failures[node]?.cause && cause != .recovering
+                if !redirected.isEmpty, isNews || !wasBypassed {
+                    directives.append(.log(Self.line(node, cause, redirected), .bypassBegun))
+                }
+                if isNews { directives += details(of: node, cause, writesEvents: writesEvents) }
+            }
+            if let count = outcome.resetCounts[node] {
+                let text = "reset \(count) connection\(count == 1 ? "" : "s") to pods on node \"\(node)\""
+                directives.append(.log(text, .connectionsReset))
+            }
+            if wasBypassed, redirected.isEmpty {
+                directives.append(.log("no longer bypassing node \"\(node)\"", .bypassEnded))
+            }
+        }
+        return directives
+    }
+
+    private func redirected(from node: String) -> [ObjectKey] {
+        outcome.problem == nil ? outcome.impacts[node]?.lazy.filter(\.isRedirected).map(\.service) ?? [] : []
+    }
+
+    private static func line(_ node: String, _ cause: Failure.Cause, _ services: [ObjectKey]) -> String {
+        let names = services.prefix(nameLimit).map(\.description) + (services.count > nameLimit ? ["…"] : [])
+        return "bypassing node \"\(node)\" (\(cause.words)) for \(services.count) "
+            + "Service\(services.count == 1 ? "" : "s"): \(names.joined(separator: ", "))"
+    }
+
+    private func details(of node: String, _ cause: Failure.Cause, writesEvents: Bool) -> [Instance.Directive] {
+        let impacts = outcome.impacts[node] ?? []
+        let notable = impacts.filter { $0.isDown || $0.exception != nil }
+        let worstFirst = notable + impacts.lazy.filter { !$0.isDown && $0.exception == nil }.prefix(Self.eventLimit)
+        return worstFirst.prefix(Self.eventLimit).flatMap { impact -> [Instance.Directive] in
+            let text = entry(impact, node, cause, seconds: 0).sentence
+            let reason = impact.isDown ? "EndpointsUnreachable" : "BypassingNode"
+            return (impact.exception != nil ? [.log(text, .cannotBypass)] : [])
+                + (writesEvents ? [.warn(about: impact.service, reason: reason, message: text)] : [])
+        }
+    }
+
+    private func entry(_ impact: Outcome.Impact, _ node: String, _ cause: Failure.Cause, seconds: Int)
+        -> NodeStatus.Bypass
+    {
+        var impact = impact
+        if let problem = outcome.problem { (impact.isRedirected, impact.exception) = (false, problem) }
+        return NodeStatus.Bypass(
+            service: impact.service.description, node: node, cause: cause, state: impact.state,
+            reason: impact.isDown ? Self.prospect(cause, seconds: seconds) : impact.exception, seconds: seconds)
+    }
+
+    /// When a Service will be back whose only pods are on a node that failed `seconds` ago.
+    private static func prospect(_ cause: Failure.Cause, seconds: Int) -> String {
+        guard cause == .unreachable else { return "its only pods are there, and do not accept connections yet" }
+        let left = graceSeconds + tolerationSeconds - seconds
+        guard left > 0 else {
+            return "its only pods are there; Kubernetes would have replaced them by now, unless its control plane is "
+                + "down or they belong to a StatefulSet or use a local volume"
+        }
+        return "its only pods are there; Kubernetes replaces them in about \(StatusTable.age(left)) if its control "
+            + "plane is up, or sooner with a tolerationSeconds below \(tolerationSeconds)"
+    }
+
+    /// Adds the entries to `status`, and confirms the outage of each LoadBalancer Service that is down.
+    func describe(_ status: inout NodeStatus, at now: Instant) {
+        var entries: [NodeStatus.Bypass] = []
+        var down: [ObjectKey: [NodeStatus.Bypass]] = [:]
+        for (node, failure) in failures.sorted(by: { $0.key < $1.key }) {
+            let seconds = Int(failure.since.duration(to: now).components.seconds)
+            for impact in outcome.impacts[node] ?? [] {
+                let entry = entry(impact, node, failure.cause, seconds: seconds)
+                entries.append(entry)
+                if impact.isDown, failure.cause == .unreachable { down[impact.service, default: []].append(entry) }
+            }
+        }
+        status.bypasses = entries.isEmpty ? nil : entries.sorted { ($0.service, $0.node) < ($1.service, $1.node) }
+        if let problem = outcome.problem { status.bypassProblem = problem }
+        for (index, service) in status.services.enumerated() where !down.isEmpty {
+            guard let entries = down[ObjectKey(namespace: service.namespace, name: service.name)],
+                let reason = entries.first?.reason, service.outage?.nodes != nil || service.outage == nil
+            else { continue }
+            let nodes = entries.map(\.node)
+            var outage = service.outage ?? Overview.Outage(nodesDown: nodes)
+            outage.state = Overview.Outage.State.down.rawValue
+            outage.advice += " \(reason.prefix(1).uppercased())\(reason.dropFirst())."
+            status.services[index].outage = outage
+        }
+    }
+}

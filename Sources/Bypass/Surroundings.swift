@@ -1,0 +1,35 @@
+import Balancer
+import Wire
+
+/// The part of the `ClusterView` that is cheap to read and that concerns nodes.
+struct Surroundings: Hashable {
+    var nodeName: String
+    /// The internal addresses of all nodes, this one included.
+    var nodes: [String: [IPAddress]] = [:]
+    /// For each node on one of this node's links, its address there.
+    var neighbours: [String: ScopedAddress] = [:]
+    var signals: [String: NodeSignal] = [:]
+    var gossipPort: UInt16 = 7946
+    /// The interfaces that lbd uses. What comes in there is not from a local pod.
+    var uplinks: Set<UInt32> = []
+    /// Whether the API server is reachable.
+    var isUpToDate = true
+    /// Without kube-proxy, Services are resolved before netfilter sees a packet.
+    var hasKubeProxy = true
+}
+
+extension Surroundings {
+    /// `inherited` stands in for the cluster's nodes until they are listed.
+    init(_ view: ClusterView, inherited: [String: [IPAddress]]? = nil) {
+        let nodes = inherited ?? view.nodes
+        let neighbours = nodes.compactMapValues { addresses in
+            addresses.lazy.compactMap { address in view.interface(near: address).map { ScopedAddress(address, on: $0) }
+            }
+            .first
+        }
+        self.init(
+            nodeName: view.nodeName, nodes: nodes, neighbours: neighbours, signals: view.signals,
+            gossipPort: view.gossipPort, uplinks: Set(view.interfaces.keys), isUpToDate: view.isUpToDate,
+            hasKubeProxy: inherited != nil || view.hasKubeProxy)
+    }
+}

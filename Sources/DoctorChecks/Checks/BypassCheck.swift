@@ -1,0 +1,28 @@
+import Reporting
+
+/// Whether this node can keep traffic away from the pods of a failed node, and whether it does so now.
+enum BypassCheck {
+    /// The most Services that are listed.
+    private static let limit = 10
+
+    /// `isEnabled` is the setting `bypass`.
+    static func findings(_ status: NodeStatus?, isEnabled: Bool) -> [Finding] {
+        let consequence = "after a node fails, requests go to its pods until Kubernetes notices"
+        guard isEnabled else {
+            return [.hint(.bypass, "switched off: \(consequence)", advice: "Remove `bypass: false` from lbd.yaml.")]
+        }
+        guard let status else { return [] }
+        if let problem = status.bypassProblem {
+            let advice =
+                "The bypass needs kube-proxy, which Cilium may replace, and Linux 5.13 or newer with nftables. All "
+                + "else works without it."
+            return [.hint(.bypass, "\(problem); \(consequence)", advice: advice)]
+        }
+        guard let bypasses = status.bypasses else { return [.fine(.bypass, "no Service has pods on a failed node")] }
+        let failing = bypasses.filter { $0.state != NodeStatus.Bypass.State.bypassed.rawValue }
+        let working = bypasses.filter { $0.state == NodeStatus.Bypass.State.bypassed.rawValue }
+        return (failing + working).prefix(limit).map { entry in
+            .warning(.bypass, entry.sentence, advice: "Check the power and network of node \"\(entry.node)\".")
+        }
+    }
+}
