@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import socket
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -174,6 +175,8 @@ class Outage:
         known = steady if self.case.is_owner_dead else steady + balanced
         self.idle = hold(known, "web-dead") | hold(self.to_backend, "site-dead")
         self.busy = hold(steady + balanced, "web-dead") | hold(self.to_backend, "site-dead")
+        # Some of these retransmit between the failover and the bypass, when kube-proxy still chooses the dead pod.
+        self.busy |= {f"number {n}": ends.enter_context(balanced[0].connect_to("web-dead")) for n in range(100)}
         self.healthy = hold(steady, "web-far")
         self.irreplaceable = hold(self.to_single, "single") | hold(self.to_headless, "web-dead")
         self.tables_before = {name: cluster.tables(name) for name in NODES}
@@ -183,6 +186,7 @@ class Outage:
         cluster.power_off(DEAD)
         for connection in self.busy.values():
             connection.send(b"?")
+            time.sleep(0.002)
         cluster.wait_for_bypass([NEAR, FAR], DEAD, "web", "site", "private", "sticky", "rolling", "draining")
         for flow in (*balanced[::3], *self.paths["shared"], *self.private, *self.external_local):
             eventually(f"the failover of {flow.address}", lambda: flow.ask(timeout=1))
