@@ -1,3 +1,4 @@
+import ARP
 import KubeWatch
 import Wire
 
@@ -13,11 +14,28 @@ extension Checker {
             require(value(old) == value(new), "\(new.nodeName) does not report a change of \(part)", at: now)
         }
         check(.phase) { $0.phase }
+        check(.phase) { $0.isUpToDate }
+        check(.phase) { $0.isRefused }
         check(.leadership) { $0.isLeader }
         check(.services) { Set($0.services) }
+        check(.services) { $0.routing.services }
+        check(.endpoints) { $0.routing.slices }
+        check(.ingresses) { $0.routing.ingresses }
         check(.nodes) { $0.nodes }
         check(.liveNodes) { $0.liveNodes }
+        check(.signals) { $0.signals }
+        check(.signals) { $0.gossipPort }
+        check(.signals) { $0.hasKubeProxy }
+        check(.networks) { $0.interfaces }
         check(.networks) { $0.networks }
         check(.networks) { $0.gateways }
+    }
+
+    /// The view has a copy of the part `signals`, which must not fall behind.
+    mutating func checkSignals(of balancer: Balancer.Instance, at now: Instant) {
+        let (view, nodes) = (ClusterView(balancer), balancer.nodes)
+        guard view.phase != .leaving else { return }
+        require(view.signals == nodes.gossip.signals, "\(view.nodeName) shows old signals", at: now)
+        require(view.hasKubeProxy == nodes.dataPath.isExpected, "\(view.nodeName) overlooks a kube-proxy", at: now)
     }
 }

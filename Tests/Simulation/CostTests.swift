@@ -29,8 +29,8 @@ import Wire
         var ownerCount = 0
     }
 
-    /// A quiet group: each node is asked once a second and asks once, exchanges its state now and then, and beats where
-    /// it answers for an address, however many there are.
+    /// A quiet group: each node is asked once a second and asks once, exchanges its state now and then, and sends
+    /// heartbeats. Among more than ten nodes only those do that answer for an address.
     @Test(arguments: [3, 7] + (isShown ? [100] : Sample.isLarge ? [20] : []))
     func aNodeSendsNoMoreAmongMany(nodeCount: Int) throws {
         let cost = Self.cost(nodeCount: nodeCount)
@@ -41,7 +41,7 @@ import Wire
         }
         let beats = try #require(cost.owners[.beats])
         #expect((12...14).contains(beats.packets), "one each 80 ms")
-        #expect(cost.others[.beats]?.packets ?? 0 == 0)
+        if let others = cost.others[.beats] { #expect((nodeCount <= 10 ? 12...14 : 0...0).contains(others.packets)) }
         // What it finds by ARP about one address of another in ten seconds.
         #expect((cost.owners[.direct]?.packets ?? 0) <= 0.2)
     }

@@ -27,6 +27,7 @@ final class Daemon {
         case frame(ArraySlice<UInt8>)
         case routing(BGP.Event)
         case dhcp(DHCP.Client.Event)
+        case bypass(BypassShell.Completion)
     }
 
     /// A datagram that has come to the gossip's port.
@@ -46,6 +47,8 @@ final class Daemon {
         case prober
         case speaker
         case dhcp
+        case hostResolver
+        case bypass
     }
 
     /// The port of the gossip.
@@ -116,6 +119,8 @@ final class Daemon {
     var speakerEvents = Mailbox<BGP.Event>()
     var peering: Peering?
     var routes: [Prefix: BGP.Path]?
+    /// nil unless the scenario has pods.
+    var bypass: BypassShell?
     /// Whether it has taken over from the process before it.
     var hasInherited = false
     /// What it answers for, and since when.
@@ -144,6 +149,7 @@ final class Daemon {
     var keptClients: [ARP.Client] = []
     /// What it leaves to the process that follows.
     var handover: RestartHandover?
+    var bypassHandover: [UInt8]?
     var isLinkUp = true
     var linkUpSince = Instant.zero
     /// What it has been told about its link; nil before.
@@ -164,6 +170,7 @@ final class Daemon {
         filePools = old.filePools
         keptClients = old.keptClients
         handover = old.handover
+        bypassHandover = old.bypassHandover
         isByRadio = old.isByRadio
         interfaceAddresses = old.interfaceAddresses
         isLinkUp = old.isLinkUp

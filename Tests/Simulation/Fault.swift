@@ -25,6 +25,9 @@ enum Fault: CaseIterable {
     /// Much is lost, for all.
     case storm
 
+    /// Those that leave the host and the network as they are.
+    static let ofDaemons: [Fault] = [.freeze, .freezeBriefly, .stall, .crash, .crashWithoutState, .stop, .restart]
+
     /// Whether it is between a daemon and the API server.
     var isOfTheAPI: Bool {
         switch self {

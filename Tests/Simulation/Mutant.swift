@@ -90,6 +90,10 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "a daemon that stops does not wait for its heirs", place: .handOver) {
             $0.mutations.balancer = .stopsAtOnce
         },
+        Mutant(name: "failed nodes are not bypassed") {
+            $0.useFailingHosts(.fair)
+            $0.mutations.installsNoTable = true
+        },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
             scenario.mutations.beatTiming.inquiryCount = 0

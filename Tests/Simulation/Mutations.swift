@@ -9,6 +9,7 @@ struct Mutations {
     var gossip: SWIM.Mutation = []
     var beats: Heartbeat.Mutation = []
     var beatTiming = Heartbeat.Timing()
+    var installsNoTable = false
 
     static let nothing = Mutations()
 }

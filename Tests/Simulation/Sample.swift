@@ -29,8 +29,14 @@ struct Sample {
     static let hostAddresses = Sample(first: 60_000, few: 20, many: 100)
     static let withoutCluster = Sample(first: 61_000, few: 20, many: 100)
     static let shares = Sample(first: 80_000, few: 15, many: 75)
+    static let pods = Sample(first: 110_000, few: 8, many: 50, onceFailed: [110_012, 110_017, 110_019])
+    static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
 
     // One fault in a healthy cluster.
+    static let powerCuts = Sample(first: 130_000, few: 8, many: 25)
+    static let reboots = Sample(first: 140_000, few: 8, many: 25)
+    static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25)
+    static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
     static let carriers = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_366, 71_419, 72_218, 101_924, 107_051, 107_057])

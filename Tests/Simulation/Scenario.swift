@@ -21,6 +21,10 @@ struct Scenario {
     var hasDHCP = false
     /// Whether nodes have kube-proxies, which die and come back.
     var hasKubeProxies = false
+    /// Whether there are Services with pods and requests for them, and the daemons run the bypass.
+    var hasPods = false
+    /// Whether the hosts of these pods lose power and reboot.
+    var hasHostFaults = false
     /// Whether the nodes have an address of their own, with checks that fail and pass again.
     var hasHostAddress = false
     /// Whether the clients of each Service are shared out among the nodes.
@@ -43,5 +47,14 @@ struct Scenario {
     mutating func useDHCP() {
         hasDHCP = true
         peace = DHCPServer.leaseTime + .seconds(60)
+    }
+
+    /// Adds pods and faults of hosts, cables and daemons to `base`, for long enough that Kubernetes notices some.
+    mutating func useFailingHosts(_ base: Weather) {
+        (hasPods, hasHostFaults, nodeCounts) = (true, true, 2...5)
+        weather = base
+        weather?.faults = Fault.ofDaemons + [.restart, .unplug, .unplug]
+        weather?.troubleInterval = .seconds(15)
+        (turmoil, peace) = (.seconds(80), .seconds(55))
     }
 }

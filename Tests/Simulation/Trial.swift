@@ -113,13 +113,15 @@ enum Trial {
     }
 
     /// Lets time pass: when the first address changed its owner without reason, or a rule was broken, and how. nil
-    /// where all went well.
+    /// where all went well. Lost packets may cause a brief bypass, but never a reset.
     static func firstFalseAlarm(
         seed: UInt64, within time: Duration, _ weather: Weather, _ mutations: Mutations = .nothing
     ) -> String? {
-        var world = world(seed: seed, weather, mutations)
+        var world = world(seed: seed, weather, mutations, hasPods: true)
         guard !world.owners.isEmpty else { return "nobody owns anything" }
-        return world.firstChange(within: time)
+        let change = world.firstChange(within: time)
+        Log.line("\(world.requests.bypassCount) bypasses among \(world.daemons.count) nodes", at: world.now)
+        return change ?? (world.requests.resetCount > 0 ? "connections were reset" : nil)
     }
 
     /// Cuts a node off from all others and from the router for some time: what it takes that was another's, or what has
@@ -160,8 +162,10 @@ enum Trial {
     }
 
     /// A cluster at rest.
-    private static func world(seed: UInt64, _ weather: Weather, _ mutations: Mutations) -> World {
+    private static func world(seed: UInt64, _ weather: Weather, _ mutations: Mutations, hasPods: Bool = false) -> World
+    {
         var scenario = Scenario()
+        scenario.hasPods = hasPods
         scenario.weather = weather
         scenario.nodeCounts = 3...7
         scenario.mutations = mutations

@@ -54,6 +54,7 @@ extension World {
 
     /// The server answers a list, and watches from there.
     mutating func list(_ kind: Kind, for daemon: Daemon) {
+        guard reachesAPI(daemon.index) else { return }
         guard daemon.unreachableUntil <= now else { return planList(kind, for: daemon) }
         daemon.streams[kind, default: 0] += 1
         daemon.openStreams.insert(kind)
@@ -79,7 +80,9 @@ extension World {
     /// Tells all watches of a change.
     mutating func publish(_ event: Event) {
         guard let kind = event.subject?.kind else { return }
-        for daemon in daemons where daemon.openStreams.contains(kind) { tell(event, of: kind, to: daemon) }
+        for daemon in daemons where daemon.openStreams.contains(kind) && reachesAPI(daemon.index) {
+            tell(event, of: kind, to: daemon)
+        }
     }
 
     // MARK: Writes
@@ -93,7 +96,7 @@ extension World {
         }
         let (index, process) = (daemon.index, daemon.process)
         schedule.add(.timeOut(index, process: process, outgoing), at: now.advanced(by: Self.requestTimeout))
-        guard daemon.unreachableUntil <= now, !apiChance(3) else { return }
+        guard daemon.unreachableUntil <= now, reachesAPI(index), !apiChance(3) else { return }
         var delay = latency()
         if apiChance(15) { delay = duration(within: Self.requestTimeout - .milliseconds(1)) }
         if scenario.hasLateWrites, chance(4) { delay = duration(within: .seconds(60)) }

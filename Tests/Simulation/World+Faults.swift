@@ -111,6 +111,7 @@ extension World {
         if scenario.hasResources { publish(server.put(resources: allResources)) }
         settleKubeProxies()
         settleHostChecks()
+        settleHosts()
         gossipPlane.heal(at: now)
         lan.heal(at: now)
         for daemon in daemons {

@@ -101,7 +101,7 @@ extension World {
 
     /// Sends a frame of a node's to whom it is for. What is for all is of use to the client alone, and the questions to
     /// the other nodes as well.
-    private mutating func send(_ frame: EthernetFrame, by daemon: Daemon) {
+    mutating func send(_ frame: EthernetFrame, by daemon: Daemon) {
         guard daemon.isLinkUp else { return }
         let isQuestion = frame.packet.senderProtocolAddress != frame.packet.targetProtocolAddress
         for host in 0...clientIndex where host != daemon.index {
@@ -163,7 +163,9 @@ extension World {
         guard let frame = try? EthernetFrame(bytes) else { return }
         probe(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
         switch frame.packet.operation {
-        case .reply: resolve(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
+        case .reply:
+            resolve(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
+            resolveHosts(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
         default: respond(to: .received(bytes, on: Daemon.interfaceIndex), by: daemon)
         }
     }

@@ -11,20 +11,22 @@ import Wire
 extension World {
     mutating func start(_ index: Int) {
         let daemon = daemons[index]
-        guard !daemon.isAlive else { return }
+        guard !daemon.isAlive, mayStart(index) else { return }
         daemon.process += 1
         daemon.awakeSince = now
         let instance = UInt64.random(in: 0...(.max), using: &rng)
-        let settings = Settings(
+        var settings = Settings(
             nodeName: daemon.name, installationID: "i\(index)", instance: instance,
             allocation: scenario.hasMetalLB ? .auto : .always,
             hostAddresses: scenario.hasHostAddress ? [HostAddress([Self.hostAddress])] : [],
             hasCluster: scenario.hasCluster, probes: scenario.probes)
+        settings.bypasses = scenario.hasCluster
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
         // So do some with thousands of addresses.
         if instance.isMultiple(of: 2) { daemon.balancer?.announcer.backlog.limit = 1 }
         daemon.isAlive = true
         startBeats(of: daemon, instance: instance)
+        startBypass(of: daemon)
         daemon.rendezvous = Rendezvous(
             node: daemon.name, port: Daemon.port, families: [.ipv4], remembered: daemon.remembered, at: now)
         daemon.hasInherited = daemon.handover != nil
@@ -46,6 +48,7 @@ extension World {
         daemons[index].isAlive = false
         daemons[index].gossip = nil
         daemons[index].beats = nil
+        endBypass(of: daemons[index])
         closeStreams(of: daemons[index])
         daemons[index].speaker = nil
         daemons[index] = Daemon(after: daemons[index])
@@ -74,7 +77,7 @@ extension World {
         daemon.unflushed = []
         let timers = Daemon.Clock.allCases.filter(daemon.missedTimers.contains)
         daemon.missedTimers = []
-        for clock in timers where daemon.isAlive { ring(clock, of: daemon) }
+        for clock in timers where daemon.isAlive && clock != .bypass { ring(clock, of: daemon) }
         for input in inbox where daemon.isAlive {
             switch input {
             case .balancer(let event): deliver(event, to: daemon)
@@ -82,13 +85,18 @@ extension World {
             case .frame(let bytes): take(bytes, by: daemon)
             case .routing(let event): talk(event, by: daemon)
             case .dhcp(let event): lease(event, by: daemon)
+            case .bypass(let completion): complete(completion, of: daemon)
             }
         }
         readSocket(of: daemon)
+        // The bypass's timer has a lower priority than the sockets.
+        if timers.contains(.bypass) { ringBypass(of: daemon) }
         for outgoing in unflushed where daemon.isAlive { flush(outgoing, of: daemon) }
     }
 
     mutating func setLink(_ isUp: Bool, of daemon: Daemon) {
+        guard isOn(daemon.index) else { return }
+        if !isUp { noteLinkDown(of: daemon.index) }
         daemon.isLinkUp = isUp
         daemon.linkUpSince = now
         if isUp { noteReturn(of: daemon) } else { noteAbsence(of: daemon) }
@@ -129,6 +137,10 @@ extension World {
             talk(.timer, by: daemon)
         case .dhcp:
             lease(.timer, by: daemon)
+        case .hostResolver:
+            resolveHosts(.timer, by: daemon)
+        case .bypass:
+            ringBypass(of: daemon)
         }
     }
 
@@ -147,20 +159,25 @@ extension World {
         default: break
         }
         daemon.events.append(event)
+        var changes: Set<ClusterView.Part> = []
         while let event = daemon.events.begin() {
-            handle(event, of: daemon)
+            let new = handle(event, of: daemon)
+            if scenario.hasPods { changes.formUnion(new) }
             daemon.events.end()
         }
+        updateBypass(changes, of: daemon)
         // First the Balancer, so that the group hears of this node when its network is known.
         if case .links = event { linksChanged(of: daemon) }
     }
 
-    private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) {
+    /// Returns what has changed in the `ClusterView`.
+    private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) -> Set<ClusterView.Part> {
         let before = checksViews ? daemon.balancer.map(ClusterView.init) : nil
         var changes: Set<ClusterView.Part> = []
-        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return }
+        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return [] }
         if let before, let after = daemon.balancer {
             checker.checkChanges(changes, from: before, to: ClusterView(after), at: now)
+            checker.checkSignals(of: after, at: now)
         }
         trace.mix(UInt64(daemon.index) << 32 | UInt64(directives.count))
         trace.mix(directives)
@@ -171,6 +188,7 @@ extension World {
         if hasTaken || event.mayEndClaims || daemon.hasBegun != hadBegun { checker.checkClaims(of: daemon, at: now) }
         // Most events lead to nothing, and this takes longer than they do.
         if !directives.isEmpty { checker.checkState(of: daemon, at: now) }
+        return changes
     }
 
     private mutating func carryOut(_ directive: Balancer.Directive, of daemon: Daemon) {
@@ -194,6 +212,7 @@ extension World {
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):
             daemon.handover = handover
+            bequeathBypass(of: daemon)
             daemon.keptClients = daemon.announcer.clients(at: now)
         case .exit: end(daemon.index, startsAgainWithin: .seconds(5))
         case .record(let record): Log.line("\(daemon.name): \(record.message)", at: now)

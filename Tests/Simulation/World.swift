@@ -52,6 +52,8 @@ struct World {
         case kubeProxy(Int, isHealthy: Bool)
         /// The check of a node's host address fails, or passes again.
         case hostCheck(Int, passes: Bool)
+        case pods(PodStep)
+        case bypass(Int, process: Int, BypassShell.Completion)
     }
 
     /// More than any run takes: so many, and so many for each second.
@@ -93,6 +95,12 @@ struct World {
     var kubeProxies: [Bool] = []
     /// Whether the check of the host address passes on each node; empty where there is none.
     var hostChecks: [Bool] = []
+    /// The nodes' hosts and pods; empty unless the scenario has pods.
+    var machines: [Machine] = []
+    var replicas: [Replica] = []
+    /// The node that runs the API server; nil if that runs elsewhere.
+    var controlPlane: Int?
+    var requests = Requests()
     var checker = Checker()
     var isPeaceful = false
     var lastService = 0
@@ -137,6 +145,7 @@ struct World {
         if scenario.hasDHCP { dhcpServer = DHCPServer() }
         startKubeProxies()
         startHostChecks()
+        startPods()
     }
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
@@ -161,6 +170,7 @@ struct World {
         checkHostAddress()
         checkRoutes()
         checkLeases()
+        checkTables()
         if !scenario.hasShares { checker.checkBeliefs(of: client, about: daemons, at: now) }
     }
 
@@ -264,6 +274,9 @@ struct World {
         case .dhcp(let step): take(step)
         case .kubeProxy(let index, let isHealthy): setKubeProxy(index, isHealthy: isHealthy)
         case .hostCheck(let index, let passes): setHostCheck(index, passes: passes)
+        case .pods(let step): take(step)
+        case .bypass(let index, let process, let completion):
+            if daemons[index].process == process { complete(completion, of: daemons[index]) }
         case .start(let index): start(index)
         case .thaw(let index): thaw(daemons[index])
         case .link(let index, let isUp): setLink(isUp, of: daemons[index])

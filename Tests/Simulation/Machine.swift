@@ -1,0 +1,59 @@
+import Wire
+
+@testable import Bypass
+
+/// What a node is besides its daemon, where a scenario has pods: its power, its kubelet, its kube-proxy and its kernel.
+final class Machine {
+    /// A shutdown that is under way.
+    struct Shutdown {
+        var since: Instant
+        /// Whether its daemon was able to tell the others.
+        var isAnnounced: Bool
+        var hasStoppedPods = false
+    }
+
+    var isOn = true
+    var shutdown: Shutdown?
+    /// When it lost power last, and when it had power again.
+    var offSince = Instant.zero
+    var onSince = Instant.zero
+    /// When it last lost power or its link; nil if it never has.
+    var downSince: Instant?
+    /// Whether its daemon was starting, restarting or stopping then, so that nobody waited for its next heartbeat.
+    var wasInTransition = false
+    /// When its daemon may start after a boot.
+    var daemonStartsAt = Instant.zero
+    /// When its kubelet begins to report after a boot, and when that last reached the API server.
+    var kubeletStartsAt = Instant.zero
+    var reportedAt = Instant.zero
+    var reachesAPI = true
+    /// The pods that its kube-proxy last heard of as ready, and since when.
+    var readySince: [SocketAddress: Instant] = [:]
+    /// The bypass in its kernel.
+    var table = Plan.Table()
+}
+
+/// A pod of one of the Services.
+final class Replica: CustomStringConvertible {
+    let service: Int
+    let node: Int
+    let address: SocketAddress
+    /// From when on it accepts connections; nil until its host boots.
+    var listensFrom: Instant? = .zero
+    /// What the API server says.
+    var isReady = true
+
+    init(service: Int, node: Int) {
+        (self.service, self.node) = (service, node)
+        address = SocketAddress(.v4(IPv4Address(rawValue: 0x0A2A_0002 + UInt32(node << 8 + service))), port: 8_080)
+    }
+
+    /// The cluster IP and port of the Service with this number.
+    static func frontend(of service: Int) -> SocketAddress {
+        SocketAddress(.v4(IPv4Address(rawValue: 0x0A60_0002 + UInt32(service))), port: 80)
+    }
+
+    var description: String { "\(address) on pi\(node + 1)" }
+
+    func listens(at now: Instant) -> Bool { listensFrom.map { $0 <= now } ?? false }
+}

@@ -1,0 +1,152 @@
+import ARP
+import Reporting
+import Wire
+
+@testable import Balancer
+@testable import Bypass
+
+/// What a daemon's `Bypasser` holds.
+final class BypassShell {
+    /// Work that has finished in the background.
+    enum Completion {
+        case connected(SocketAddress, Probes.Result)
+        case planned(Plan)
+    }
+
+    var instance: Bypass.Instance
+    var events = Mailbox<Bypass.Instance.Event>()
+    var resolver = Resolver()
+    var handover: Bypass.Handover?
+    /// Since when the lists are complete.
+    var listedSince: Instant?
+    /// The addresses whose connections have been reset.
+    var overdue: Set<IPAddress> = []
+
+    init(nodeName: String, handover: Bypass.Handover?, at now: Instant) {
+        self.handover = handover
+        instance = Bypass.Instance(nodeName: nodeName, failures: handover?.failures ?? [:], at: now)
+    }
+
+    func ports(for failures: [String: Failure], in view: ClusterView) -> [ServicePort] {
+        handover?.ports ?? ServicePort.all(in: view.routing, on: Set(failures.keys), instance.surroundings)
+    }
+}
+
+/// The bypass of each daemon, wired as `Bypasser` wires it, under a service manager that keeps the table over a
+/// restart.
+extension World {
+    private static let connectTimeout = Duration.milliseconds(500)
+
+    mutating func startBypass(of daemon: Daemon) {
+        guard scenario.hasPods else { return }
+        let handover = daemon.bypassHandover.take().flatMap { Bypass.Handover($0, at: now) }
+        daemon.bypass = BypassShell(nodeName: daemon.name, handover: handover, at: now)
+        if handover == nil { machines[daemon.index].table = Plan.Table() }
+    }
+
+    func bequeathBypass(of daemon: Daemon) {
+        guard let shell = daemon.bypass, let view = daemon.balancer.map(ClusterView.init) else { return }
+        let failures = shell.instance.failures
+        guard !failures.isEmpty else { return }
+        let (nodes, ports) = (shell.instance.surroundings.nodes, shell.ports(for: failures, in: view))
+        daemon.bypassHandover = Bypass.Handover(nodes: nodes, ports: ports, failures: failures, at: now).bytes
+    }
+
+    /// The kernel deletes the table with its owner's socket.
+    func endBypass(of daemon: Daemon) {
+        guard daemon.bypass.take() != nil, daemon.bypassHandover == nil else { return }
+        machines[daemon.index].table = Plan.Table()
+    }
+
+    mutating func updateBypass(_ changes: Set<ClusterView.Part>, of daemon: Daemon) {
+        guard !changes.isEmpty, let shell = daemon.bypass, let view = daemon.balancer.map(ClusterView.init) else {
+            return
+        }
+        if changes.contains(.networks) { resolveHosts(.interfaces(view.interfaces), by: daemon) }
+        let isNewlyListed = shell.listedSince == nil && view.phase == .current
+        if isNewlyListed { (shell.listedSince, shell.handover) = (now, nil) }
+        guard shell.listedSince != nil || shell.handover != nil && !view.interfaces.isEmpty else { return }
+        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
+            let surroundings = Surroundings(view, inherited: shell.handover?.nodes)
+            if surroundings.signals != shell.instance.surroundings.signals {
+                Log.line("\(daemon.name) has the signals \(Self.text(surroundings.signals))", at: now)
+            }
+            if surroundings != shell.instance.surroundings { bypass(.surroundings(surroundings), by: daemon) }
+        }
+        if isNewlyListed || !changes.isDisjoint(with: [.services, .endpoints, .ingresses]) {
+            bypass(.routingChanged, by: daemon)
+        }
+    }
+
+    mutating func ringBypass(of daemon: Daemon) { bypass(.timer, by: daemon) }
+
+    mutating func resolveHosts(_ event: Resolver.Event, by daemon: Daemon) {
+        for directive in daemon.bypass?.resolver.handle(event, at: now) ?? [] {
+            switch directive {
+            case .send(.arp(let frame), for: _): send(frame, by: daemon)
+            case .send(.ndp, for: _): break
+            case .wake(at: let instant): wake(.hostResolver, of: daemon, at: instant)
+            case .report(let report): bypass(.resolved(report), by: daemon)
+            }
+        }
+    }
+
+    mutating func complete(_ completion: BypassShell.Completion, of daemon: Daemon) {
+        guard daemon.frozenUntil == nil else { return daemon.inbox.append(.bypass(completion)) }
+        switch completion {
+        case .connected(let address, let result): bypass(.connected(address, result), by: daemon)
+        case .planned(let plan):
+            checkResets(to: plan.overdue.subtracting(daemon.bypass?.overdue ?? []), by: daemon)
+            daemon.bypass?.overdue = plan.overdue
+            let machine = machines[daemon.index]
+            if machine.table.routes.isEmpty, !plan.table.routes.isEmpty { requests.bypassCount += 1 }
+            if !scenario.mutations.installsNoTable { machine.table = plan.table }
+            bypass(.applied(plan.outcome), by: daemon)
+        }
+    }
+
+    private mutating func bypass(_ event: Bypass.Instance.Event, by daemon: Daemon) {
+        guard let shell = daemon.bypass else { return }
+        shell.events.append(event)
+        while let event = shell.events.begin() {
+            let directives = shell.instance.handle(event, at: now)
+            trace.mix(UInt64(daemon.index) << 48 | UInt64(directives.count))
+            for directive in directives { carryOut(directive, in: shell, of: daemon) }
+            shell.events.end()
+        }
+    }
+
+    private mutating func carryOut(_ directive: Bypass.Instance.Directive, in shell: BypassShell, of daemon: Daemon) {
+        switch directive {
+        case .wake(at: let instant): wake(.bypass, of: daemon, at: instant)
+        case .ask(let address): resolveHosts(.ask(address), by: daemon)
+        case .connect(let address):
+            let result = connect(to: address, from: daemon)
+            let end = now.advanced(by: result == .failed ? Self.connectTimeout : delay() + delay())
+            schedule.add(.bypass(daemon.index, process: daemon.process, .connected(address, result)), at: end)
+        case .apply(let failures):
+            guard let view = daemon.balancer.map(ClusterView.init) else { return }
+            Log.line("\(daemon.name) plans for \(Self.text(failures.mapValues(\.cause)))", at: now)
+            checkEvidence(against: Set(failures.keys), at: daemon)
+            let made = Plan(shell.ports(for: failures, in: view), failures, shell.instance.surroundings)
+            plan(.bypass(daemon.index, process: daemon.process, .planned(made)), within: .milliseconds(20))
+        case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
+        case .warn(about: let service, let reason, let message):
+            deliver(.warning(about: service, reason: reason, message: message), to: daemon)
+        }
+    }
+
+    /// How a TCP connection to a pod or a host ends. The address of a pod that is starting may not exist yet.
+    private mutating func connect(to address: SocketAddress, from daemon: Daemon) -> Probes.Result {
+        let pod = replicas.first { $0.address == address }
+        guard let node = pod?.node ?? daemons.firstIndex(where: { $0.address == address.address }),
+            connects(daemon.index, node), !isLost(lan), !isLost(lan)
+        else { return .failed }
+        guard let pod else { return daemons[node].isAlive ? .accepted : .refused }
+        return pod.listens(at: now) ? .accepted : Bool.random(using: &rng) ? .refused : .failed
+    }
+
+    private static func text(_ values: [String: some Any]) -> String {
+        "[" + values.map { "\($0.key) \($0.value)" }.sorted().joined(separator: ", ") + "]"
+    }
+}

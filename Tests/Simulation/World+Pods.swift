@@ -1,0 +1,191 @@
+import Wire
+
+@testable import Balancer
+@testable import Bypass
+@testable import KubeWatch
+
+/// What happens to the hosts and their pods.
+enum PodStep {
+    /// Kubernetes does its work, and requests are sent.
+    case tick
+    /// A host is about to fail.
+    case trouble
+    case powerOff(Int)
+    case powerOn(Int)
+}
+
+/// Hosts with pods, and a Kubernetes that is slow to notice their death.
+extension World {
+    static let podServiceCount = 3
+    private static let tick = Duration.milliseconds(20)
+    /// How long the node controller waits for a kubelet.
+    private static let gracePeriod = Duration.seconds(50)
+
+    /// Creates Services with a pod on every node, on two nodes, and on any number of them.
+    mutating func startPods() {
+        guard scenario.hasPods else { return }
+        machines = daemons.map { _ in Machine() }
+        kubeProxies = daemons.map { _ in true }
+        controlPlane = Bool.random(using: &rng) ? 0 : nil
+        for (number, count) in [daemons.count, 2, Int.random(in: 1...daemons.count, using: &rng)].enumerated() {
+            replicas += daemons.indices.shuffled(using: &rng).prefix(count).map { Replica(service: number, node: $0) }
+            let (frontend, port) = (Replica.frontend(of: number), Service.Port(.tcp, 80))
+            var service = Service(
+                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: false,
+                clusterIP: frontend.address.description, ports: [port])
+            service.proxying.ports = [Proxying.Port(name: "", port: port)]
+            publish(server.put(service))
+            putSlice(of: number)
+        }
+        plan(.pods(.tick), within: Self.tick)
+        if scenario.hasHostFaults { plan(.pods(.trouble), within: .seconds(20)) }
+    }
+
+    mutating func take(_ step: PodStep) {
+        switch step {
+        case .tick:
+            schedule.add(.pods(.tick), at: now.advanced(by: Self.tick))
+            continueShutdowns()
+            followKubelets()
+            sendRequests()
+        case .trouble:
+            guard !isPeaceful else { return }
+            plan(.pods(.trouble), within: .seconds(25))
+            let index = Int.random(in: daemons.indices, using: &rng)
+            if Bool.random(using: &rng) { reboot(index) } else { take(.powerOff(index)) }
+        case .powerOff(let index):
+            cutPower(index, for: .seconds(3) + duration(within: chance(25) ? .seconds(70) : .seconds(12)))
+        case .powerOn(let index): boot(index)
+        }
+    }
+
+    // MARK: Hosts
+
+    /// Whether the node has power.
+    func isOn(_ index: Int) -> Bool { machines.isEmpty || machines[index].isOn }
+
+    /// Whether the service manager would start the node's daemon now.
+    func mayStart(_ index: Int) -> Bool {
+        machines.isEmpty || isOn(index) && machines[index].shutdown == nil && machines[index].daemonStartsAt <= now
+    }
+
+    func noteLinkDown(of index: Int) {
+        guard !machines.isEmpty, daemons[index].isLinkUp else { return }
+        let (daemon, machine) = (daemons[index], machines[index])
+        let isNew = max(daemon.awakeSince, daemon.linkUpSince).duration(to: now) < patience
+        (machine.downSince, machine.wasInTransition) = (now, isNew || daemon.isLeaving || daemon.handover != nil)
+        machine.shutdown?.isAnnounced = false
+    }
+
+    mutating func cutPower(_ index: Int, for time: Duration) {
+        let machine = machines[index]
+        guard machine.isOn else { return }
+        Log.line("\(daemons[index].name) is off for \(time)", at: now)
+        setLink(false, of: daemons[index])
+        end(index, startsAgainWithin: .zero)
+        (machine.isOn, machine.shutdown, machine.offSince, machine.table) = (false, nil, now, Plan.Table())
+        (daemons[index].handover, daemons[index].bypassHandover) = (nil, nil)
+        stopPods(on: index)
+        schedule.add(.pods(.powerOn(index)), at: now.advanced(by: time))
+    }
+
+    /// Begins an orderly shutdown, if the node is fully up. systemd sends both signals, in no reliable order.
+    mutating func reboot(_ index: Int) {
+        guard mayStart(index), arePodsListening(on: index) else { return }
+        Log.line("\(daemons[index].name) shuts down", at: now)
+        let daemon = daemons[index]
+        let isSettled = watchingSince(daemon).map { $0.advanced(by: patience) <= now } ?? false
+        machines[index].shutdown = Machine.Shutdown(since: now, isAnnounced: isSettled && !daemon.isLeaving)
+        for event in [Balancer.Event.shutdown, .stop].shuffled(using: &rng) { deliver(event, to: daemon) }
+    }
+
+    /// The pods are killed as soon as the daemon has ended, and the host replies for a little longer.
+    private mutating func continueShutdowns() {
+        for (index, machine) in machines.enumerated()
+        where machine.shutdown?.hasStoppedPods == false && !daemons[index].isAlive {
+            machine.shutdown?.hasStoppedPods = true
+            stopPods(on: index)
+            plan(.pods(.powerOff(index)), within: .seconds(2))
+        }
+    }
+
+    private mutating func boot(_ index: Int) {
+        let machine = machines[index]
+        guard !machine.isOn, machine.offSince.duration(to: now) >= .seconds(3) else { return }
+        Log.line("\(daemons[index].name) boots", at: now)
+        (machine.isOn, machine.onSince) = (true, now)
+        setLink(true, of: daemons[index])
+        machine.daemonStartsAt = now.advanced(by: duration(within: .seconds(4)))
+        machine.kubeletStartsAt = now.advanced(by: duration(within: .seconds(8)))
+        schedule.add(.start(index), at: machine.daemonStartsAt)
+        for pod in replicas where pod.node == index {
+            pod.listensFrom = now.advanced(by: .seconds(1) + duration(within: .seconds(7)))
+        }
+    }
+
+    /// In peace all hosts boot, also those that are still shutting down.
+    mutating func settleHosts() {
+        for index in machines.indices {
+            for seconds in [0, 3, 9] { schedule.add(.pods(.powerOn(index)), at: now.advanced(by: .seconds(seconds))) }
+        }
+    }
+
+    private func stopPods(on index: Int) {
+        for pod in replicas where pod.node == index { pod.listensFrom = nil }
+    }
+
+    func arePodsListening(on index: Int) -> Bool { replicas.allSatisfy { $0.node != index || $0.listens(at: now) } }
+
+    /// Whether packets get from one host to the other.
+    func connects(_ first: Int, _ second: Int) -> Bool {
+        first == second ? isOn(first) : daemons[first].isLinkUp && daemons[second].isLinkUp
+    }
+
+    // MARK: Kubernetes
+
+    /// Whether the way to the API server is open. A connection does not notice when it closes.
+    func reachesAPI(_ index: Int) -> Bool { machines.isEmpty || machines[index].reachesAPI }
+
+    private mutating func followKubelets() {
+        let isUp = controlPlane.map(arePodsListening) ?? true
+        for (index, machine) in machines.enumerated() {
+            let daemon = daemons[index]
+            let reaches = isUp && controlPlane.map { connects(index, $0) } ?? daemon.isLinkUp
+            if reaches != machine.reachesAPI {
+                machine.reachesAPI = reaches
+                if reaches, daemon.isAlive { dropConnection(of: daemon) }
+                informKubeProxy(of: machine)
+            }
+            // A node controller that starts gives each node the whole grace period.
+            let reports = reaches && machine.kubeletStartsAt <= now && machine.shutdown == nil
+            if reports || !isUp { machine.reportedAt = now }
+            guard reports || machine.reportedAt.advanced(by: Self.gracePeriod) <= now else { continue }
+            for pod in replicas where pod.node == index && pod.isReady != (reports && pod.listens(at: now)) {
+                pod.isReady.toggle()
+                Log.line("\(pod) is \(pod.isReady ? "ready" : "not ready")", at: now)
+                putSlice(of: pod.service)
+            }
+        }
+    }
+
+    private mutating func putSlice(of service: Int) {
+        let key = Self.key(of: service)
+        let endpoints = replicas.filter { $0.service == service }.map { pod in
+            EndpointSlice.Endpoint(
+                nodeName: daemons[pod.node].name, isServing: pod.isReady, address: pod.address.address.description)
+        }
+        var slice = EndpointSlice(metadata: ObjectMeta(key: key), serviceName: key.name, endpoints: endpoints)
+        slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
+        publish(server.put(slice))
+        for machine in machines { informKubeProxy(of: machine) }
+    }
+
+    private func informKubeProxy(of machine: Machine) {
+        guard machine.reachesAPI else { return }
+        for pod in replicas {
+            machine.readySince[pod.address] = pod.isReady ? machine.readySince[pod.address] ?? now : nil
+        }
+    }
+
+    private static func key(of service: Int) -> ObjectKey { ObjectKey(namespace: "apps", name: "app\(service)") }
+}

@@ -1,0 +1,131 @@
+import Wire
+
+@testable import Bypass
+
+/// What has become of the requests, and what the bypass has done.
+struct Requests {
+    /// When a request was last sent to a dead pod although its Service had a living one, whatever the excuse.
+    var lastLoss: Instant?
+    /// How often a node began to bypass, and how often it reset connections.
+    var bypassCount = 0
+    var resetCount = 0
+}
+
+/// The rules of the bypass. A request may go to any target of its route, or else to any pod that kube-proxy has heard
+/// of as ready, so all of them are judged each time.
+extension World {
+    /// How long a daemon may take to notice that a host or a pod has gone or returned. The slowest case is a host
+    /// without heartbeats: a second until it is asked, and two questions.
+    var patience: Duration { weather.lossPercent == 0 ? .seconds(2) : .seconds(4) }
+
+    /// How much longer it may take if only the gossip watches that host, because no heartbeat was due.
+    private static let suspicionTime = Duration.seconds(4)
+
+    /// Since when the daemon runs, has its link and knows the cluster; nil if it does not.
+    func watchingSince(_ daemon: Daemon) -> Instant? {
+        guard daemon.isAwake, daemon.isLinkUp else { return nil }
+        return daemon.bypass?.listedSince.map { max($0, daemon.awakeSince, daemon.linkUpSince) }
+    }
+
+    /// Sends requests for each Service to each node that is up.
+    mutating func sendRequests() {
+        let isAllWell = replicas.allSatisfy { $0.listens(at: now) && daemons[$0.node].isLinkUp }
+        for (daemon, machine) in zip(daemons, machines) where !isAllWell || !machine.table.routes.isEmpty {
+            guard daemon.isLinkUp, arePodsListening(on: daemon.index), machine.shutdown == nil else { continue }
+            for service in 0..<Self.podServiceCount { request(service, at: daemon) }
+        }
+    }
+
+    private mutating func request(_ service: Int, at daemon: Daemon) {
+        let machine = machines[daemon.index]
+        let destination = Destination(transport: .tcp, address: Replica.frontend(of: service))
+        let route = machine.table.routes[destination]
+        let pods = replicas.filter { $0.service == service }
+        let targets = pods.filter { route?.living.contains($0.address) ?? (machine.readySince[$0.address] != nil) }
+        let dead = targets.filter { livingSince($0, for: daemon) == nil }
+        // Neither kube-proxy nor lbd may use a pod that is not ready.
+        let usable = pods.filter { livingSince($0, for: daemon) != nil && machine.readySince[$0.address] != nil }
+        if !dead.isEmpty, !usable.isEmpty { requests.lastLoss = now }
+        guard let since = watchingSince(daemon), since.advanced(by: patience) <= now else { return }
+        let settled = usable.filter { isSettled($0, for: daemon) }
+        let known = dead.filter { isKnownDead($0, to: daemon, watchingSince: since) }
+        if let pod = known.first, let other = settled.first {
+            checker.require(
+                false, "\(daemon.name) sends requests to the dead \(pod), though \(other) lives", at: now)
+        }
+        guard let route else { return }
+        checker.require(
+            known.count < targets.count, "\(daemon.name) has a route to dead pods only: \(targets)", at: now)
+        guard weather.lossPercent == 0, let pod = settled.first(where: { !route.living.contains($0.address) })
+        else { return }
+        checker.require(false, "\(daemon.name) still avoids \(pod)", at: now)
+    }
+
+    /// Since when the pod serves what this daemon's node sends it; nil if it does not.
+    private func livingSince(_ pod: Replica, for daemon: Daemon) -> Instant? {
+        guard pod.listens(at: now), connects(daemon.index, pod.node) else { return nil }
+        return pod.listensFrom.map { max($0, daemons[pod.node].linkUpSince, daemon.linkUpSince) }
+    }
+
+    /// Whether the daemon has had the time to learn that the pod is back and will stay.
+    private func isSettled(_ pod: Replica, for daemon: Daemon) -> Bool {
+        let host = machines[pod.node]
+        guard host.shutdown == nil, let living = livingSince(pod, for: daemon),
+            let ready = machines[daemon.index].readySince[pod.address]
+        else { return false }
+        // Until the node's next daemon is heard, its last word may be that it shuts down.
+        return max(living, ready, host.daemonStartsAt).advanced(by: patience) <= now
+    }
+
+    /// Whether the daemon has had the evidence and the time to know that the pod is dead. While its host replies, that
+    /// takes an announced shutdown, or having seen the host without power.
+    private func isKnownDead(_ pod: Replica, to daemon: Daemon, watchingSince since: Instant) -> Bool {
+        // kube-proxy hears of a pod a moment before lbd does.
+        if let ready = machines[daemon.index].readySince[pod.address], ready.duration(to: now) < .milliseconds(50) {
+            return false
+        }
+        let host = machines[pod.node]
+        let down = host.downSince ?? now
+        // A new daemon may hear from the gossip that one lives which has crashed.
+        let wasWatched = !host.wasInTransition && since.advanced(by: patience + Self.suspicionTime) <= down
+        let noticedAt = max(down, since).advanced(by: wasWatched ? patience : patience + Self.suspicionTime)
+        if !daemons[pod.node].isLinkUp { return noticedAt <= now }
+        if let shutdown = host.shutdown {
+            return shutdown.isAnnounced && since.advanced(by: patience) <= shutdown.since
+        }
+        return noticedAt <= host.onSince
+    }
+
+    /// Without packet loss, no node counts as failed unless its host or this one has had a fault. Whatever happens to
+    /// a daemon is none.
+    mutating func checkEvidence(against failed: Set<String>, at daemon: Daemon) {
+        guard weather.lossPercent == 0, machines[daemon.index].downSince == nil else { return }
+        for (other, host) in zip(daemons, machines) where failed.contains(other.name) {
+            checker.require(
+                host.downSince != nil || host.shutdown != nil,
+                "\(daemon.name) takes \(other.name) for failed, whose host has had no fault", at: now)
+        }
+    }
+
+    /// No connection is reset to a pod that has been serving for longer than a question takes.
+    mutating func checkResets(to addresses: Set<IPAddress>, by daemon: Daemon) {
+        for pod in replicas where addresses.contains(pod.address.address) {
+            requests.resetCount += 1
+            // A daemon that takes an overdue failure over resets again before it has asked the host.
+            guard let since = livingSince(pod, for: daemon), !daemon.hasInherited else { continue }
+            checker.require(
+                since.duration(to: now) < .milliseconds(700) || weather.lossPercent > 0,
+                "\(daemon.name) resets connections to \(pod), which lives", at: now)
+        }
+    }
+
+    /// After a long peace no table is left, and no node counts as failed.
+    mutating func checkTables() {
+        for (daemon, machine) in zip(daemons, machines) {
+            checker.require(machine.table.routes.isEmpty, "\(daemon.name) still has a table", at: now)
+            let failed = daemon.bypass?.instance.failures.keys.sorted() ?? []
+            checker.require(failed.isEmpty, "\(daemon.name) still takes \(failed) for failed", at: now)
+        }
+    }
+
+}
