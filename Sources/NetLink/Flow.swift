@@ -4,9 +4,11 @@ public import Wire
 public struct Flow: Hashable, Sendable {
     /// IPCTNL_MSG_CT_NEW, _GET and _DELETE in the subsystem NFNL_SUBSYS_CTNETLINK.
     private static let (new, get, delete): (UInt16, UInt16, UInt16) = (0x100, 0x101, 0x102)
-    /// CTA_TUPLE_ORIG, CTA_TUPLE_REPLY, CTA_PROTOINFO, CTA_ID and CTA_ZONE.
+    /// CTA_TUPLE_ORIG, CTA_TUPLE_REPLY, CTA_PROTOINFO, CTA_STATUS, CTA_ID and CTA_ZONE.
     private static let (original, reply, protocolInfo): (UInt16, UInt16, UInt16) = (1, 2, 4)
-    private static let (id, zone): (UInt16, UInt16) = (12, 18)
+    private static let (status, id, zone): (UInt16, UInt16, UInt16) = (3, 12, 18)
+    /// IPS_SEEN_REPLY, in the last byte of the status.
+    private static let seenReply: UInt8 = 2
     /// NLA_F_NESTED.
     private static let nested: UInt16 = 0x8000
     /// TCP_CONNTRACK_ESTABLISHED to TCP_CONNTRACK_LAST_ACK.
@@ -41,7 +43,9 @@ public struct Flow: Hashable, Sendable {
         (transport, client, destination, server) = (there.transport, there.source, there.destination, back.source)
         // CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE.
         let state = try Self.attributes(in: try Self.attributes(in: attributes[Self.protocolInfo])[1])[1]?.first
-        isEstablished = state.map(Self.openStates.contains) ?? false
+        // A connection that conntrack picks up in the middle has such a state before the server has seen it.
+        let isAnswered = (attributes[Self.status]?.last ?? 0) & Self.seenReply != 0
+        isEstablished = isAnswered && state.map(Self.openStates.contains) ?? false
         var payload = ByteWriter()
         payload.write(header)
         payload.write(Self.original | Self.nested, attributes[Self.original] ?? [])

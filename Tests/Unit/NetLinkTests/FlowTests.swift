@@ -26,12 +26,12 @@ import Wire
         return try #require(try Message.next(in: &reader))
     }
 
-    @Test func anEstablishedConnectionIsReadAndDeleted() throws {
+    @Test func aConnectionIsReadAndDeleted() throws {
         let flow = try #require(try Flow(message(Self.tcp)))
         #expect(
             "\(flow.client) \(flow.destination) \(flow.server)" == "192.168.2.50:40000 192.168.2.130:80 10.244.2.5:8080"
         )
-        #expect(flow.transport == 6 && flow.isEstablished)
+        #expect(flow.transport == 6 && !flow.isEstablished, "its state is ESTABLISHED, but it is unreplied")
         let deletion = bytes(
             "5000000002010100000000000000000002000000",
             "340001801400018008000100c0a8023208000200c0a802821c0002800500010006000000060002009c4000000600030000500000",
@@ -47,9 +47,9 @@ import Wire
     }
 
     @Test(arguments: [(1, false), (2, false), (3, true), (5, true), (7, false), (8, false)] as [(UInt8, Bool)])
-    func onlyOpenStatesAreEstablished(state: UInt8, isEstablished: Bool) throws {
+    func onlyOpenStatesWithAReplyAreEstablished(state: UInt8, isEstablished: Bool) throws {
         var entry = Self.tcp
-        entry[176] = state
+        (entry[131], entry[176]) = (0x0A, state)
         #expect(try Flow(message(entry))?.isEstablished == isEstablished)
     }
 
