@@ -62,7 +62,7 @@ public struct Instance: Sendable {
     ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)
-        let (wasLeader, phase, wasCurrent) = (allocator.isLeader, knowledge.phase, isViewCurrent)
+        let (wasLeader, phase) = (allocator.isLeader, (knowledge.phase, isViewCurrent, cluster.isRefused))
         allocator.leadership.enforceDeadline(in: &turn)
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
@@ -72,7 +72,7 @@ public struct Instance: Sendable {
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !knowledge.isOver { report(in: &turn) }
         if allocator.isLeader != wasLeader { changes.insert(.leadership) }
-        if knowledge.phase != phase || isViewCurrent != wasCurrent { changes.insert(.phase) }
+        if (knowledge.phase, isViewCurrent, cluster.isRefused) != phase { changes.insert(.phase) }
         changes.formUnion(turn.changes)
         rng = turn.rng
         return turn.directives
@@ -98,6 +98,7 @@ public struct Instance: Sendable {
             considerPools(in: &turn)
         case .change(let change):
             apply(change, in: &turn)
+            if change.kind == .endpointSlice, change.isRefusal { cluster.isRefused = true }
             if change.kind == .ingress { turn.changes.insert(.ingresses) }
             if change.kind == .service || change.kind == .endpointSlice { turn.changes.insert(.endpoints) }
         case .wrote(let id, let outcome):

@@ -38,6 +38,9 @@ struct Instance {
     private static let pollGap = Duration.milliseconds(100)
     /// When a plan is tried again that the kernel has refused.
     private static let retryDelay = Duration.seconds(5)
+    /// How long the API server may refuse lbd before its endpoints are too old to redirect to. A server that is starting
+    /// refuses everybody for a moment.
+    private static let refusalLimit = Duration.seconds(60)
 
     private(set) var surroundings: Surroundings
     private var hosts: [String: Host]
@@ -48,6 +51,8 @@ struct Instance {
     private var isApplying = false
     /// When to apply a plan although the failures are the same.
     private var replanAt: Instant?
+    /// When the refusal has lasted too long.
+    private var staleAt: Instant?
     private var wakeAt: Instant?
 
     /// The instance of the node `nodeName`, which continues with the `failures` that the previous daemon knew.
@@ -58,6 +63,12 @@ struct Instance {
 
     /// The failed nodes.
     var failures: [String: Failure] { hosts.compactMapValues(\.failure) }
+
+    /// Why nothing is bypassed, whatever happens; nil if all is set.
+    func problem(at now: Instant) -> String? {
+        guard surroundings.hasKubeProxy else { return "no kube-proxy has answered at 127.0.0.1:10256" }
+        return staleAt.flatMap { $0 <= now ? "the API server refuses to tell lbd the endpoints" : nil }
+    }
 
     /// Handles an event and returns what to do about it, in order. The first event is `surroundings`.
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
@@ -89,9 +100,10 @@ struct Instance {
     private mutating func follow(_ new: Surroundings, at now: Instant) {
         if !requested.isEmpty, new.nodes != surroundings.nodes || new.uplinks != surroundings.uplinks { replanAt = now }
         surroundings = new
+        staleAt = new.isRefused ? staleAt ?? now.advanced(by: Self.refusalLimit) : nil
         let before = hosts
         hosts = [:]
-        for name in new.nodes.keys where new.hasKubeProxy && name != new.nodeName {
+        for name in new.nodes.keys where name != new.nodeName {
             hosts[name] = before[name] ?? Host(askAt: now.advanced(by: Self.pollPeriod))
         }
     }
@@ -121,6 +133,7 @@ struct Instance {
 
     private mutating func act(at now: Instant) -> [Directive] {
         var directives: [Directive] = []
+        if problem(at: now) != nil { hosts = [:] }
         for name in hosts.keys.sorted() {
             hosts[name]?.follow(name, in: surroundings, at: now)
             switch hosts[name]?.advance(to: now) {
@@ -135,7 +148,10 @@ struct Instance {
             (requested, isApplying, replanAt) = (failures, true, nil)
             directives.insert(.apply(failures), at: 0)
         }
-        let deadlines = hosts.values.map(\.nextDeadline) + [probes.nextDeadline, isApplying ? nil : replanAt]
+        let deadlines =
+            hosts.values.map(\.nextDeadline) + [
+                probes.nextDeadline, isApplying ? nil : replanAt, hosts.isEmpty ? nil : staleAt,
+            ]
         if let next = deadlines.compactMap({ $0 }).min(), next != wakeAt {
             wakeAt = next
             directives.append(.wake(at: next))

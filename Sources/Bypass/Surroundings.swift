@@ -14,6 +14,8 @@ struct Surroundings: Hashable {
     var uplinks: Set<UInt32> = []
     /// Whether the API server is reachable.
     var isUpToDate = true
+    /// Whether it refuses lbd's requests. Then kube-proxy may know endpoints that lbd does not.
+    var isRefused = false
     /// Without kube-proxy, Services are resolved before netfilter sees a packet.
     var hasKubeProxy = true
 }
@@ -30,6 +32,7 @@ extension Surroundings {
         self.init(
             nodeName: view.nodeName, nodes: nodes, neighbours: neighbours, signals: view.signals,
             gossipPort: view.gossipPort, uplinks: Set(view.interfaces.keys), isUpToDate: view.isUpToDate,
+            isRefused: view.isRefused,
             hasKubeProxy: inherited != nil || view.hasKubeProxy)
     }
 }

@@ -26,6 +26,8 @@ struct Cluster {
     /// before: two that seem to have one address may not both be right.
     private(set) var isBetweenHistories = false
     private(set) var forbiddenKinds: Set<Kind> = []
+    /// Whether the server has refused to list the endpoints since they were last listed.
+    var isRefused = false
 
     // MARK: Freshness
 
@@ -52,6 +54,7 @@ struct Cluster {
     mutating func synced(_ kind: Kind) {
         listedKinds.insert(kind)
         if kind == .service { isBetweenHistories = false }
+        if kind == .endpointSlice { isRefused = false }
         interruptedKinds.remove(kind)
         forbiddenKinds.remove(kind)
     }

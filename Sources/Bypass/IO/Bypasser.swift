@@ -78,8 +78,7 @@ package final class Bypasser: Feature {
     }
 
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
-        let problem =
-            instance.surroundings.hasKubeProxy ? kernelProblem : "no kube-proxy has answered at 127.0.0.1:10256"
+        let problem = instance.problem(at: host.loop.now) ?? kernelProblem
         return { [report = instance.report, now = host.loop.now] status in
             status.bypassProblem = problem
             report.describe(&status, at: now)

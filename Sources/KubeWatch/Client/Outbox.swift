@@ -30,7 +30,7 @@ struct Outbox: Sendable {
 
     /// Notes that the server does not accept the credentials. Returns the words for it.
     mutating func refuseCredentials(_ problem: String, at now: Instant) -> String {
-        let reason = "it does not accept the credentials in the kubeconfig (\(problem))"
+        let reason = "\(Change.unauthorized) (\(problem))"
         stranger = (reason, now)
         return reason
     }

@@ -13,6 +13,18 @@ public enum Change: Hashable, Sendable {
     /// `synced`. `message` is the server's.
     case forbidden(Kind, message: String)
 
+    /// How the `reason` of an interruption begins after a 401.
+    static let unauthorized = "it does not accept the credentials in the kubeconfig"
+
+    /// Whether the server is there, but refuses this client: 401 or 403.
+    public var isRefusal: Bool {
+        switch self {
+        case .forbidden: true
+        case .interrupted(_, let reason): reason.hasPrefix(Self.unauthorized)
+        case .upserted, .deleted, .synced: false
+        }
+    }
+
     /// The kind of the objects that it is about.
     public var kind: Kind {
         switch self {

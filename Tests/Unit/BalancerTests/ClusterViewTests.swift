@@ -85,6 +85,18 @@ import Wire
         #expect(view.networks.map(\.description) == ["192.168.1.11/24"] && view.interface(near: gateway) == 2)
     }
 
+    @Test func aRefusalDiffersFromAnUnreachableServer() {
+        var rig = Rig.leader()
+        rig.send(.change(.interrupted(.endpointSlice, reason: "Connection refused")))
+        #expect(!ClusterView(rig.node).isUpToDate && !ClusterView(rig.node).isRefused)
+        rig.changes = []
+        let reason = "it does not accept the credentials in the kubeconfig (401 Unauthorized)"
+        rig.send(.change(.interrupted(.endpointSlice, reason: reason)))
+        #expect(rig.changes.contains(.phase) && ClusterView(rig.node).isRefused)
+        rig.send(.change(.synced(.endpointSlice)))
+        #expect(ClusterView(rig.node).isUpToDate && !ClusterView(rig.node).isRefused)
+    }
+
     @Test func ingressesAreUnknownUntilTheServerAnswers() {
         var rig = Rig.leader()
         #expect(ClusterView(rig.node).ingresses == nil)

@@ -249,6 +249,20 @@ private struct Rig: Clocked {
         #expect(rig.directives.isEmpty)
     }
 
+    /// kube-proxy goes on learning of new pods, and the old ones may be gone.
+    @Test func theBypassEndsIfTheAPIServerKeepsRefusingLbd() {
+        var rig = Rig()
+        rig.cutPower()
+        rig.surroundings.isRefused = true
+        rig.pass(.seconds(59))
+        #expect(rig.failure != nil && rig.instance.problem(at: rig.now) == nil)
+        rig.pass(.seconds(2))
+        #expect(rig.lines.last == #"no longer bypassing node "pi2""# && rig.instance.problem(at: rig.now) != nil)
+        rig.surroundings.isRefused = false
+        rig.pass(.seconds(1))
+        #expect(rig.failure?.cause == .unreachable)
+    }
+
     @Test func aRefusalOfTheKernelIsShownAndRetried() throws {
         var rig = Rig()
         rig.kernelProblem = "cannot load nftables rules: Operation not supported"
