@@ -8,7 +8,7 @@ struct Failure: Hashable, Sendable {
     var cause: Cause
     /// When the node failed, whatever the cause was then.
     var since: Instant
-    /// Whether it has been unreachable for so long that established connections are reset.
+    /// Whether it has been unreachable long enough to reset established connections.
     var isOverdue = false
     /// The endpoints that accept connections again.
     var restored: Set<SocketAddress> = []

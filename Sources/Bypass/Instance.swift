@@ -38,8 +38,8 @@ struct Instance {
     private static let pollGap = Duration.milliseconds(100)
     /// When a plan is tried again that the kernel has refused.
     private static let retryDelay = Duration.seconds(5)
-    /// How long the API server may refuse lbd before its endpoints are too old to redirect to. A server that is starting
-    /// refuses everybody for a moment.
+    /// How long the API server may refuse lbd before its endpoints are too old to redirect to. A server that is
+    /// starting refuses everybody for a moment.
     private static let refusalLimit = Duration.seconds(60)
 
     private(set) var surroundings: Surroundings

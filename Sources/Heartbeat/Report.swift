@@ -4,8 +4,8 @@ public enum Report: Hashable, Sendable {
     case silent(String, for: Duration)
     /// The same for a node that sent heartbeats without having an address.
     case lost(String)
-    /// A silent or lost node is heard again, or a node is heard that the gossip does not call alive. The latter is reported
-    /// once a second at most.
+    /// A silent or lost node is heard again, or a node is heard that the gossip does not call alive. The latter is
+    /// reported once a second at most.
     case heard(String)
     /// Whether a node answers for addresses, as its beats tell. While it does, `silent` reports when it is gone. A node
     /// that is being restarted is reported only after the time that it has asked for.

@@ -16,7 +16,7 @@ public struct Flow: Hashable, Sendable {
 
     /// The IP protocol: 6 for TCP, 17 for UDP.
     public var transport: UInt8
-    /// Who began it.
+    /// The source of its first packet.
     public var client: SocketAddress
     /// Where the client sent it.
     public var destination: SocketAddress

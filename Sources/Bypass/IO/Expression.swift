@@ -27,7 +27,7 @@ extension String {
 }
 
 extension Ruleset.Field {
-    /// Its length in bytes, padded to whole registers; and nft(8)'s number for its type, which only matters to a listing.
+    /// Its length in bytes, padded to whole registers; and the number of its type, for nft(8)'s listing.
     fileprivate func layout(_ family: AddressFamily) -> (length: Int, type: UInt32) {
         switch self {
         case .source, .destination, .originalSource, .originalDestination, .replySource:
