@@ -60,9 +60,11 @@ class GoBgp:
         argv = ["gobgp", "-u", "127.0.0.1", "-p", _PORT, "-j", *words]
         answer = self.namespace.run(*argv, check=False).stdout
         try:
-            return json.loads(answer)
+            parsed = json.loads(answer)
         except ValueError:
             return {}
+        # Until the daemon listens, the client prints its error as JSON.
+        return {} if isinstance(parsed, dict) and "error" in parsed else parsed
 
     def established(self) -> set[str]:
         """The nodes with which a session is up."""
