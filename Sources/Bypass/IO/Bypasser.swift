@@ -42,6 +42,7 @@ package final class Bypasser: Feature {
 
     private static func handoverPath(_ host: any FeatureHost) -> String { "\(host.runtimeFolder)/bypass.json" }
 
+    /// Passes the changes on, once the lists are complete or a handover stands in for them.
     package func update(_ changes: Set<ClusterView.Part>) {
         if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
         let isNewlyListed = !isListed && noticeLists()
@@ -77,6 +78,7 @@ package final class Bypasser: Feature {
         }
     }
 
+    /// Adds the Services with pods on failed nodes, and what prevents a bypass.
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
         let problem = instance.problem(at: host.loop.now) ?? kernelProblem
         return { [report = instance.report, now = host.loop.now] status in
@@ -85,6 +87,7 @@ package final class Bypasser: Feature {
         }
     }
 
+    /// Hands a bypass over at a restart. Otherwise the kernel removes the tables with the process.
     package func stop(isRestart: Bool) {
         let failures = instance.failures
         guard isRestart, !failures.isEmpty else { return }
