@@ -113,7 +113,8 @@ def test_a_busy_machine_does_not_keep_it_waiting(served: Served) -> None:
     drop_in.write_text("[Service]\nAmbientCapabilities=CAP_SYS_NICE\nCapabilityBoundingSet=CAP_SYS_NICE\n")
     owner.systemctl("daemon-reload")
     owner.systemctl("restart", "lbd")
-    stats = owner.machine.shell(f"cat /proc/{owner.pid}/task/*/stat").splitlines()
+    # Worker threads end when they are done, so one may be gone between the listing and the reading.
+    stats = eventually("the threads", lambda: owner.machine.shell(f"cat /proc/{owner.pid}/task/*/stat")).splitlines()
     # proc(5): the name stands in brackets; rt_priority and policy are fields 40 and 41, the first after it is the third.
     policies = {int(line.split()[0]): tuple(map(int, line.rpartition(")")[2].split()[37:39])) for line in stats}
     assert policies.pop(owner.pid) == (1, os.SCHED_RR)
