@@ -6,10 +6,7 @@ import Wire
 extension Instance {
     /// A datagram of another node has come: from now on the gossip tells what has become of the others.
     mutating func hearSomebody(in turn: inout Turn) {
-        if !nodes.isolation.silentNodes.isEmpty {
-            nodes.isolation.silentNodes.hearSomebody()
-            nodes.gossip.answering = nodes.isolation.silentNodes.answering
-        }
+        nodes.isolation.silentNodes.hearSomebody(at: turn.now)
         conclude(nodes.isolation.hearSomebody(at: turn.now), in: &turn)
     }
 
@@ -34,10 +31,14 @@ extension Instance {
             guard first[register.owner].map({ address < $0 }) ?? true else { continue }
             if localNetworks.neighbouringInterface(of: address) != nil { first[register.owner] = address }
         }
-        for (name, address) in first where Register.isNode(name) {
+        // If several daemons fall silent at once on hosts that are up, the fault is more likely this node's firewall.
+        let hosts = nodes.gossip.heardCount > 1 ? nodes.gossip.presences : [:]
+        for (name, address) in first.sorted(by: { $0.key < $1.key }) where Register.isNode(name) {
             guard let question = localNetworks.scoped(address) else { continue }
+            let host = hosts[name]?.prefixes.filter { $0.contains(address) }.min()
+                .map { ScopedAddress($0.address, on: question.interfaceIndex) }
             let isBorne = settings.bearsAddresses || hostAddresses.includes(address)
-            nodes.isolation.silentNodes.begin(name, question, isBorne: isBorne, at: now)
+            nodes.isolation.silentNodes.begin(name, question, host: host, isBorne: isBorne, at: now)
         }
     }
 
@@ -118,6 +119,10 @@ extension Instance {
     /// addresses over.
     mutating func askGateways(in turn: inout Turn) {
         if nodes.isolation.isToAsk(at: turn.now) { findGateways(on: interfacesToAsk, in: &turn) }
+        if nodes.isolation.silentNodes.forgetIfDue(at: turn.now) {
+            nodes.gossip.answering = nodes.isolation.silentNodes.answering
+            turn.markNodes()
+        }
         let questions = nodes.isolation.silentNodes.takeDue(at: turn.now, isLost: ownership.isLost)
         for question in questions { turn.emit(.network(.ask(question))) }
         let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)

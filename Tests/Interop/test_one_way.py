@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from lab.cluster import Cluster
-from lab.firewall import without_gossip
+from lab.firewall import without_first_arp_replies, without_gossip
 from lab.waiting import eventually
 
 
@@ -54,3 +54,14 @@ def test_a_deaf_node_without_an_address_is_named(cluster: Cluster) -> None:
             _watch(cluster, [address], 3)
         eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()))
     cluster.wait_settled()
+
+
+def test_a_deaf_node_takes_nothing_from_an_owner_that_replies_late(cluster: Cluster) -> None:
+    """The deaf node asks for the address by ARP, and gets a reply only to its third request, after 100 ms."""
+    address, owner = cluster.served()
+    for deaf in [node for node in cluster.nodes.values() if node is not owner]:
+        began = time.monotonic()
+        with without_first_arp_replies(deaf.host, address, 2), without_gossip(deaf.host):
+            eventually("it misses the owner", lambda: f'"{owner.name}"' in " ".join(deaf.status()["problems"]))
+        eventually("no problem", lambda: not any(node.status()["problems"] for node in cluster.nodes.values()))
+        assert cluster.sniffer.macs_between(address, began, time.monotonic()) == {owner.host.mac}

@@ -21,4 +21,11 @@ import Wire
             #expect(time <= .seconds(35), "Again: \(again)")
         }
     }
+
+    @Test(arguments: Seeds.batches(of: .closedPorts)) func aClosedPortTakesNothingFromASlowOwner(seeds: Seeds) {
+        for seed in seeds.numbers {
+            let again = Seeds.command(for: seed, test: #function, suite: "OneWayTests")
+            #expect(Trial.changeAtAClosedPort(seed: seed) == nil, "Again: \(again)")
+        }
+    }
 }

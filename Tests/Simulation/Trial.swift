@@ -148,6 +148,24 @@ enum Trial {
         return nil
     }
 
+    /// A firewall on one node begins to drop all datagrams, and the other daemons stall briefly just when it misses
+    /// them. Then the port opens again. Returns when an address changes its owner; nil if none does.
+    static func changeAtAClosedPort(seed: UInt64) -> String? {
+        var world = world(seed: seed, .fair, .nothing)
+        world.isPeaceful = true
+        let deaf = Int.random(in: world.daemons.indices, using: &world.rng)
+        for peer in world.daemons.indices { world.losses.lose([.datagrams], from: peer, to: deaf) }
+        if let change = world.firstChange(within: .milliseconds(100) + world.duration(within: .milliseconds(100))) {
+            return change
+        }
+        for peer in world.daemons.indices where peer != deaf { world.freeze(peer, for: .milliseconds(90)) }
+        if let change = world.firstChange(within: .milliseconds(500) + world.duration(within: .seconds(2))) {
+            return change
+        }
+        world.losses = Losses()
+        return world.firstChange(within: .seconds(3))
+    }
+
     /// Something keeps what an owner answers from the network, and its beats go on: how long it takes until others
     /// answer for all that it had, ten minutes where they do not. nil where nobody owns anything.
     static func timeToReplaceASilentOwner(seed: UInt64, _ weather: Weather) -> Duration? {

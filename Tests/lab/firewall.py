@@ -24,3 +24,20 @@ def without_gossip(host: Host) -> Iterator[None]:
         yield
     finally:
         host.namespace.run("nft", "delete", "table", "inet", "deaf")
+
+
+@contextlib.contextmanager
+def without_first_arp_replies(host: Host, address: str, count: int) -> Iterator[None]:
+    """Inside, this node misses the first `count` replies to its ARP requests for `address`."""
+    rules = f"""table netdev lossy {{
+      chain ingress {{
+        type filter hook ingress device eth0 priority 0;
+        meta pkttype host arp operation reply arp saddr ip {address} numgen inc mod 1000000 < {count} drop
+      }}
+    }}
+    """
+    host.namespace.run("nft", "-f", "-", stdin=rules)
+    try:
+        yield
+    finally:
+        host.namespace.run("nft", "delete", "table", "netdev", "lossy")

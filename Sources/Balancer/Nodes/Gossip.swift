@@ -371,6 +371,9 @@ struct Gossip {
     /// Whether another member can be reached, for all that is known.
     var hearsOthers: Bool { members.contains { $0.key != nodeName && $0.value.isHeard } }
 
+    /// How many other members can be reached and have not stopped sending heartbeats.
+    var heardCount: Int { members.count { $0.key != nodeName && $0.value.isHeard && !$0.value.isLost } }
+
     /// Whether all other lbd daemons that are members, and have not left, can be reached.
     var hearsAll: Bool {
         members.allSatisfy { name, known in

@@ -66,7 +66,7 @@ struct Isolation {
     var isHolding: Bool { heldUntil != nil }
 
     /// Whether this node is to take nothing over for now.
-    var isHeldBack: Bool { state == .inDoubt || state == .cutOff || isHolding }
+    var isHeldBack: Bool { state == .inDoubt || state == .cutOff || isHolding || silentNodes.isAwaited }
 
     /// Lets `takesNothingOver` follow. Returns whether it has changed: then the others are to be told before anything
     /// is taken.

@@ -16,8 +16,12 @@ struct SilentNodes {
     private static let agreementTime = Duration.seconds(3)
     /// How long a rival may go on answering that comes later in the order.
     private static let patience = Duration.seconds(8)
+    /// How long after the first packet of any node the heartbeats of all the others may take.
+    private static let reunionTime = Duration.milliseconds(300)
     /// The most addresses that are asked for.
     private static let limit = 64
+    /// The most hosts that are asked for too. The resolver needs room for the gateways.
+    private static let hostLimit = 8
 
     private struct Subject {
         var name: String
@@ -26,16 +30,27 @@ struct SilentNodes {
         /// When it is asked first. An answer from before does not show that the daemon lives and knows no better.
         var askFrom: Instant
         var isAnswering = false
+        /// The question for the node's own address, until `question` has had its first result.
+        var host: ScopedAddress?
+        var isHostUp = false
+
+        var isAwaited: Bool { host != nil && isHostUp }
     }
 
     private var subjects: [Subject] = []
     private var askAt: Instant?
+    /// When to forget all but the rivals.
+    private var forgetAt: Instant?
 
     /// Begins to ask the node `name` for the address in `question`. `isBorne` says that the kernel there bears the
-    /// address, too.
-    mutating func begin(_ name: String, _ question: ScopedAddress, isBorne: Bool, at now: Instant) {
+    /// address, too. If the kernel replies for `host`, the result `isAwaited`.
+    mutating func begin(
+        _ name: String, _ question: ScopedAddress, host: ScopedAddress? = nil, isBorne: Bool, at now: Instant
+    ) {
+        forgetAt = nil
         guard !subjects.contains(where: { $0.name == name }) else { return }
-        begin(name, question, isRival: false, after: isBorne ? Self.afterlife : .zero, at: now)
+        let host = isBorne || subjects.count >= Self.hostLimit ? nil : host
+        begin(name, question, host: host, isRival: false, after: isBorne ? Self.afterlife : .zero, at: now)
     }
 
     /// The same for a node that claims the address in `question`, which is this node's. One that `mayLetGo` by itself
@@ -50,16 +65,29 @@ struct SilentNodes {
     }
 
     private mutating func begin(
-        _ name: String, _ question: ScopedAddress, isRival: Bool, after delay: Duration, at now: Instant
+        _ name: String, _ question: ScopedAddress, host: ScopedAddress? = nil, isRival: Bool, after delay: Duration,
+        at now: Instant
     ) {
         guard subjects.count < Self.limit else { return }
         let askFrom = now.advanced(by: delay)
-        subjects.append(Subject(name: name, question: question, isRival: isRival, askFrom: askFrom))
+        subjects.append(Subject(name: name, question: question, isRival: isRival, askFrom: askFrom, host: host))
         askAt = .earlier(askAt, askFrom)
     }
 
-    /// Other nodes are heard, which tell of those that had addresses. Rivals remain until they let go.
-    mutating func hearSomebody() { subjects.removeAll { !$0.isRival } }
+    /// Other nodes are heard, which tell of those that had addresses. One that shows signs of life gets time for its
+    /// next heartbeat, or it would count as dead until then. Rivals remain until they let go.
+    mutating func hearSomebody(at now: Instant) {
+        subjects.removeAll { !$0.isRival && !$0.isAnswering && !$0.isAwaited }
+        if forgetAt == nil, subjects.contains(where: { !$0.isRival }) { forgetAt = now.advanced(by: Self.reunionTime) }
+    }
+
+    /// Forgets those whose time for a heartbeat is over. Returns whether that was due.
+    mutating func forgetIfDue(at now: Instant) -> Bool {
+        guard let due = forgetAt, due <= now else { return false }
+        forgetAt = nil
+        subjects.removeAll { !$0.isRival }
+        return true
+    }
 
     /// Whether this node, `nodeName`, leaves `address` to a rival: the first of the two in its order keeps it. A rival
     /// that goes on answering hears nothing of this node. `subject` is the address whose order counts: beside speakers
@@ -78,12 +106,13 @@ struct SilentNodes {
         guard let due = askAt, due <= now else { return [] }
         subjects.removeAll { $0.isRival && isLost($0.question.address) }
         askAt = subjects.map { max($0.askFrom, now.advanced(by: Self.period)) }.min()
-        return Set(subjects.filter { $0.askFrom <= now }.map(\.question)).sorted()
+        return Set(subjects.filter { $0.askFrom <= now }.map(\.question) + subjects.compactMap(\.host)).sorted()
     }
 
     /// Notes an answer or the end of a question, also of one that was asked for another reason. Returns whether that is
     /// news.
     mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) -> Bool {
+        for index in subjects.indices where subjects[index].question == report.question { subjects[index].host = nil }
         let (asked, isAnswered): (ScopedAddress, Bool)
         switch report {
         case .answered(let question, by: _): (asked, isAnswered) = (question, true)
@@ -94,6 +123,7 @@ struct SilentNodes {
         for index in subjects.indices where subjects[index].question == asked {
             subjects[index].isAnswering = isAnswered && subjects[index].askFrom <= now
         }
+        for index in subjects.indices where subjects[index].host == asked { subjects[index].isHostUp = isAnswered }
         // It has let the address go.
         if !isAnswered { subjects.removeAll { $0.isRival && $0.question == asked } }
         return answering != before
@@ -102,6 +132,9 @@ struct SilentNodes {
     /// Those that answer.
     var answering: Set<String> { Set(subjects.filter(\.isAnswering).map(\.name)) }
 
+    /// Whether a silent node's host is up, and its daemon may still reply for its address.
+    var isAwaited: Bool { subjects.contains(where: \.isAwaited) }
+
     var isEmpty: Bool { subjects.isEmpty }
 
     /// Whether a rival answers this question.
@@ -109,6 +142,6 @@ struct SilentNodes {
         subjects.contains { $0.isRival && $0.isAnswering && $0.question == question }
     }
 
-    /// When they are asked again.
-    var nextDeadline: Instant? { askAt }
+    /// When they are asked again, or forgotten.
+    var nextDeadline: Instant? { .earlier(askAt, forgetAt) }
 }

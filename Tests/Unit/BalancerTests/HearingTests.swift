@@ -53,6 +53,41 @@ import Wire
         #expect(rig.answered == Set(addresses))
     }
 
+    /// pi1 has stopped receiving pi2 and pi3. Returns its questions for pi2's host and for an address of pi2.
+    private func deafened() throws -> (Rig, host: ScopedAddress, address: ScopedAddress) {
+        var rig = pair()
+        rig.send(Group.member("pi3"))
+        rig.send(.heartbeat(.alone(true)))
+        rig.send(.gateways([]))
+        let host = try #require(asked(rig).first { !addresses.contains($0.address) })
+        return (rig, host, try #require(asked(rig).first { addresses.contains($0.address) }))
+    }
+
+    @Test(arguments: [false, true]) func theLastSurvivorWaitsOnlyIfTheOwnersHostIsUp(isHostUp: Bool) throws {
+        var (rig, host, address) = try deafened()
+        let share = rig.answered
+        if isHostUp { rig.send(.asked(.answered(host, by: Self.station))) }
+        rig.send(.heartbeat(.silent("pi3", for: .milliseconds(262))))
+        rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
+        #expect(rig.answered == (isHostUp ? share : Set(addresses)))
+        rig.send(.asked(.ended(address, answers: [])))
+        #expect(rig.answered == Set(addresses))
+    }
+
+    @Test(arguments: [false, true]) func anOwnerHasTimeForAHeartbeatWhenThePortOpens(isAlive: Bool) throws {
+        var (rig, _, address) = try deafened()
+        let share = rig.answered
+        rig.send(.asked(.answered(address, by: Self.station)))
+        rig.send(.heartbeat(.silent("pi3", for: .milliseconds(262))))
+        rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
+        rig.send(.heartbeat(.alone(false)))
+        rig.pass(.milliseconds(80))
+        #expect(rig.answered == share)
+        if isAlive { rig.send(.heartbeat(.heard("pi2"))) }
+        rig.pass(.milliseconds(220))
+        #expect(rig.answered == (isAlive ? share : Set(addresses)))
+    }
+
     @Test func aSilentOwnerThatAnswersByTCPIsAlive() {
         var rig = pair()
         let share = rig.answered
