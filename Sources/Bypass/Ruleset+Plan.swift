@@ -57,7 +57,7 @@ extension Ruleset {
     /// The one set that is refilled without a new table, which would forget the clients in `moved`.
     static func overdueSet(_ addresses: Set<IPAddress>, family: AddressFamily) -> Container {
         Container(
-            name: "overdue", key: [.replySource],
+            name: "overdue", kind: .refilledSet, key: [.replySource],
             elements: addresses.filter { $0.family == family }.map { .init(key: $0.bytes) })
     }
 

@@ -49,7 +49,8 @@ struct Ruleset: Hashable {
 
     /// A set, or a map.
     struct Container: Hashable {
-        enum Kind { case set, dynamicSet, chainMap, endpointMap }
+        /// lbd changes the elements of a `refilledSet` and the rules those of a `dynamicSet`. The others are constant.
+        enum Kind { case set, refilledSet, dynamicSet, chainMap, endpointMap }
 
         struct Element: Hashable {
             /// The bytes of each field, padded to four.

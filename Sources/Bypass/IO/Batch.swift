@@ -34,13 +34,12 @@ struct Batch {
         let family = ruleset.family
         try table(NFT_MSG_NEWTABLE, family, flags: NFT_TABLE_F_OWNER.rawValue)
         for chain in ruleset.chains { try add(chain, family) }
-        for container in ruleset.containers {
-            try add(container, family)
-            try fill(container, family)
-        }
+        for container in ruleset.containers { try add(container, family) }
         for chain in ruleset.chains {
             for statements in chain.rules { try add(statements, to: chain.name, family) }
         }
+        // Last, because the kernel walks through a map for each chain that begins to use it.
+        for container in ruleset.containers { try fill(container, family) }
     }
 
     /// Replaces the elements of a set.
@@ -102,8 +101,12 @@ struct Batch {
             // NFTNL_UDATA_SET_KEYBYTEORDER: the machine's. Without this, nft(8) lists the numbers reversed.
             nftnl_set_set_data(set, UInt16(NFTNL_SET_USERDATA.rawValue), [0, 4] + UInt32(1).nativeBytes, 6)
         }
+        // Without the size, the kernel grows its hash table while it loads the elements, which takes most of the time.
+        if container.kind != .refilledSet, !container.elements.isEmpty {
+            put(NFTNL_SET_DESC_SIZE, container.elements.count)
+        }
         switch container.kind {
-        case .set: break
+        case .set, .refilledSet: break
         case .dynamicSet:
             put(NFTNL_SET_FLAGS, NFT_SET_EVAL.rawValue)
             put(NFTNL_SET_DESC_SIZE, Self.dynamicLimit)
