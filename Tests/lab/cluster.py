@@ -297,6 +297,8 @@ class Cluster(Fleet[LbdNode]):
                 node.start()
         self.wait_settled()
         self.wait_fit()
+        # A daemon that has just started may renew its Lease before the gossip has it back.
+        eventually("the gossip is whole", self._assert_gossiping)
         # The Services are gone for everybody by now, so that no pool is held by one of them.
         self.control.forget_addresses()
         self.pools(POOL)
@@ -313,6 +315,12 @@ class Cluster(Fleet[LbdNode]):
             members = node.status()["members"]
             fit = {member["name"] for member in members if member["alive"] and member.get("kubeProxy") != "silent"}
             assert fit >= self.nodes.keys(), f"{node.name} sees {members}"
+        return True
+
+    def _assert_gossiping(self) -> bool:
+        for node in self.nodes.values():
+            group = node.group()
+            assert all(group.get(name) == "alive" for name in self.nodes if name != node.name), f"{node.name}: {group}"
         return True
 
     def pools(self, text: str, is_good: bool = True) -> None:
