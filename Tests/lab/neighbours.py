@@ -54,7 +54,11 @@ def resolve(host: Host, address: str, timeout: float = 5, source: str = "") -> s
 
     def is_found() -> bool:
         knock(host, address, source)
-        return neighbour(host, address)[1] == "REACHABLE"
+        state = neighbour(host, address)[1]
+        # An announcement came before the knock. The kernel would use it for 5 s before it asks.
+        if state in ("STALE", "DELAY"):
+            host.namespace.ip("neighbour", "flush", "to", address, "dev", "eth0")
+        return state == "REACHABLE"
 
     eventually(f"{address} is found", is_found, timeout)
     return neighbour(host, address)[0]
