@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import signal
 import socket
-import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -92,12 +91,25 @@ def test_the_address_goes_where_an_api_server_lives(plane: Hosts, servers: Serve
 
     # Without a quorum no server is better off.
     owner = plane.bearer()
+    mark = plane.nodes[owner].process.mark()
     for name in NODES[:2]:
         servers.members[name].kill()
-    deadline = time.monotonic() + 25
-    while time.monotonic() < deadline:
-        assert plane.bearers() == [owner]
-        time.sleep(0.2)
+    eventually("no server has etcd", lambda: plane.knows(owner, ["starting"] * 3))
+    said = plane.nodes[owner].process.lines(mark)
+    # On a busy machine the owner's server may stall while the others still pass, which is a reason to move.
+    if not any(" fails: " in line for line in said):
+        assert not any("no longer announcing" in line for line in said), said
+
+    # A server that has stalled is still without etcd afterwards.
+    owner = plane.bearer()
+    other = next(node for node in plane.nodes.values() if node.name != owner)
+    mark = other.process.mark()
+    servers.servers[other.name].signal(signal.SIGSTOP)
+    other.process.wait_for_line("the check for .* fails", since=mark)
+    servers.servers[other.name].signal(signal.SIGCONT)
+    other.process.wait_for_line("cannot reach etcd", since=mark)
+    assert not any("passes" in line for line in other.process.lines(mark))
+    assert plane.bearers() == [owner]
 
 
 def test_the_address_leaves_a_server_whose_certificate_has_expired(plane: Hosts, tmp_path: Path) -> None:

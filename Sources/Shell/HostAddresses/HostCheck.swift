@@ -77,20 +77,26 @@ final class HostCheck {
         }
         switch target {
         case .kubernetes:
-            if isFailing, let port, port.until <= loop.now {
-                self.port = nil
-                client = nil
-                flaw = nil
-            }
-            let number = port?.number ?? findPort()
-            if port == nil { port = (number, loop.now.advanced(by: Self.portPeriod)) }
-            let server = "https://127.0.0.1:\(number)"
+            let server = "https://127.0.0.1:\(currentPort())"
             if flaw == nil { flaw = try? APIServerFlaw(of: server, loop: loop) }
             flaw?.isOwner = pace.isUrgent
             ask(server, for: Self.livenessPath)
         case .http(scheme: let scheme, let address, path: let path): ask("\(scheme)://\(address)", for: path)
         case .tcp(let address): connect(to: address)
         }
+    }
+
+    /// The port of the API server, which is looked up again while the check fails.
+    private func currentPort() -> UInt16 {
+        if let port, !isFailing || loop.now < port.until { return port.number }
+        let number = findPort()
+        // The same server keeps its flaw: one late answer must not make it pass without etcd.
+        if number != port?.number {
+            client = nil
+            flaw = nil
+        }
+        port = (number, loop.now.advanced(by: Self.portPeriod))
+        return number
     }
 
     private func ask(_ server: String, for path: String) {
