@@ -12,7 +12,7 @@ struct Peer: Hashable {
     let instance: UInt64
     private(set) var counter: UInt64
     private(set) var beat: Beat?
-    /// When it was heard last, by any packet; later if another node has heard it since.
+    /// When it was heard last; later if another node has heard it since.
     var heardAt: Instant
     private var lastBeatAt: Instant?
     /// The mean deviation of the gaps between beats from the interval.
@@ -42,9 +42,16 @@ struct Peer: Hashable {
     mutating func hear(_ packet: Packet, at now: Instant) -> Bool {
         guard packet.counter > counter else { return false }
         counter = packet.counter
-        heardAt = max(heardAt, now)
         if case .beat(let beat) = packet.body { hear(beat, at: now) }
+        heardAt = max(heardAt, min(now, nextBeatAt ?? now))
         return true
+    }
+
+    /// When its next beat is due; nil if none is, or if it is being asked. Another packet stands in for that one beat,
+    /// which it may have overtaken, and for no later one: only an inquiry tells the node that its multicast is lost.
+    private var nextBeatAt: Instant? {
+        guard let beat, beat.isRegular, inquiry == nil, !isSilent else { return nil }
+        return lastBeatAt?.advanced(by: beat.interval)
     }
 
     private mutating func hear(_ new: Beat, at now: Instant) {

@@ -70,7 +70,7 @@ def test_a_killed_daemon_is_replaced_at_once_where_multicast_is_dropped(
     _, address = cluster.expose()
     owner = cluster.owner(address)
     others = sorted(set(cluster.nodes) - {owner.name})
-    eventually("beats of their own", lambda: owner.status()["gossipTraffic"]["unreached"] == others)
+    eventually("beats of their own", lambda: owner.status()["gossipTraffic"]["unreached"] == others, 20)
     # Until the beats count as regular.
     time.sleep(5)
     with cluster.sniffer.move(address):

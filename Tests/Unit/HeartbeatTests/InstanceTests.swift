@@ -66,6 +66,28 @@ import Wire
         #expect(worst <= .milliseconds(244))
     }
 
+    /// The nodes without addresses ask the owner about each other, and its answers must not hide its missing beats.
+    @Test(arguments: [3, 5, 7]) func allNodesChangeToUnicastWithinSeconds(count: Int) {
+        let names = Array(Self.names.prefix(count))
+        for seed in 1...20 as ClosedRange<UInt64> {
+            var network = Network(seed: seed, names)
+            for name in names {
+                network.handle(.steady(true), by: name)
+                network.run(for: .milliseconds(Int64(seed) * 7))
+            }
+            network.handle(.claims(count: 2, digest: 7), by: "pi1")
+            for name in names.dropFirst() { network.handle(.digests(["pi1": 7]), by: name) }
+            network.run(for: .milliseconds(1_000 + Int64(seed) * 11))
+            network.carriesGroups = false
+            network.run(for: .seconds(8))
+            for name in names {
+                let unreached = network.nodes[name]?.instance.unreachedMembers(at: network.now)
+                #expect(unreached == names.filter { $0 != name }, "seed \(seed)")
+            }
+            #expect(network.silences(of: "pi1").isEmpty)
+        }
+    }
+
     /// Where multicast arrives, a beat is one packet.
     @Test func nobodyIsSentBeatsOfItsOwnWithoutNeed() {
         var network = Network(seed: 1, Array(Self.names))
