@@ -80,8 +80,14 @@ def heading(title: str) -> None:
 
 def pause(seconds: float) -> None:
     """Sleeps, and raises KeyboardInterrupt after Ctrl-C. SIGINT is blocked elsewhere: see `main`."""
-    if signal.sigtimedwait([signal.SIGINT], seconds):
-        raise KeyboardInterrupt
+    # Not sigtimedwait: Python 3.11's reports a signal that never came if a wait is interrupted as its time ends.
+    deadline = time.monotonic() + seconds
+    while signal.SIGINT not in signal.sigpending():
+        left = deadline - time.monotonic()
+        if left <= 0:
+            return
+        time.sleep(min(left, 0.1))
+    raise KeyboardInterrupt
 
 
 def wait_for(what: str, look: Callable[[], T | None]) -> T:

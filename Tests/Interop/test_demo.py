@@ -13,6 +13,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -98,6 +99,17 @@ def test_ctrl_c_during_the_start_leaves_nothing(tmp_path: Path, namespace_count:
 
         eventually("the end", press_ctrl_c, LIMIT_SECONDS)
     assert demo.returncode == 130 and "Traceback" not in output.read_text(), output.read_text()
+
+
+def test_ctrl_z_is_not_taken_for_ctrl_c() -> None:
+    script = "from Demo.__main__ import pause; print(flush=True); pause(1)"
+    with subprocess.Popen([sys.executable, "-c", script], cwd=TESTS, stdout=subprocess.PIPE) as child:
+        child.stdout.readline()
+        time.sleep(0.2)
+        child.send_signal(signal.SIGSTOP)
+        time.sleep(1)
+        child.send_signal(signal.SIGCONT)
+        assert child.wait(LIMIT_SECONDS) == 0
 
 
 def test_without_root_it_names_only_that_reason() -> None:
