@@ -6,6 +6,9 @@ import Wire
 final class ProxyHealth {
     /// How often it is asked.
     private static let period = Duration.seconds(2)
+    /// How soon it is asked after a first failure. So a question comes just before the Balancer gives it up after four
+    /// seconds, and not just after.
+    private static let firstRetry = Duration.milliseconds(1_500)
     /// How much later a question may go out, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
     /// How long an answer may take: on a busy host kube-proxy may be slow.
@@ -70,6 +73,7 @@ final class ProxyHealth {
 
     private func conclude(_ isHealthy: Bool) {
         guard isHealthy != self.isHealthy else { return }
+        if self.isHealthy == true { timer?.arm(at: loop.now.advanced(by: Self.firstRetry)) }
         self.isHealthy = isHealthy
         onChange(isHealthy)
     }
