@@ -85,7 +85,10 @@ public struct Instance: Sendable {
             isSteady = isOn
             if claimCount == 0 { announceChange(at: now) }
         case .digests(let digests):
+            let steady = peers.keys.filter { !hasAddresses($0) }
             self.digests = digests
+            // A new owner gets its full time: it has just shown that it lives, and this node's link may have been down.
+            for name in steady where isOwner(name) { peers[name]?.forgive(at: now) }
             expectOwners(at: now)
         case .members(let members):
             self.members = members
@@ -234,6 +237,9 @@ public struct Instance: Sendable {
     /// Whether `node` is believed to answer for addresses, whatever it says itself.
     private func isOwner(_ node: String) -> Bool { digests[node] ?? 0 != 0 }
 
+    /// Whether the silence of `node` would free addresses. It may have taken some since its last beat.
+    private func hasAddresses(_ node: String) -> Bool { peers[node]?.isSteady != true || isOwner(node) }
+
     /// Checks whether the sender answers for the addresses that it is believed to answer for.
     private mutating func compare(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
         guard case .beat(let beat) = packet.body else { return }
@@ -323,7 +329,7 @@ public struct Instance: Sendable {
         inquiryNumber &+= 1
         inquiryCount += 1
         // If no node at all was heard lately, this node is cut off, or all the others are.
-        if aloneSince == nil, !peer.isSteady, lastHeardAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true {
+        if aloneSince == nil, hasAddresses(node), lastHeardAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true {
             aloneSince = now
             directives.append(.report(.alone(true)))
         }
@@ -366,8 +372,7 @@ public struct Instance: Sendable {
         guard let heardAt = peers[node]?.heardAt else { return }
         peers[node]?.searchAt = now.advanced(by: Self.searchInterval)
         peers[node]?.inquiry = nil
-        let hadAddresses = peers[node]?.isSteady != true || isOwner(node)
-        directives.append(.report(hadAddresses ? .silent(node, for: heardAt.duration(to: now)) : .lost(node)))
+        directives.append(.report(hasAddresses(node) ? .silent(node, for: heardAt.duration(to: now)) : .lost(node)))
     }
 
     /// When there is something to do about another node.

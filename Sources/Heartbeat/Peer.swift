@@ -98,7 +98,7 @@ struct Peer: Hashable {
     /// Leaves the present gap between beats out of the mean deviation, because this node caused it.
     mutating func disregardGap() { lastBeatAt = nil }
 
-    /// Gives it its full time again, because this process was not there to hear it.
+    /// Gives it its full time again, because this node may have been unable to hear it.
     mutating func forgive(at now: Instant) {
         heardAt = now
         inquiry = nil

@@ -321,6 +321,33 @@ import Wire
         #expect(network.told.contains { $0.by == "pi1" && $0.report == .alone(false) })
     }
 
+    /// Three nodes without addresses. pi1 has not heard the others for some time, and learns that pi2 has taken one.
+    private func newOwner(afterMilliseconds delay: Int64) -> Network {
+        var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
+        for name in ["pi1", "pi2", "pi3"] { network.handle(.steady(true), by: name) }
+        network.run(for: .milliseconds(970))
+        network.cuts = Set(["pi2", "pi3"].flatMap { [["pi1", $0], [$0, "pi1"]] })
+        network.run(for: .milliseconds(delay))
+        network.handle(.digests(["pi2": 7]), by: "pi1")
+        return network
+    }
+
+    /// The link is back after the last question was sent, and the claim arrives before the next beat.
+    @Test func aNewOwnerIsNotSilentBecauseTheLinkWasDown() {
+        var network = newOwner(afterMilliseconds: 265)
+        network.cuts = []
+        network.run(for: .seconds(1))
+        #expect(network.silences(of: "pi2").isEmpty)
+    }
+
+    @Test(arguments: [Int64(0), 100, 265]) func isolationIsReportedBeforeANewOwnerIsSilent(delayMilliseconds: Int64) {
+        var network = newOwner(afterMilliseconds: delayMilliseconds)
+        network.run(for: .seconds(1))
+        let reports = network.told.filter { $0.by == "pi1" && $0.report != .lost("pi3") }.map(\.report)
+        #expect(reports.count == 2 && reports.first == .alone(true))
+        #expect(network.silences(of: "pi2").count == 1)
+    }
+
     /// After a cut several nodes may have taken something: each is told of when its beat comes.
     @Test func eachDifferenceIsToldOf() {
         var instance = Instance(name: "pi1", instance: 1)
