@@ -36,6 +36,7 @@ let package = Package(
         .library(name: "BGP", targets: ["BGP"]),
         .library(name: "DHCP", targets: ["DHCP"]),
         .library(name: "Balancer", targets: ["Balancer"]),
+        .library(name: "Connections", targets: ["Connections"]),
         .library(name: "Heartbeat", targets: ["Heartbeat"]),
         .library(name: "KubeWatch", targets: ["KubeWatch"]),
         .library(name: "NetLink", targets: ["NetLink"]),
@@ -60,6 +61,7 @@ let package = Package(
         .target(name: "BGP", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
         .target(name: "SWIM", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
         .target(name: "NetLink", dependencies: ["Wire", "System", "EventLoop", "CLinux"]),
+        .target(name: "Netfilter", dependencies: ["Wire", "System", "EventLoop", "CNftnl"]),
         .target(name: "ARP", dependencies: ["Wire", "System", "EventLoop", "CLinux"], swiftSettings: optimized),
         .target(name: "DHCP", dependencies: ["Wire", "System", "EventLoop"]),
         .target(name: "HTTP", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
@@ -81,7 +83,12 @@ let package = Package(
             name: "Bypass",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
-                "CNftnl",
+                "Netfilter",
+            ]),
+        .target(
+            name: "Connections",
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
             ]),
         .target(
             name: "Web",
@@ -106,6 +113,7 @@ let package = Package(
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
                 "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
+                "Netfilter", "Connections",
             ]),
         .executableTarget(
             name: "lbd",
@@ -143,7 +151,11 @@ let package = Package(
         unitTests("MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
         unitTests(
             "BypassTests",
-            dependencies: ["Wire", "ARP", "KubeWatch", "Balancer", "Reporting", "Bypass", "TestClock", "TestStatus"]),
+            dependencies: [
+                "Wire", "ARP", "Netfilter", "KubeWatch", "Balancer", "Reporting", "Bypass", "TestClock", "TestStatus",
+            ]),
+        unitTests(
+            "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Reporting", "Connections"]),
         unitTests(
             "WebTests",
             dependencies: [
@@ -182,7 +194,7 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Reporting",
-                "Bypass", "Shell",
+                "Bypass", "Connections", "Shell",
             ],
             swiftSettings: optimized),
     ],

@@ -78,8 +78,10 @@
 
 # Which of the eligible nodes announces an address.
 #election:
-# Whether this node takes its addresses back after it has recovered. That may break connections.
+# Whether this node takes its addresses back after it has recovered.
 #  failback: false
+# Whether an address moves to the node with the Service's pod, and takes its open connections along.
+#  followPods: true
 # Whether this node ranks before the nodes without this setting.
 #  preferred: false
 # Whether this node ranks after the wired nodes if it has only Wi-Fi.

@@ -43,8 +43,9 @@ package final class ClusterView {
     package var phase: Phase { instance.knowledge.phase }
     /// Whether the API server is reachable, so that Services and endpoints are up to date. Part of `phase`.
     package var isUpToDate: Bool { instance.isViewCurrent }
-    /// Whether they are out of date because the API server refuses lbd's requests. Part of `phase`.
-    package var isRefused: Bool { instance.cluster.isRefused }
+    /// Whether they are out of date because the API server refuses lbd's requests, or is unreachable from this node
+    /// alone. Part of `phase`.
+    package var isRefused: Bool { instance.isLockedOut }
     /// Whether this node assigns the addresses.
     package var isLeader: Bool { instance.allocator.isLeader }
     /// The Services that lbd serves, in no order. This goes through all of them.

@@ -94,6 +94,10 @@ public enum Event: Hashable, Sendable {
     case links([Link])
     /// Whether kube-proxy on this node reports that it is healthy: at the start, and after each change.
     case kubeProxy(isHealthy: Bool)
+    /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
+    case forwarding(Diagnosis?)
+    /// News of the handover of open connections.
+    case handover(HandoverReport)
     /// Whether the kernel itself answers ARP for the addresses of Services, as `NetworkDirective.checkKernel` asked.
     case kernel(isAnswering: Bool)
     /// The check of the entry of `hostAddresses` with this number has another result than before.

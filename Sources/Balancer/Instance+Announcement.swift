@@ -67,7 +67,8 @@ extension Instance {
         guard isAnswering || mayTake else { return nil }
         let circumstances = Ownership.Circumstances(
             candidates: candidates, isAnswering: isAnswering, isCurrent: cluster.isLive(.service),
-            isHeldBack: nodes.isolation.takesNothingOver, introducedAt: ownership.synchronization.services.endedAt)
+            isHeldBack: nodes.isolation.takesNothingOver, introducedAt: ownership.synchronization.services.endedAt,
+            donor: claimants.donor, isFresh: nodes.freshness.isCurrent)
         guard decide(address, in: circumstances, at: turn.now) else {
             let isOthers = ownership.registers[address].map { candidates.include($0.owner) } ?? false
             if knowledge.isOffline { conflicts.note(address, isElsewhere: isOthers, at: turn.now) }
@@ -98,6 +99,8 @@ extension Instance {
         var candidates: Candidates?
         /// The Services that have it and for which no node announces it, ascending.
         var unserved: [ObjectKey]
+        /// The owner, if this node can fetch the open connections from it.
+        var donor: String?
     }
 
     /// Reads for all `addresses` at once, since each read between two decisions would copy the whole Instance.
@@ -116,7 +119,7 @@ extension Instance {
         return Claimants(
             services: services, remembered: isToRemember(holders, at: address, advertisedBy: nodes) ? services : [],
             interfaces: interfaces(for: address, of: services), candidates: candidates,
-            unserved: occupants(of: address, besides: isAnnounced ? services : []))
+            unserved: occupants(of: address, besides: isAnnounced ? services : []), donor: donor(of: address))
     }
 
     /// lbd's Services that have `address`, except the `served` ones, ascending.
@@ -130,17 +133,17 @@ extension Instance {
         return keys.sorted()
     }
 
-    /// The Services that have `address` and endpoints to serve it, in no order, each with the nodes that may carry its
-    /// traffic.
-    func holders(of address: IPAddress) -> [(key: ObjectKey, nodes: TrafficNodes)] {
-        if let remembered = rememberedHolders(of: address) { return remembered.map { ($0, .everywhere) } }
-        var holders: [(key: ObjectKey, nodes: TrafficNodes)] = []
+    /// The Services that have `address` and endpoints to serve it, in no order.
+    func holders(of address: IPAddress) -> [Holder] {
+        if let remembered = rememberedHolders(of: address) { return remembered.map { Holder(key: $0) } }
+        var holders: [Holder] = []
         for key in allocator.book.occupants(of: address) {
             guard let service = cluster.services[key], settings.serves(service),
-                allocator.standing(of: service).addresses.contains(address),
-                let nodes = try? cluster.backends(of: key).trafficNodes(for: service)
+                allocator.standing(of: service).addresses.contains(address)
             else { continue }
-            holders.append((key, nodes))
+            let backends = cluster.backends(of: key)
+            guard let nodes = try? backends.trafficNodes(for: service) else { continue }
+            holders.append(Holder(key: key, nodes: nodes, readyNodes: backends.readyNodes))
         }
         return holders
     }
@@ -153,16 +156,24 @@ extension Instance {
     /// The nodes that can answer for `address`, of those that L2Advertisements have `chosen`; nil where no Service
     /// needs it.
     private func candidates(
-        for address: IPAddress, heldBy holders: [(key: ObjectKey, nodes: TrafficNodes)],
-        advertisedBy chosen: TrafficNodes
+        for address: IPAddress, heldBy holders: [Holder], advertisedBy chosen: TrafficNodes
     ) -> Candidates? {
         guard isAnswerable(address), let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return nil }
         let keys = holders.map(\.key)
         var first: IPAddress?
         if let key = keys.min() { first = cluster.services[key]?.ingressAddresses.first }
         var candidates = nodes.election.candidates(
-            for: address, besides: first, servedBy: serving.intersection(chosen).intersection(bearers(of: address)))
+            for: address, besides: first, servedBy: serving.intersection(chosen).intersection(bearers(of: address)),
+            ready: holders.readyLocalNodes)
         candidates.weights = nodeWeights(for: address, of: keys)
+        if nodes.election.followsPods { candidates.pods = holders.podNodes }
+        if ownership.unconfirmed.contains(address), let owner = ownership.registers[address]?.owner,
+            owner != settings.nodeName, bearers(of: address).includes(owner),
+            let voter = nodes.election.voter(owner, overlookedAmong: candidates, for: address)
+        {
+            candidates.voters.append(voter)
+            (candidates.isOwnerOnTrust, candidates.hindrance) = (true, nil)
+        }
         if chosen != .everywhere, case .noNeighbour = candidates.hindrance { candidates.hindrance = .notAdvertised }
         return candidates
     }

@@ -26,7 +26,8 @@ extension Instance {
         if departure.leftAt == nil, nodes.membership.hasLeft || isLate || !isHeard { departure.leftAt = turn.now }
         knowledge.leave(departure)
         // If no other node would report that it has taken an address, the end of the grace period must do.
-        let isHandedOver = (isLate || !isAwaitingHeir) && departure.silenceAt <= turn.now
+        let isHandedOver =
+            (isLate || !isAwaitingHeir && !ownership.handovers.isDonating) && departure.silenceAt <= turn.now
         guard isHandedOver || mutations.contains(.stopsAtOnce) else { return }
         // The farewell would end the gossip about the shutdown, which makes up for a lost direct message.
         guard departure.earliestEnd <= turn.now else { return }

@@ -34,9 +34,7 @@ extension Instance {
         Duty({ $0.allocate(in: &$1) }, at: { $0.allocator.nextDeadlines(with: $0.api.outbox) }),
         Duty({ $0.tellPools(in: &$1) }, at: { [$0.pools.unadvertised.nextDeadline] }),
         Duty({ $0.createSecret(in: &$1) }, at: { [$0.api.gossipSecret.nextDeadline] }),
-        Duty(
-            { if $0.nodes.judgeDataPath(in: &$1) { $0.presenceChanged(in: &$1) } },
-            at: { [$0.nodes.dataPath.nextDeadline] }),
+        Duty({ $0.judgeFitness(in: &$1) }, at: { [$0.nodes.dataPath.nextDeadline, $0.nodes.freshness.nextDeadline] }),
         Duty({ $0.askGateways(in: &$1) }, at: { [$0.nodes.isolation.nextDeadline] }),
         Duty({ $0.inspect(in: &$1) }, at: { [$0.ownership.inspection.dueAt] }),
         Duty(
@@ -52,6 +50,7 @@ extension Instance {
         ),
         Duty({ $0.ownership.exchange.sendAnswers(in: &$1) }, at: { [$0.ownership.exchange.answers.nextDeadline] }),
         Duty({ $0.announce(in: &$1) }, at: { [$0.announcer.backlog.dueAt] }),
+        Duty({ $0.fetchConnections(in: &$1) }),
         Duty({ $0.probeAhead(in: &$1) }, at: { [$0.detectsConflicts ? $0.allocator.conflictDetection.dueAt : nil] }),
         Duty({ $0.speak(in: &$1) }),
         Duty({ $0.tellGroup(in: &$1) }),

@@ -88,7 +88,11 @@ extension Instance {
             settings.election.putsWiredFirst && localNetworks.isWireless(for: pools.filter.ranges ?? [])
         presence.isReturning = nodes.isolation.isHolding || knowledge.isOffline
         presence.isShuttingDown = knowledge.departure?.isShutdown ?? false
-        presence.kubeProxy = detour == nil ? nodes.dataPath.kubeProxy : .silent
+        presence.defect = nodes.dataPath.diagnosis?.defect
+        presence.kubeProxy = detour == nil && presence.defect == nil ? nodes.dataPath.kubeProxy : .silent
+        if settings.hasCluster { presence.view = nodes.freshness.isCurrent ? .current : .stale }
+        presence.followsPods = settings.followsPods
+        presence.handsOver = ownership.handovers.isSupported
         presence.chosenInterfaces = localNetworks.names(among: pools.chosenInterfaces)
         presence.unheard = nodes.toldUnheard
         presence.offer = announcer.shares.offer
@@ -122,6 +126,8 @@ extension Instance {
         presence.isReturning = false
         presence.unheard = []
         presence.hostAddresses = hostAddresses.verdicts.mapValues { _ in .passes }
+        // These only matter among nodes that the gossip reaches.
+        (presence.view, presence.followsPods, presence.handsOver) = (nil, false, false)
         return presence
     }
 }

@@ -55,8 +55,13 @@ extension Instance {
         guard let presence = isThisNode ? self.presence : others else { return .silent }
         if presence.isNowhere { return .network }
         if knowledge.isCurrent, nodes.bar(on: cluster.nodes[name]) != nil { return .barred }
-        guard let candidates = candidates(for: address), !candidates.include(name) else { return nil }
+        guard let candidates = candidates(for: address) else { return nil }
+        if candidates.include(name) {
+            let hasPod = ownership.registers[address].map { candidates.pods.includes($0.owner) } ?? false
+            return hasPod && !candidates.pods.includes(name) ? .pod : nil
+        }
         if hostAddresses.includes(address) { return .check }
+        if presence.defect != nil { return .defect }
         if presence.kubeProxy == .silent { return .kubeProxy }
         return presence.reaches(address) ? .endpoint : .network
     }

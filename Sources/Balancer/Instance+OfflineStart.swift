@@ -44,7 +44,7 @@ extension Instance {
 
     /// Whether to remember that these Services have `address`: this node could answer for it.
     func isToRemember(
-        _ holders: [(key: ObjectKey, nodes: TrafficNodes)], at address: IPAddress, advertisedBy chosen: TrafficNodes
+        _ holders: [Holder], at address: IPAddress, advertisedBy chosen: TrafficNodes
     ) -> Bool {
         guard isAnswerable(address), let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return false }
         return serving.intersection(chosen).includes(settings.nodeName)

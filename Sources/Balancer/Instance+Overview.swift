@@ -189,7 +189,9 @@ extension Instance {
         guard let address = held.first(where: { $0.description == shown.address }) else { return nil }
         var problem = announcer.shares.refusals[address]?.description
         // A node whose kube-proxy is silent is a candidate only if no other node is better off.
-        if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
+        if let owner = shown.owner, let defect = nodes.live.byName[owner]?.defect {
+            problem = "\"\(owner)\" keeps the address, since no eligible node is better off: \(defect)"
+        } else if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
             candidates(for: address)?.voters.contains(where: { $0.name == owner }) == true
         {
             problem =

@@ -53,8 +53,11 @@ extension Instance {
                 && (advertisement.peers.isEmpty || speaker.peerings.contains { advertisement.isFor($0.peer) })
         }.compactMap { $0.route(for: address) }
         guard !routes.isEmpty else { return nil }
-        // If other nodes have a healthy kube-proxy, the routers are to send the traffic there.
-        if nodes.dataPath.kubeProxy == .silent, let speakers = try? speakers(for: address, of: keys, among: serving),
+        // If other nodes are better off, the routers are to send the traffic there.
+        let ready = holders.readyLocalNodes
+        let isImpaired =
+            nodes.dataPath.kubeProxy == .silent || nodes.dataPath.diagnosis != nil || !ready.includes(settings.nodeName)
+        if isImpaired, let speakers = try? speakers(for: address, of: keys, among: serving, ready: ready),
             !speakers.contains(settings.nodeName)
         {
             return nil
@@ -82,7 +85,8 @@ extension Instance {
         guard isAdvertised(address) else { return [] }
         let holders = holders(of: address)
         guard let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return [] }
-        return (try? speakers(for: address, of: holders.map(\.key), among: serving)) ?? []
+        return (try? speakers(for: address, of: holders.map(\.key), among: serving, ready: holders.readyLocalNodes))
+            ?? []
     }
 
     /// The names of the BGPPeers to which the node `name` is to announce `address` of the Service `key`.
@@ -99,12 +103,12 @@ extension Instance {
     /// Those of the `serving` nodes that can announce `address`, which these Services have, to routers, ascending; or
     /// why there are none.
     func speakers(
-        for address: IPAddress, of keys: [ObjectKey], among serving: TrafficNodes
+        for address: IPAddress, of keys: [ObjectKey], among serving: TrafficNodes, ready: TrafficNodes = .everywhere
     ) throws(Hindrance) -> [String] {
         let peers = allocator.pools.peers
         guard !peers.isEmpty else { throw .noPeers }
         let applying = pool(advertising: address).map { advertisements(in: $0, for: keys) } ?? []
-        return try nodes.election.speakers(among: serving) { name in
+        return try nodes.election.speakers(among: serving, ready: ready) { name in
             let labels = cluster.nodes[name]?.labels ?? [:]
             let own = peers.filter { $0.nodeSelectors.choose(labels) }
             return applying.contains { $0.nodeSelectors.choose(labels) && own.contains(where: $0.isFor) }

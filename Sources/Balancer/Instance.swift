@@ -62,7 +62,7 @@ public struct Instance: Sendable {
     ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)
-        let (wasLeader, phase) = (allocator.isLeader, (knowledge.phase, isViewCurrent, cluster.isRefused))
+        let (wasLeader, phase) = (allocator.isLeader, (knowledge.phase, isViewCurrent, isLockedOut))
         allocator.leadership.enforceDeadline(in: &turn)
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
@@ -72,7 +72,7 @@ public struct Instance: Sendable {
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !knowledge.isOver { report(in: &turn) }
         if allocator.isLeader != wasLeader { changes.insert(.leadership) }
-        if (knowledge.phase, isViewCurrent, cluster.isRefused) != phase { changes.insert(.phase) }
+        if (knowledge.phase, isViewCurrent, isLockedOut) != phase { changes.insert(.phase) }
         changes.formUnion(turn.changes)
         rng = turn.rng
         return turn.directives
@@ -99,6 +99,7 @@ public struct Instance: Sendable {
         case .change(let change):
             apply(change, in: &turn)
             if change.kind == .endpointSlice, change.isRefusal { cluster.isRefused = true }
+            if isViewCurrent, change.isNews { turn.mark(ownership.unconfirmed.confirm()) }
             if change.kind == .ingress { turn.changes.insert(.ingresses) }
             if change.kind == .service || change.kind == .endpointSlice { turn.changes.insert(.endpoints) }
         case .wrote(let id, let outcome):
@@ -143,6 +144,10 @@ public struct Instance: Sendable {
             turn.markAll()
         case .kubeProxy(let isHealthy):
             nodes.dataPath.note(isHealthy: isHealthy, at: turn.now)
+        case .forwarding(let fault):
+            nodes.dataPath.forwardingFault = fault
+        case .handover(let report):
+            hear(report, in: &turn)
         case .kernel(let isAnswering):
             announcer.shares.isKernelAnswering = isAnswering
         case .checked(let result, entry: let entry):

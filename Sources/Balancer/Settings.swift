@@ -60,6 +60,8 @@ public struct Settings: Hashable, Sendable {
     public var isStrict: Bool
     /// `bypass`, in a cluster: whether this node sends heartbeats also without addresses.
     public var bypasses = false
+    /// `election.followPods`, in a cluster: whether nodes with a ready endpoint come first.
+    public var followsPods = false
     /// `NAMESPACE/NAME` of the pools' ConfigMap; used only in messages.
     public var configMap: String
     /// The Secret with the gossip's key, which the leader creates if it is missing; nil if the gossip has another key.

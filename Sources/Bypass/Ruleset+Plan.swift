@@ -1,3 +1,4 @@
+import Netfilter
 import Wire
 
 /// The rules of a plan. Their number does not grow with the Services: those are elements of maps, and routes that
@@ -43,15 +44,14 @@ extension Ruleset {
         let hairpins = table.localPods.filter { $0.family == family }.map {
             Container.Element(key: $0.bytes + $0.bytes)
         }
-        self.family = family
-        containers = [
+        let containers = [
             frontends, endpoints, dead, Self.overdueSet(overdue, family: family),
             Container(name: "moved", kind: .dynamicSet, key: [.originalSource] + Self.originalFrontend),
             Container(name: "hairpins", key: [.source, .destination], elements: hairpins),
             Container(
                 name: "uplinks", key: [.inputInterface], elements: table.uplinks.map { .init(key: $0.nativeBytes) }),
         ]
-        chains = Self.fixedChains + shared.values + guards
+        self.init(family: family, containers: containers, chains: Self.fixedChains + shared.values + guards)
     }
 
     /// The one set that is refilled without a new table, which would forget the clients in `moved`.

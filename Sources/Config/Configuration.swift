@@ -114,6 +114,8 @@ package struct Configuration: Hashable, Sendable {
     var isStrict = false
     /// `election`: how to choose among the nodes that can answer for an address.
     var election = ElectionPolicy()
+    /// `election.followPods`: whether nodes with a ready endpoint come first.
+    var followsPods = true
     /// `hostAddresses`: addresses of the hosts themselves, without a Service.
     package var hostAddresses: [HostAddress] = []
     /// `names`: whether this node publishes the names of Services in `.local`.
@@ -145,6 +147,7 @@ package struct Configuration: Hashable, Sendable {
             configMap: kubernetes.configMapName,
             gossipSecret: gossip.isEncrypted ? kubernetes.gossipSecret : nil)
         settings.bypasses = bypasses && kubernetes.isEnabled
+        settings.followsPods = followsPods && kubernetes.isEnabled
         return settings
     }
 

@@ -91,7 +91,7 @@ struct ConfigurationReader {
         }
         readPlacement(section, into: &configuration.placement)
         readAddresses(section, into: &configuration)
-        readElection(section, into: &configuration.election)
+        readElection(section, into: &configuration)
         if let node = section["hostAddresses"] {
             configuration.hostAddresses = HostAddressReader.read(node, &diagnostics)
         }
@@ -173,13 +173,14 @@ struct ConfigurationReader {
         configuration.withdraws = conflicts == "withdraw"
     }
 
-    private mutating func readElection(_ root: Section, into election: inout ElectionPolicy) {
+    private mutating func readElection(_ root: Section, into configuration: inout Configuration) {
         guard let section = subsection("election", of: root) else {
             return
         }
-        set(&election.failsBack, "failback", in: section)
-        set(&election.isPreferred, "preferred", in: section)
-        set(&election.putsWiredFirst, "wiredFirst", in: section)
+        set(&configuration.election.failsBack, "failback", in: section)
+        set(&configuration.election.isPreferred, "preferred", in: section)
+        set(&configuration.election.putsWiredFirst, "wiredFirst", in: section)
+        set(&configuration.followsPods, "followPods", in: section)
     }
 
     private mutating func set(_ value: inout Bool, _ key: String, in section: Section) {

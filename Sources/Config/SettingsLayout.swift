@@ -14,7 +14,7 @@ package enum SettingsLayout {
         "interfaces": ["include", "exclude", "wireless"],
         "announcements": ["refreshSeconds"],
         "addresses": ["probe", "conflicts", "strict"],
-        "election": ["failback", "preferred", "wiredFirst"],
+        "election": ["failback", "preferred", "wiredFirst", "followPods"],
         "hostAddresses": ["address", "check"],
         "gossip": ["bind", "port", "join", "encrypted", "secretFile"],
         "bgp": ["listen"],

@@ -3,29 +3,39 @@ public import Wire
 /// An entry of the kernel's connection tracking, as ctnetlink lists it (linux/netfilter/nfnetlink_conntrack.h).
 public struct Flow: Hashable, Sendable {
     /// IPCTNL_MSG_CT_NEW, _GET and _DELETE in the subsystem NFNL_SUBSYS_CTNETLINK.
-    private static let (new, get, delete): (UInt16, UInt16, UInt16) = (0x100, 0x101, 0x102)
-    /// CTA_TUPLE_ORIG, CTA_TUPLE_REPLY, CTA_PROTOINFO, CTA_STATUS, CTA_ID and CTA_ZONE.
-    private static let (original, reply, protocolInfo): (UInt16, UInt16, UInt16) = (1, 2, 4)
-    private static let (status, id, zone): (UInt16, UInt16, UInt16) = (3, 12, 18)
-    /// IPS_SEEN_REPLY, in the last byte of the status.
-    private static let seenReply: UInt8 = 2
+    static let (new, get, delete): (UInt16, UInt16, UInt16) = (0x100, 0x101, 0x102)
+    /// CTA_TUPLE_ORIG, CTA_TUPLE_REPLY, CTA_PROTOINFO, CTA_STATUS, CTA_TIMEOUT, CTA_ID and CTA_ZONE.
+    static let (original, reply, protocolInfo): (UInt16, UInt16, UInt16) = (1, 2, 4)
+    static let (status, timeout, id, zone): (UInt16, UInt16, UInt16, UInt16) = (3, 7, 12, 18)
+    /// CTA_TUPLE_ZONE.
+    static let tupleZone: UInt16 = 3
+    /// IPS_SEEN_REPLY and IPS_ASSURED, in the last byte of the status.
+    static let (seenReply, assured): (UInt8, UInt8) = (2, 4)
     /// NLA_F_NESTED.
-    private static let nested: UInt16 = 0x8000
+    static let nested: UInt16 = 0x8000
     /// TCP_CONNTRACK_ESTABLISHED to TCP_CONNTRACK_LAST_ACK.
     private static let openStates: ClosedRange<UInt8> = 3...6
 
-    /// The IP protocol: 6 for TCP, 17 for UDP.
-    public var transport: UInt8
-    /// The source of its first packet.
-    public var client: SocketAddress
-    /// Where the client sent it.
-    public var destination: SocketAddress
-    /// Where it goes after DNAT.
-    public var server: SocketAddress
-    /// Whether it is a TCP connection that was established and is not closed yet.
-    public var isEstablished: Bool
+    /// Its addresses and state.
+    public var connection: TrackedConnection
+    /// Whether the server has replied.
+    public var isAnswered: Bool
+    /// Whether it is in a conntrack zone, in one direction or both.
+    public var hasZone: Bool
     /// The request that deletes it.
     public var deletion: Message
+
+    /// The IP protocol: 6 for TCP, 17 for UDP.
+    public var transport: UInt8 { connection.transport }
+    /// The source of its first packet.
+    public var client: SocketAddress { connection.client }
+    /// Where the client sent it.
+    public var destination: SocketAddress { connection.destination }
+    /// Where it goes after DNAT.
+    public var server: SocketAddress { connection.server }
+    /// Whether it is a TCP connection that was established and is not closed yet. One that conntrack picks up in the
+    /// middle has such a state before the server has seen it.
+    public var isEstablished: Bool { isAnswered && Self.openStates.contains(connection.state) }
 
     /// The request for all entries, of both families.
     public static let dump = Message(type: get, flags: [.request, .dump], payload: [0, 0, 0, 0])
@@ -40,12 +50,16 @@ public struct Flow: Hashable, Sendable {
         let attributes = try Self.attributes(in: try reader.read(reader.remaining))
         guard let there = try Self.tuple(attributes[Self.original]), let back = try Self.tuple(attributes[Self.reply])
         else { return nil }
-        (transport, client, destination, server) = (there.transport, there.source, there.destination, back.source)
         // CTA_PROTOINFO_TCP, and in it CTA_PROTOINFO_TCP_STATE.
         let state = try Self.attributes(in: try Self.attributes(in: attributes[Self.protocolInfo])[1])[1]?.first
-        // A connection that conntrack picks up in the middle has such a state before the server has seen it.
-        let isAnswered = (attributes[Self.status]?.last ?? 0) & Self.seenReply != 0
-        isEstablished = isAnswered && state.map(Self.openStates.contains) ?? false
+        let status = attributes[Self.status]?.last ?? 0
+        var timeout = ByteReader(attributes[Self.timeout] ?? [0, 0, 0, 0])
+        connection = TrackedConnection(
+            transport: there.transport, client: there.source, destination: there.destination, server: back.source,
+            peer: back.destination, state: state ?? 0, isAssured: status & Self.assured != 0,
+            timeoutSeconds: try timeout.read())
+        isAnswered = status & Self.seenReply != 0
+        hasZone = attributes[Self.zone] != nil || there.hasZone || back.hasZone
         var payload = ByteWriter()
         payload.write(header)
         payload.write(Self.original | Self.nested, attributes[Self.original] ?? [])
@@ -65,7 +79,7 @@ public struct Flow: Hashable, Sendable {
     /// protocol (1) and two ports (2, 3).
     private static func tuple(
         _ bytes: ArraySlice<UInt8>?
-    ) throws(WireError) -> (transport: UInt8, source: SocketAddress, destination: SocketAddress)? {
+    ) throws(WireError) -> (transport: UInt8, source: SocketAddress, destination: SocketAddress, hasZone: Bool)? {
         let parts = try attributes(in: bytes)
         let (addresses, ports) = (try attributes(in: parts[1]), try attributes(in: parts[2]))
         func end(_ side: UInt16) throws(WireError) -> SocketAddress? {
@@ -78,6 +92,6 @@ public struct Flow: Hashable, Sendable {
             return SocketAddress(host, port: try port.read())
         }
         guard let transport = ports[1]?.first, let source = try end(0), let destination = try end(1) else { return nil }
-        return (transport, source, destination)
+        return (transport, source, destination, parts[tupleZone] != nil)
     }
 }

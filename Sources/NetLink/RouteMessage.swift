@@ -76,6 +76,14 @@ extension Message {
             type: Kind.getRoute, flags: .request, sequence: sequence, payload: ArraySlice(payload.bytes))
     }
 
+    /// The request for the route to an address of either family.
+    static func routeRequest(to destination: IPAddress, sequence: UInt32) -> Message {
+        switch destination {
+        case .v4(let address): routeRequest(to: address, by: nil, sequence: sequence)
+        case .v6(let address): routeRequest(to: address, sequence: sequence)
+        }
+    }
+
     private static func routeRequest(_ family: UInt8, _ destination: [UInt8]) -> ByteWriter {
         var payload = ByteWriter(capacity: 32)
         payload.write([family, UInt8(destination.count * 8)])

@@ -53,4 +53,8 @@ package enum MessageID: String, CaseIterable {
     case connectionsReset = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca4"
     /// The kernel refuses the bypass, or a Service cannot be bypassed.
     case cannotBypass = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca5"
+    /// This node has taken over the open connections of addresses.
+    case connectionsMoved = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca8"
+    /// Open connections cannot go along with an address.
+    case cannotMoveConnections = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca9"
 }

@@ -6,6 +6,7 @@ import EventLoop
 import FeatureAPI
 import KubeWatch
 import MDNS
+import Netfilter
 import Reporting
 import System
 import Web
@@ -34,7 +35,7 @@ package final class Daemon: FeatureHost {
     private var clients: ClientKeeper?
     private var peers: Peers?
     private var dhcp: DHCP.ClientTransport?
-    private var proxyHealth: ProxyHealth?
+    private var dataPath: DataPathWatch?
     private var hostChecks: [HostCheck] = []
     private var poolsFile: PoolsFile?
     private var poolResources: PoolResources?
@@ -96,7 +97,9 @@ package final class Daemon: FeatureHost {
             try startHostChecks(network)
             handle(.started(saved: state.saved, handover: handover))
             if configuration.kubernetes.isEnabled {
-                proxyHealth = try ProxyHealth(loop: loop) { [unowned self] in handle(.kubeProxy(isHealthy: $0)) }
+                dataPath = try DataPathWatch(host: self, gossip, isEncrypted: configuration.gossip.isEncrypted) {
+                    [unowned self] in handle($0)
+                }
             }
             try network.start { [unowned self] links in
                 if let links { gossip.linksChanged(links) }
@@ -174,7 +177,10 @@ package final class Daemon: FeatureHost {
                 keep(contents, at: state.gossipPath, "the gossip members and secret are")
             },
             secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
-            deliver: { [unowned self] event in handle(event) })
+            deliver: { [unowned self] event in
+                if case .posted(let bytes) = event, dataPath?.connections?.receive(bytes) == true { return }
+                handle(event)
+            })
     }
 
     private func startHostChecks(_ network: LocalNetwork) throws(Errno) {
@@ -283,6 +289,7 @@ package final class Daemon: FeatureHost {
         case .heartbeat(let event): gossip?.handle(event)
         case .post(let bytes, to: let audience): gossip?.post(bytes, to: audience)
         case .beat(on: let interfaces): gossip?.beat(on: interfaces)
+        case .fetchConnections(let request): dataPath?.connections?.fetch(request)
         case .dhcp(let event): askServers(event)
         case .speak(let speaking): peers?.handle(speaking)
         case .network(let directive):

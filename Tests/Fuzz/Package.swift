@@ -17,6 +17,7 @@ let package = Package(
         fuzzer("FuzzBGP", over: "BGP"),
         fuzzer("FuzzBalancer", over: "Balancer"),
         fuzzer("FuzzClients", over: "ARP"),
+        fuzzer("FuzzConnections", over: "Connections"),
         fuzzer("FuzzDHCP", over: "DHCP"),
         fuzzer("FuzzHeartbeat", over: "Heartbeat"),
         fuzzer("FuzzJSON", over: "KubeWatch"),

@@ -209,6 +209,7 @@ extension World {
         case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
         // The file does not have the leased addresses.
         case .mirror: daemon.filePools = scenario.hasDHCP ? pools(rangeCount: 0) : daemon.balancer?.allocator.pools
+        case .fetchConnections: break
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):
             daemon.handover = handover

@@ -6,13 +6,21 @@ struct Backends: Hashable {
     var isServing = false
     /// The nodes with a serving endpoint.
     var nodes: Set<String> = []
+    /// The nodes with one that is not terminating.
+    var readyNodes: Set<String> = []
+    /// One of them is the placeholder that Cilium lists for its Ingress and Gateway proxy, which is on every node.
+    var hasPlaceholder = false
+
+    /// That endpoint's address.
+    static let placeholder = "192.192.192.192"
 
     /// The nodes that may forward traffic for `service`; or why none may.
     func trafficNodes(for service: Service) throws(Hindrance) -> TrafficNodes {
         guard isServing || service.hasProxyInKernel else { throw .noEndpoint }
         guard service.isTrafficLocal else { return .everywhere }
-        guard !nodes.isEmpty else { throw .noEndpointNode }
-        return .only(nodes)
+        guard nodes.isEmpty else { return .only(nodes) }
+        guard hasPlaceholder || service.hasProxyInKernel else { throw .noEndpointNode }
+        return .everywhere
     }
 }
 

@@ -129,7 +129,12 @@ struct Cluster {
         for slice in slicesByService[key] ?? [] {
             for endpoint in slices[slice]?.endpoints ?? [] where endpoint.isServing {
                 backends.isServing = true
-                if let node = endpoint.nodeName { backends.nodes.insert(node) }
+                guard let node = endpoint.nodeName else {
+                    if endpoint.address == Backends.placeholder { backends.hasPlaceholder = true }
+                    continue
+                }
+                backends.nodes.insert(node)
+                if !endpoint.isDraining { backends.readyNodes.insert(node) }
             }
         }
         return backends

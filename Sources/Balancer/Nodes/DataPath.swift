@@ -22,6 +22,10 @@ struct DataPath: Hashable {
     /// Whether this daemon has followed another at once. The addresses must not move because kube-proxy was restarted
     /// too.
     var isRestart = false
+    /// What the kernel shows against forwarding on this node.
+    var forwardingFault: Diagnosis?
+    /// This or any other defect of this node, as it was last judged.
+    var diagnosis: Diagnosis?
 
     /// What the other nodes are told; nil if there is nothing to tell.
     var kubeProxy: KubeProxy? { verdict == .silent && !isExpected ? nil : verdict }

@@ -29,6 +29,11 @@ struct Election: Hashable {
     /// is on a cluster of one node, which k3s and kubeadm label as control plane, and after the only worker has died.
     private(set) var isExclusionIgnored = false
 
+    /// Whether all voters put nodes with a ready endpoint first. Otherwise none does, so that all have one order.
+    private(set) var followsPods = false
+    /// Whether all voters put a ready endpoint before a terminating one, as releases after 0.3 do.
+    private var prefersReady = false
+
     init() {}
 
     /// Judges the nodes whose daemons are alive. `nodes` are the Node objects; while they are not known, none of them
@@ -49,6 +54,8 @@ struct Election: Hashable {
         voters = present.filter { bars[$0.name] == nil }
         barred = present.filter { bars[$0.name] != nil }
         followsMetalLB = voters.contains { liveNodes.isSpeaker($0.name) }
+        followsPods = !hasSpeakers && voters.allSatisfy(\.presence.followsPods)
+        prefersReady = voters.allSatisfy { $0.presence.view != nil }
     }
 
     /// Whether the node `name` may answer for anything.
@@ -59,6 +66,12 @@ struct Election: Hashable {
     private static func forwarders(among nodes: [Voter]) -> [Voter] {
         let forwarders = nodes.filter { $0.presence.kubeProxy != .silent }
         return forwarders.isEmpty ? nodes : forwarders
+    }
+
+    /// Those of the `nodes` that are `preferred`; all if none is.
+    private static func narrow(_ nodes: [Voter], to preferred: TrafficNodes) -> [Voter] {
+        guard preferred != .everywhere, nodes.contains(where: { preferred.includes($0.name) }) else { return nodes }
+        return nodes.filter { preferred.includes($0.name) }
     }
 
     /// The `nodes` in the subnet of `address`. If there are none, those with an interface named in their settings; of
@@ -73,9 +86,10 @@ struct Election: Hashable {
 
     /// The nodes that can answer for `address`, of those that `serve` it. A node that the gossip does not reach goes by
     /// the order alone: the address is its own if it comes first, else it is no candidate. `first` is the first address
-    /// of the Service.
+    /// of the Service. Nodes that are not `ready` are a last resort.
     func candidates(
-        for address: IPAddress, besides first: IPAddress? = nil, servedBy serve: TrafficNodes
+        for address: IPAddress, besides first: IPAddress? = nil, servedBy serve: TrafficNodes,
+        ready: TrafficNodes = .everywhere
     ) -> Candidates {
         // A speaker of MetalLB's chooses once for all addresses of a Service.
         let subject = followsMetalLB ? first ?? address : address
@@ -90,9 +104,19 @@ struct Election: Hashable {
             return Candidates(voters: deputies(of: eligible, for: subject), haveRegisters: false, subject: subject)
         }
         let order = followsFirst ? first ?? address : address
-        var candidates = Self.candidates(among: Self.forwarders(among: eligible), for: order)
+        let able = Self.narrow(Self.forwarders(among: eligible), to: prefersReady ? ready : .everywhere)
+        var candidates = Self.candidates(among: able, for: order)
         if order != address { candidates.subject = order }
         return candidates
+    }
+
+    /// The live node `name`, if only what the API server has told keeps it from being one of these `candidates` for
+    /// `address`.
+    func voter(_ name: String, overlookedAmong candidates: Candidates, for address: IPAddress) -> Voter? {
+        guard candidates.haveRegisters, !candidates.include(name) else { return nil }
+        let others = (voters + barred).filter { $0.name == name && $0.knowsRegisters }
+        return Self.forwarders(among: Self.neighbours(of: address, among: candidates.voters + others))
+            .first { $0.name == name }
     }
 
     /// Those of the `able` nodes that count for `address`. If its order begins with a node that shares no registers
@@ -106,10 +130,12 @@ struct Election: Hashable {
     }
 
     /// Those of `nodes` that announce an address to routers, of those for which `isFit` holds, ascending; or why there
-    /// are none.
-    func speakers(among nodes: TrafficNodes, where isFit: (String) -> Bool) throws(Hindrance) -> [String] {
+    /// are none. Nodes that are not `ready` are a last resort.
+    func speakers(
+        among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, where isFit: (String) -> Bool
+    ) throws(Hindrance) -> [String] {
         let speakers = Self.forwarders(among: voters.filter { nodes.includes($0.name) && isFit($0.name) })
-        guard speakers.isEmpty else { return speakers.map(\.name) }
+        guard speakers.isEmpty else { return Self.narrow(speakers, to: ready).map(\.name) }
         throw hindrance(of: barred.filter { nodes.includes($0.name) && isFit($0.name) }) ?? .noSpeaker(among: nodes)
     }
 

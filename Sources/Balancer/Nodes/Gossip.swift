@@ -348,6 +348,9 @@ struct Gossip {
         members.compactMapValues { $0.isHeard ? $0.metadata?.presence : nil }.filter { $0.key != nodeName }
     }
 
+    /// The same for one node.
+    func presence(of name: String) -> Presence? { members[name].flatMap { $0.isHeard ? $0.metadata?.presence : nil } }
+
     /// What the other lbd daemons have told last about themselves, whether they can be reached or not.
     var lastPresences: [String: Presence] {
         members.merging(former) { $1 }.compactMapValues { $0.metadata?.presence }.filter { $0.key != nodeName }

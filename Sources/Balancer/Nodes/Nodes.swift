@@ -12,6 +12,8 @@ struct Nodes {
     var isolation = Isolation()
     /// Whether this node forwards the traffic that it attracts.
     var dataPath = DataPath()
+    /// Whether this node's view of the cluster is up to date.
+    var freshness = Freshness()
     /// Another host with this node's name.
     var namesake = Namesake()
     /// Whether this node takes part although it may have no Lease: it began without the API server.
@@ -119,7 +121,8 @@ struct Nodes {
     mutating func judgeDataPath(in turn: inout Turn) -> Bool {
         let before = dataPath.kubeProxy
         let isHeardElsewhere =
-            !dataPath.isExpected && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
+            !dataPath.isExpected
+            && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil && $0.value.defect == nil }
         dataPath.judge(isHeardElsewhere: isHeardElsewhere, at: turn.now)
         guard dataPath.kubeProxy != before else { return false }
         if dataPath.kubeProxy == .silent {
@@ -136,8 +139,9 @@ struct Nodes {
 
     // MARK: For people
 
-    /// That kube-proxy is silent on this node and healthy on another; nil if that is not so.
+    /// This node's defect, or that kube-proxy is silent on this node and healthy on another; nil if neither is so.
     var dataPathProblem: String? {
+        if let diagnosis = dataPath.diagnosis { return diagnosis.problem }
         guard dataPath.kubeProxy == .silent, hasKubeProxy else { return nil }
         return
             "kube-proxy is unhealthy or not responding on this node, so lbd prefers other nodes: check that k3s or the "
@@ -148,11 +152,12 @@ struct Nodes {
         members(of: cluster).map { member in
             // The gossip knows sooner than the Lease that a node has died.
             let isDead = live.byName[member.node] == nil && gossip.verdict(on: member.node).isDead
+            let presence = isDead ? nil : live.byName[member.node] ?? member.presence
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,
                 addresses: member.presence.prefixes.sorted().map(\.description),
-                kubeProxy: isDead ? nil : (live.byName[member.node] ?? member.presence).kubeProxy?.rawValue,
-                problem: bar(on: cluster.nodes[member.node])?.description)
+                kubeProxy: presence?.defect == nil ? presence?.kubeProxy?.rawValue : nil,
+                problem: bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
         }
     }
 }

@@ -9,6 +9,9 @@ import Wire
 /// - `returning`, in the gossip alone, where this node comes after all others for now
 /// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
+/// - `defect:rules` or another `Defect`. Its kube-proxy then counts as silent, which older daemons understand
+/// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
+///   pods, and `handover` where it can give and take open connections
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
 /// - `@eth0` for an interface that an L2Advertisement chooses
 /// - `-blackberry`, in the gossip alone, for a node that lives and that this one hears nothing of by the gossip; `-`
@@ -20,6 +23,9 @@ import Wire
 /// The Lease has one word more, the `Edition` in which the gossip has told the same. For example
 /// `192.168.2.11/24,fd00::11/64,named,kube-proxy,edition:9f3a.4`.
 struct Presence: Hashable {
+    /// How up to date a node's view of the cluster is.
+    enum View: String { case current, stale }
+
     private static let namedWord = "named"
     private static let unnumberedWord = "unnumbered"
     private static let preferredWord = "preferred"
@@ -27,6 +33,9 @@ struct Presence: Hashable {
     private static let returningWord = "returning"
     private static let shutdownWord = "shutdown"
     private static let proxyWord = "kube-proxy"
+    private static let podsWord = "pods"
+    private static let handoverWord = "handover"
+    private static let defectMark = "defect:"
     private static let silenceMark: Character = "!"
     private static let interfaceMark: Character = "@"
     private static let unheardMark: Character = "-"
@@ -58,6 +67,14 @@ struct Presence: Hashable {
     var isShuttingDown = false
     /// The state of its kube-proxy; nil if that is not known, or there is none in the cluster.
     var kubeProxy: KubeProxy?
+    /// Why it cannot deliver traffic, if that is not just kube-proxy's health.
+    var defect: Defect?
+    /// nil for a daemon of 0.3 or older, and without a cluster.
+    var view: View?
+    /// Its settings say that nodes with an endpoint come first.
+    var followsPods = false
+    /// It can give and take open connections.
+    var handsOver = false
     /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
     var offer: Offer?
     /// Nothing is known of its network: it counts as able to answer for any address.
@@ -106,7 +123,15 @@ struct Presence: Hashable {
                 unheard.insert(String(word.dropFirst()))
                 continue
             }
+            if word.hasPrefix(Self.defectMark) {
+                defect = Defect(rawValue: String(word.dropFirst(Self.defectMark.count))) ?? .other
+                continue
+            }
             switch word {
+            case View.current.rawValue: view = .current
+            case View.stale.rawValue: view = .stale
+            case Self.podsWord: followsPods = true
+            case Self.handoverWord: handsOver = true
             case Self.namedWord: hasNamedInterface = true
             case Self.unnumberedWord: hasUnnumberedInterface = true
             case Self.preferredWord: isPreferred = true
@@ -131,6 +156,8 @@ struct Presence: Hashable {
             (isPreferred, Self.preferredWord), (isWireless, Self.wirelessWord), (isReturning, Self.returningWord),
             (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy, Self.proxyWord),
             (kubeProxy == .silent && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
+            (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
+            (followsPods, Self.podsWord), (handsOver, Self.handoverWord),
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }

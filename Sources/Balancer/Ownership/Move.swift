@@ -19,6 +19,10 @@ public struct Move: Hashable, Sendable {
         case barred
         /// The old owner's kube-proxy is silent.
         case kubeProxy = "kube-proxy"
+        /// The old owner has another `Defect`.
+        case defect
+        /// The old owner has no ready endpoint, and the new one has.
+        case pod
         /// The old owner has no endpoint that could serve the address.
         case endpoint
         /// The old owner's check for an address of `hostAddresses` fails.
@@ -35,6 +39,8 @@ public struct Move: Hashable, Sendable {
             case .network: "has lost its network"
             case .barred: "is excluded by its Node object"
             case .kubeProxy: "has no healthy kube-proxy"
+            case .defect: "cannot deliver traffic"
+            case .pod: "has none of its ready pods"
             case .endpoint: "no longer has an endpoint for it"
             case .check: "fails its health check"
             case .order: "ranks lower in the election"
@@ -64,7 +70,7 @@ public struct Move: Hashable, Sendable {
     public var description: String {
         guard let to else { return "stopped announcing \(subject): no Service uses it" }
         guard let from else { return "\"\(to)\" announces \(subject)" }
-        let verb = [.new, .unneeded, .stopped, .order].contains(reason) ? "moved" : "failed over"
+        let verb = [.new, .unneeded, .stopped, .pod, .order].contains(reason) ? "moved" : "failed over"
         return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(reason.words)"
     }
 

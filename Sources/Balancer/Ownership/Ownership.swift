@@ -4,7 +4,7 @@ import Wire
 ///
 /// An owner that can answer keeps its address. An address without an owner is taken by the first node in the address's
 /// order; if that node does not take it, by the next. If a voter cannot hear of registers, like a speaker of MetalLB's,
-/// the order alone decides for all.
+/// the order alone decides for all. A node that takes an address from a live owner first fetches its open connections.
 struct Ownership {
     /// Each node waits this much longer than the one before it in the order.
     private static let turnPeriod = Duration.milliseconds(300)
@@ -12,7 +12,7 @@ struct Ownership {
     /// it.
     private static let letGoLimit = Duration.seconds(1)
     /// With `failback`: how long a node has to take part before it takes back the addresses that are its own by order,
-    /// and how long before it takes the same one back again.
+    /// and how long after it last took an address it takes that one back.
     private static let failbackDelay = Duration.seconds(30)
     /// How long at least an address is left alone after others have said that it is free, until the API server has told
     /// this node too.
@@ -37,6 +37,10 @@ struct Ownership {
         var isHeldBack = false
         /// Since when this daemon may take such addresses; nil while its `Introduction` lasts.
         var introducedAt: Instant?
+        /// The owner, if this node can fetch the open connections from it.
+        var donor: String?
+        /// Whether the view is known to be up to date, so that an address may move for an optimization.
+        var isFresh = true
     }
 
     var synchronization: Synchronization
@@ -44,6 +48,8 @@ struct Ownership {
     var inspection = Inspection()
     var reputation = Reputation()
     var moves = Moves()
+    var handovers = Handovers()
+    var unconfirmed = Unconfirmed()
     let nodeName: String
     private let failsBack: Bool
     private let mutations: Mutation
@@ -61,7 +67,6 @@ struct Ownership {
     /// The addresses that this node gave up because nobody hears it answer for them, and until when it does not take
     /// them again.
     private var renouncedUntil: [IPAddress: Instant] = [:]
-    private var failedBackAt: [IPAddress: Instant] = [:]
     private var failbackAt: Instant?
     /// When to judge each of these addresses again.
     private var dueAt: [IPAddress: Instant] = [:]
@@ -106,8 +111,10 @@ struct Ownership {
             switch registers.merge(entry.register, at: entry.address) {
             case .adopted:
                 changed.append(entry.address)
+                handovers.forget(entry.address)
                 // What a new daemon learns is old.
                 if before != nil || synchronization.services.isOver {
+                    unconfirmed.insert(entry.address)
                     note(entry.address, from: before, to: entry.register.owner)
                 }
                 let isFree = entry.register.owner == Register.nobody
@@ -153,6 +160,11 @@ struct Ownership {
         let (candidates, isAnswering) = (circumstances.candidates, circumstances.isAnswering)
         dueAt[address] = nil
         guard let introducedAt = circumstances.introducedAt else { return isAnswering && !isLost(address) }
+        if candidates.isOwnerOnTrust { unconfirmed.dispute(address) }
+        if handovers.takeFetched(address), candidates.include(nodeName), !isAbsent, !circumstances.isHeldBack {
+            take(address, at: now)
+            return true
+        }
         if let register = decidingRegister(of: address, among: candidates) {
             vacantSince[address] = nil
             keptUntil[address] = nil
@@ -160,18 +172,63 @@ struct Ownership {
             if register.owner == nodeName { return isAnswering || !isAbsent }
             if register.owner == Register.contested { return false }
             if isAnswering, mutations.contains(.neverConcedes) { return true }
-            guard !circumstances.isHeldBack, mayFailBack(address, among: candidates, at: now) else { return false }
-            claim(address)
-            return true
+            return claimOwned(address, from: register.owner, in: circumstances, at: now)
         }
         let order = candidates.order(for: address)
         guard let position = order.firstIndex(of: nodeName), candidates.haveRegisters || position == 0 else {
             vacantSince[address] = nil
+            handovers.forget(address)
             return letGo(address, to: order.first, among: candidates, isAnswering: isAnswering, at: now)
         }
         keptUntil[address] = nil
         if registers[address]?.owner == nodeName { return isAnswering || !isAbsent }
         return claimVacant(address, position: position, notBefore: introducedAt, in: circumstances, at: now)
+    }
+
+    /// Takes `address` from an `owner` that could keep it, by failback or to be on the pod's node. Returns whether this
+    /// node answers for it.
+    private mutating func claimOwned(
+        _ address: IPAddress, from owner: String, in circumstances: Circumstances, at now: Instant
+    ) -> Bool {
+        let candidates = circumstances.candidates
+        let mayTake = !circumstances.isHeldBack && !isAbsent && renouncedUntil[address] ?? now <= now
+        // Without the pods, the order does not depend on the view.
+        let isInformed = candidates.pods == .everywhere || circumstances.isFresh && !unconfirmed.contains(address)
+        if mayTake, isInformed, !candidates.isOwnerOnTrust {
+            if mayFailBack(address, among: candidates, at: now) {
+                guard !awaitsConnections(of: address, in: circumstances, at: now) else { return false }
+                take(address, at: now)
+                return true
+            }
+            if let donor = circumstances.donor, candidates.attracts(nodeName, address, from: owner) {
+                schedule(address, at: handovers.attract(address, from: donor, at: now))
+                return false
+            }
+        }
+        if !isInformed, failsBack || !candidates.pods.includes(owner) { unconfirmed.dispute(address) }
+        handovers.forget(address)
+        return false
+    }
+
+    /// Fetches the open connections of `address`, if it has a donor. Returns whether to wait for them.
+    private mutating func awaitsConnections(of address: IPAddress, in circumstances: Circumstances, at now: Instant)
+        -> Bool
+    {
+        guard let donor = circumstances.donor, let until = handovers.fetch(address, from: donor, at: now) else {
+            return false
+        }
+        schedule(address, at: until)
+        return true
+    }
+
+    /// Makes this node the owner of `address`.
+    private mutating func take(_ address: IPAddress, at now: Instant) {
+        vacantSince[address] = nil
+        keptUntil[address] = nil
+        claimedAt[address] = now
+        freedUntil[address] = nil
+        handovers.forget(address)
+        claim(address)
     }
 
     /// Takes `address`, which has no owner, once the nodes before this `position` in its order have had their turns.
@@ -188,7 +245,9 @@ struct Ownership {
         }
         // The turns are counted from the end of the wait, or all nodes would take the address at once.
         let start = max(since, introduction, freedUntil[address] ?? since)
-        let turn = start.advanced(by: Self.turnPeriod * position)
+        // The nodes before this one may be waiting for the connections.
+        let period = Self.turnPeriod * (circumstances.donor == nil ? 1 : 2)
+        let turn = start.advanced(by: period * position)
         let due = max(turn, claimedAt[address]?.advanced(by: Self.turnPeriod) ?? turn)
         if let until = renouncedUntil[address] {
             // If there is no other node, this one tries again: perhaps it is heard by now.
@@ -205,10 +264,8 @@ struct Ownership {
             // If the order alone decides, the address is this node's, whatever the register says.
             return isAnswering && !candidates.haveRegisters
         }
-        vacantSince[address] = nil
-        claimedAt[address] = now
-        freedUntil[address] = nil
-        claim(address)
+        guard isAnswering || !awaitsConnections(of: address, in: circumstances, at: now) else { return false }
+        take(address, at: now)
         return true
     }
 
@@ -235,6 +292,7 @@ struct Ownership {
         keptUntil[address] = nil
         claimedAt[address] = nil
         freedUntil[address] = nil
+        handovers.forget(address)
         if isFree { renouncedUntil[address] = nil }
         guard isFree, let owner = registers[address]?.owner, owner == nodeName || owner == Register.contested else {
             return
@@ -259,18 +317,10 @@ struct Ownership {
     }
 
     private mutating func mayFailBack(_ address: IPAddress, among candidates: Candidates, at now: Instant) -> Bool {
-        guard failsBack, let failbackAt, !isAbsent, renouncedUntil[address] ?? now <= now,
-            candidates.order(for: address).first == nodeName
-        else {
-            return false
-        }
-        let due = max(failbackAt, failedBackAt[address]?.advanced(by: Self.failbackDelay) ?? failbackAt)
-        guard due <= now else {
-            schedule(address, at: due)
-            return false
-        }
-        failedBackAt[address] = now
-        return true
+        guard failsBack, let failbackAt, candidates.order(for: address).first == nodeName else { return false }
+        let due = max(failbackAt, claimedAt[address]?.advanced(by: Self.failbackDelay) ?? failbackAt)
+        if now < due { schedule(address, at: due) }
+        return due <= now
     }
 
     private mutating func claim(_ address: IPAddress, for owner: String? = nil) {

@@ -133,7 +133,7 @@ public struct Overview: Hashable, Sendable {
         public var addresses: [String]
         /// How its kube-proxy does: `healthy` or `silent`; nil where that is not known, or the cluster has none.
         public var kubeProxy: String?
-        /// Why it answers for nothing although its daemon is alive; nil where it may.
+        /// Why it answers for nothing, or only as a last resort, although its daemon is alive; nil where it may.
         public var problem: String?
 
         private enum CodingKeys: String, CodingKey {

@@ -69,6 +69,8 @@ public struct Record: Hashable, Sendable {
         case proxySilent = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c3a"
         case proxyHealthy = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c3b"
         case shareRefused = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca1"
+        case cannotDeliver = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca6"
+        case deliversAgain = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca7"
     }
 
     /// How much it matters.

@@ -3,6 +3,7 @@ import Balancer
 import EventLoop
 import FeatureAPI
 internal import Glibc
+import Netfilter
 import Reporting
 import System
 import Wire

@@ -1,4 +1,5 @@
 import NetLink
+import Netfilter
 internal import Synchronization
 import System
 import Wire
@@ -12,6 +13,7 @@ final class DataPlane: Sendable {
         var overdue: Set<IPAddress> = []
     }
 
+    private static let tableName = "lbd"
     private static let families: [AddressFamily] = [.ipv4, .ipv6]
 
     private let state: Mutex<State>
@@ -64,7 +66,7 @@ final class DataPlane: Sendable {
     func bequeath() { state.withLock { $0.tables?.bequeath() } }
 
     private static func install(_ table: Plan.Table, overdue: Set<IPAddress>, _ state: inout State) throws(Errno) {
-        var batch = Batch()
+        var batch = Batch(table: tableName)
         if table != state.installed {
             batch = try Self.batch(replacingBy: table, overdue: overdue)
         } else if overdue != state.overdue {
@@ -80,7 +82,7 @@ final class DataPlane: Sendable {
     }
 
     private static func batch(replacingBy table: Plan.Table, overdue: Set<IPAddress>) throws(Errno) -> Batch {
-        var batch = Batch()
+        var batch = Batch(table: tableName)
         for family in families {
             try batch.deleteTable(family)
             if let ruleset = Ruleset(table, overdue: overdue, family: family) { try batch.add(ruleset) }

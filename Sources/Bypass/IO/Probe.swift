@@ -1,5 +1,6 @@
 import EventLoop
 internal import Glibc
+import Netfilter
 import System
 import Wire
 

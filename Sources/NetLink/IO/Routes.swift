@@ -1,6 +1,6 @@
 internal import Glibc
 public import System
-internal import Wire
+public import Wire
 
 /// Reads the kernel's routing tables. They are read when needed instead of watched, because the kernel sends no
 /// notification about IPv4 routes that come and go with an interface or an address.
@@ -26,6 +26,19 @@ public enum Routes {
             gateways.append(Gateway(address, on: index, detour: free == index ? nil : name(of: free)))
         }
         return gateways
+    }
+
+    /// Where the kernel would send packets for these addresses. One without a route is missing.
+    ///
+    /// - Throws: `Errno` if the kernel gives no socket.
+    public static func nextHops(to destinations: Set<IPAddress>) throws(Errno) -> [IPAddress: NextHop] {
+        let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
+        var hops: [IPAddress: NextHop] = [:]
+        for destination in destinations {
+            let answer = try socket.ask(.routeRequest(to: destination, sequence: 0))
+            if answer?.type == Message.Kind.newRoute { hops[destination] = try? NextHop(answer?.payload ?? []) }
+        }
+        return hops
     }
 
     private static func name(of index: UInt32) -> String? {

@@ -146,7 +146,7 @@ package enum StatusInterface {
 
         # A node with a daemon. addresses: those of its interfaces, with prefix lengths. kubeProxy: healthy or silent;
         # lbd prefers nodes where it is healthy. Unset where that is not known, or the cluster has none. problem: why
-        # the node may not announce addresses.
+        # the node may not announce addresses, or does so only as a last resort.
         type Member (
           name: string,
           alive: bool,
@@ -241,8 +241,8 @@ package enum StatusInterface {
 
         # Something that happened. time: in seconds since 1970 began (UTC). kind: move, error, warning or notice. text:
         # what, and why. times: how many times in a row; unset for once. from, to, reason: of a move, the old owner of the
-        # addresses, the new one, and why: new, unneeded, stopped, silent, network, barred, kube-proxy, endpoint, check or
-        # order.
+        # addresses, the new one, and why: new, unneeded, stopped, silent, network, barred, kube-proxy, defect, pod,
+        # endpoint, check or order.
         type Entry (
           time: int,
           kind: string,

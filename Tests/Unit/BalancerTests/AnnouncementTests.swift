@@ -63,7 +63,7 @@ import Wire
         rig.clear()
         rig.send(.links([Rig.link(isUp: false)]))
         #expect(rig.releases == [claim("192.168.1.240")])
-        #expect(rig.lease("lbd-node-pi1")?.addresses == "edition:0.4")
+        #expect(rig.lease("lbd-node-pi1")?.addresses == "edition:0.5")
         rig.clear()
         rig.send(.links([Rig.link()]))
         #expect(rig.claims == [claim("192.168.1.240")])
@@ -78,7 +78,7 @@ import Wire
         #expect(rig.claims.isEmpty && rig.releases.isEmpty)
         rig.send(.links([named]))
         #expect(rig.claims == [claim("192.168.1.240", on: 4)])
-        #expect(rig.lease("lbd-node-pi1")?.addresses == "10.0.0.1/24,named,edition:0.5")
+        #expect(rig.lease("lbd-node-pi1")?.addresses == "10.0.0.1/24,named,edition:0.6")
     }
 
     /// Two would be two hosts to the clients, which would find now one, now the other.

@@ -193,7 +193,7 @@ import Wire
         rig.send(.pools(Rig.pool, from: .file))
         rig.sync()
         #expect(told().last?.takesPart == true)
-        #expect(told().last?.presence == Presence("192.168.1.11/24"))
+        #expect(told().last?.presence == Presence("192.168.1.11/24,current"))
         rig.send(.stop)
         #expect(told().last?.takesPart == false)
     }

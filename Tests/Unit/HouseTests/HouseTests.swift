@@ -16,6 +16,7 @@ import Testing
         "System": ["Wire"],
         "EventLoop": ["System", "Wire"],
         "NetLink": ["Wire", "System", "EventLoop"],
+        "Netfilter": ["Wire", "System", "EventLoop"],
         "ARP": ["Wire", "System", "EventLoop"],
         "DHCP": ["Wire", "System", "EventLoop"],
         "HTTP": ["Wire", "System", "EventLoop"],
@@ -28,7 +29,9 @@ import Testing
         "MDNS": ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
         "Bypass": [
             "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
+            "Netfilter",
         ],
+        "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
         "Web": [
             "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
         ],
@@ -39,7 +42,8 @@ import Testing
         ],
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
+            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web", "Netfilter",
+            "Connections",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -51,7 +55,7 @@ import Testing
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("MDNS", true), ("Bypass", true),
+        ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true),
     ]
 
     /// The C libraries.

@@ -36,7 +36,7 @@ extension Ruleset.Field {
         case .port, .originalPort: (4, 13)
         case .inputInterface: (4, 20)
         case .inputKind: (16, 41)
-        case .priority, .mark, .connectionState, .random, .hash: (4, 19)
+        case .priority, .mark, .connectionState, .connectionStatus, .tcpFlags, .random, .hash: (4, 19)
         }
     }
 
@@ -66,6 +66,7 @@ extension Ruleset.Field {
         case .source: return payload(NFT_PAYLOAD_NETWORK_HEADER, isIPv4 ? 12 : 8, addressLength)
         case .destination: return payload(NFT_PAYLOAD_NETWORK_HEADER, isIPv4 ? 16 : 24, addressLength)
         case .port: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2)
+        case .tcpFlags: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 13, 1)
         case .transport: return meta(NFT_META_L4PROTO)
         case .inputInterface: return meta(NFT_META_IIF)
         case .inputKind: return meta(NFT_META_IIFKIND)
@@ -75,8 +76,9 @@ extension Ruleset.Field {
         case .originalDestination: return tracked(isIPv4 ? NFT_CT_DST_IP : NFT_CT_DST_IP6)
         case .replySource: return tracked(isIPv4 ? NFT_CT_SRC_IP : NFT_CT_SRC_IP6, isReply: true)
         case .originalPort: return tracked(NFT_CT_PROTO_DST)
-        case .connectionState:
-            return [Expression("ct", [NFTNL_EXPR_CT_DREG: register, NFTNL_EXPR_CT_KEY: NFT_CT_STATE.rawValue])]
+        case .connectionState, .connectionStatus:
+            let key = self == .connectionState ? NFT_CT_STATE : NFT_CT_STATUS
+            return [Expression("ct", [NFTNL_EXPR_CT_DREG: register, NFTNL_EXPR_CT_KEY: key.rawValue])]
         case .random(let count):
             return [
                 Expression(

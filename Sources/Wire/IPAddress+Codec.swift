@@ -1,11 +1,9 @@
-import Wire
-
 /// An address of either family as it travels: the family's number, 4 or 6, and 4 or 16 bytes.
 extension ByteReader {
     /// The next address.
     ///
     /// - Throws: `WireError` where it is cut short, or of no family.
-    mutating func readIPAddress() throws(WireError) -> IPAddress {
+    public mutating func readIPAddress() throws(WireError) -> IPAddress {
         switch try read(UInt8.self) {
         case 4: .v4(try readIPv4Address())
         case 6: .v6(try readIPv6Address())
@@ -16,7 +14,7 @@ extension ByteReader {
 
 extension ByteWriter {
     /// Appends the 5 or 17 bytes.
-    mutating func write(_ address: IPAddress) {
+    public mutating func write(_ address: IPAddress) {
         switch address {
         case .v4(let address):
             write(4 as UInt8)

@@ -7,30 +7,34 @@ import Wire
 ///
 /// libnftables would be shorter to use, but it parses the tables of all other programs, and some of its releases crash
 /// on those that a newer kube-proxy has made.
-struct Batch {
-    static let tableName = "lbd"
+package struct Batch {
     /// The most elements in one message, whose list must stay below 64 kB.
     private static let elementLimit = 256
     /// The most clients that a dynamic set holds.
     private static let dynamicLimit = 65_535
 
+    private let tableName: String
     private(set) var bytes: [UInt8] = []
     private var scratch = [UInt64](repeating: 0, count: 8_192)
     private var sequence: UInt32 = 0
 
-    init() { append { nftnl_batch_begin($0, $1) } }
+    /// Begins a transaction on the tables with this name.
+    package init(table name: String) {
+        tableName = name
+        append { nftnl_batch_begin($0, $1) }
+    }
 
     /// Without this, the kernel checks the transaction and then discards it.
-    mutating func end() { append { nftnl_batch_end($0, $1) } }
+    package mutating func end() { append { nftnl_batch_end($0, $1) } }
 
     /// Deletes the table, which need not exist.
-    mutating func deleteTable(_ family: AddressFamily) throws(Errno) {
+    package mutating func deleteTable(_ family: AddressFamily) throws(Errno) {
         try table(NFT_MSG_NEWTABLE, family)
         try table(NFT_MSG_DELTABLE, family)
     }
 
     /// Adds the table. It belongs to the socket that sends this, and goes when that is closed.
-    mutating func add(_ ruleset: Ruleset) throws(Errno) {
+    package mutating func add(_ ruleset: Ruleset) throws(Errno) {
         let family = ruleset.family
         try table(NFT_MSG_NEWTABLE, family, flags: NFT_TABLE_F_OWNER.rawValue)
         for chain in ruleset.chains { try add(chain, family) }
@@ -43,7 +47,7 @@ struct Batch {
     }
 
     /// Replaces the elements of a set.
-    mutating func refill(_ container: Ruleset.Container, _ family: AddressFamily) throws(Errno) {
+    package mutating func refill(_ container: Ruleset.Container, _ family: AddressFamily) throws(Errno) {
         try elements(NFT_MSG_DELSETELEM, [], of: container, family)
         try fill(container, family)
     }
@@ -53,7 +57,7 @@ struct Batch {
     {
         let table = try allocated(nftnl_table_alloc())
         defer { nftnl_table_free(table) }
-        nftnl_table_set_str(table, UInt16(NFTNL_TABLE_NAME.rawValue), Self.tableName)
+        nftnl_table_set_str(table, UInt16(NFTNL_TABLE_NAME.rawValue), tableName)
         if let flags { nftnl_table_set_u32(table, UInt16(NFTNL_TABLE_FLAGS.rawValue), flags) }
         message(type, family) { nftnl_table_nlmsg_build_payload($0, table) }
     }
@@ -61,7 +65,7 @@ struct Batch {
     private mutating func add(_ wanted: Ruleset.Chain, _ family: AddressFamily) throws(Errno) {
         let chain = try allocated(nftnl_chain_alloc())
         defer { nftnl_chain_free(chain) }
-        nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_TABLE.rawValue), Self.tableName)
+        nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_TABLE.rawValue), tableName)
         nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_NAME.rawValue), wanted.name)
         if let base = wanted.base {
             nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_TYPE.rawValue), base.isNAT ? "nat" : "filter")
@@ -76,7 +80,7 @@ struct Batch {
     {
         let rule = try allocated(nftnl_rule_alloc())
         defer { nftnl_rule_free(rule) }
-        nftnl_rule_set_str(rule, UInt16(NFTNL_RULE_TABLE.rawValue), Self.tableName)
+        nftnl_rule_set_str(rule, UInt16(NFTNL_RULE_TABLE.rawValue), tableName)
         nftnl_rule_set_str(rule, UInt16(NFTNL_RULE_CHAIN.rawValue), chain)
         for expression in statements.flatMap({ $0.expressions(family) }) {
             let object = try allocated(nftnl_expr_alloc(expression.name))
@@ -152,7 +156,7 @@ struct Batch {
 
     private func makeSet(_ name: String) throws(Errno) -> OpaquePointer {
         let set = try allocated(nftnl_set_alloc())
-        nftnl_set_set_str(set, UInt16(NFTNL_SET_TABLE.rawValue), Self.tableName)
+        nftnl_set_set_str(set, UInt16(NFTNL_SET_TABLE.rawValue), tableName)
         nftnl_set_set_str(set, UInt16(NFTNL_SET_NAME.rawValue), name)
         return set
     }

@@ -2,7 +2,7 @@ import EventLoop
 import System
 import Wire
 
-/// The socket that owns lbd's nftables tables. The kernel removes them when it is closed, so they never outlive a
+/// A socket that owns nftables tables of lbd. The kernel removes them when it is closed, so they never outlive a
 /// daemon that is killed, and `nft flush ruleset` spares them.
 package final class NFTables: Sendable {
     /// The socket's name in the service manager's store.
@@ -19,18 +19,19 @@ package final class NFTables: Sendable {
         self.init(NetlinkSocket(adopting: descriptor))
     }
 
-    static func open() throws(Errno) -> NFTables {
+    /// A socket that owns no table yet.
+    package static func open() throws(Errno) -> NFTables {
         NFTables(try NetlinkSocket(.netfilter, groups: 0, receiveBufferBytes: Int32(bufferBytes)))
     }
 
     /// Has the service manager keep the socket for the next daemon.
-    func bequeath() {
+    package func bequeath() {
         ServiceManager.store(socket.rawValue, name: Self.storedName)
         ServiceManager.synchronize(within: .milliseconds(500))
     }
 
     /// Carries out a transaction. The kernel does that while it is being sent, and replies only with errors.
-    func send(_ batch: Batch) throws(Errno) {
+    package func send(_ batch: Batch) throws(Errno) {
         socket.allowRequests(ofBytes: batch.bytes.count + Self.bufferBytes)
         _ = takeError()
         try socket.send(batch.bytes)

@@ -1,0 +1,21 @@
+import KubeWatch
+
+/// A Service that has an address, and endpoints to serve it.
+struct Holder {
+    var key: ObjectKey
+    /// The nodes that may forward its traffic.
+    var nodes = TrafficNodes.everywhere
+    /// The nodes with a ready endpoint; empty if none is known.
+    var readyNodes: Set<String> = []
+}
+
+extension [Holder] {
+    /// The nodes with a ready endpoint of these Services; any node if none is known.
+    var podNodes: TrafficNodes {
+        TrafficNodes.shared(by: compactMap { $0.readyNodes.isEmpty ? nil : .only($0.readyNodes) }) ?? .everywhere
+    }
+
+    /// The same for those whose traffic is local. The pods of other nodes are terminating, and may have closed their
+    /// ports.
+    var readyLocalNodes: TrafficNodes { filter { $0.nodes != .everywhere }.podNodes }
+}

@@ -1,0 +1,77 @@
+import Wire
+
+/// The addresses whose open connections this node fetches from their owner before it takes them.
+struct Handovers {
+    /// How long a necessary move waits for the connections. The owner keeps announcing for a second.
+    static let patience = Duration.milliseconds(500)
+    /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
+    /// restart of the pod passes through such states.
+    static let settleTime = Duration.seconds(10)
+
+    /// A request that is yet to be made.
+    struct Wish {
+        var addresses: [IPAddress]
+        var donor: String
+        var isOptional: Bool
+    }
+
+    private enum State {
+        /// A necessary move waits until then.
+        case fetching(until: Instant)
+        /// An optional move is tried then, for the first time or again.
+        case settling(until: Instant)
+        case fetched
+    }
+
+    /// Whether this node can give and take connections.
+    var isSupported = false
+    /// Whether another node is still fetching connections from this one.
+    var isDonating = false
+    private var states: [IPAddress: State] = [:]
+    private var wishes: [Wish] = []
+
+    /// This node has to take `address`. Returns until when to wait for its connections; nil if not any more.
+    mutating func fetch(_ address: IPAddress, from donor: String, at now: Instant) -> Instant? {
+        if case .fetching(let until) = states[address] { return now < until ? until : nil }
+        let until = now.advanced(by: Self.patience)
+        states[address] = .fetching(until: until)
+        if let index = wishes.firstIndex(where: { $0.donor == donor && !$0.isOptional }) {
+            wishes[index].addresses.append(address)
+        } else {
+            wishes.append(Wish(addresses: [address], donor: donor, isOptional: false))
+        }
+        return until
+    }
+
+    /// This node would be a better owner of `address`. Returns when to call this again if it still is.
+    mutating func attract(_ address: IPAddress, from donor: String, at now: Instant) -> Instant {
+        if case .settling(let until) = states[address] {
+            guard until <= now else { return until }
+            wishes.append(Wish(addresses: [address], donor: donor, isOptional: true))
+        }
+        let until = now.advanced(by: Self.settleTime)
+        states[address] = .settling(until: until)
+        return until
+    }
+
+    /// The connections of `address` have arrived. From now on they depend on this node, so it has to take the address.
+    mutating func finish(_ address: IPAddress) { states[address] = .fetched }
+
+    /// Whether the connections of `address` have arrived since the last call.
+    mutating func takeFetched(_ address: IPAddress) -> Bool {
+        guard case .fetched = states[address] else { return false }
+        states[address] = nil
+        return true
+    }
+
+    /// This node does not want `address` any more, or it has another owner.
+    mutating func forget(_ address: IPAddress) {
+        if !states.isEmpty { states[address] = nil }
+    }
+
+    /// The requests to make now.
+    mutating func takeWishes() -> [Wish] {
+        defer { wishes = [] }
+        return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, isOptional: $0.isOptional) }
+    }
+}

@@ -1,0 +1,92 @@
+import Balancer
+import EventLoop
+import Reporting
+import System
+import Wire
+
+/// Hands open connections over between nodes: it carries out the directives of `Instance`.
+package final class ConnectionMover {
+    private let loop: Loop
+    private let report: Reporter
+    private let view: () -> ClusterView
+    private let post: ([UInt8], String) -> Void
+    private let deliver: (HandoverReport) -> Void
+    private let worker: Worker
+    private let kernel = Kernel()
+    private var instance: Instance
+    private var events = Mailbox<Instance.Event>()
+    private var timer: Timer?
+    private var isStarted = false
+
+    /// `post` sends bytes to the daemon of a node, and `deliver` gets the reports for the Balancer.
+    package init(
+        loop: Loop, report: Reporter, view: @escaping () -> ClusterView, post: @escaping ([UInt8], String) -> Void,
+        deliver: @escaping (HandoverReport) -> Void
+    ) throws(Errno) {
+        (self.loop, self.report, self.view, self.post, self.deliver) = (loop, report, view, post, deliver)
+        worker = try Worker(loop: loop)
+        instance = Instance(nodeName: view().nodeName, number: UInt32(truncatingIfNeeded: try Random.seed()))
+        timer = try loop.timer { [unowned self] in handle(.timer) }
+    }
+
+    /// Checks the kernel, once, and reports if it supports handovers.
+    package func start() {
+        guard !isStarted else { return }
+        isStarted = true
+        worker.run { [kernel] in
+            kernel.check()
+        } completion: { [unowned self] problem in
+            guard let problem else { return deliver(.supported) }
+            report.notify("\(problem): open connections break when an address moves", .cannotMoveConnections)
+        }
+    }
+
+    /// Carries out the Balancer's request.
+    package func fetch(_ request: HandoverRequest) { handle(.fetch(request)) }
+
+    /// Handles a direct message of another daemon. Returns false if it is not about a handover.
+    package func receive(_ bytes: [UInt8]) -> Bool {
+        guard bytes.first == Message.kind else { return false }
+        if let message = try? Message(bytes) { handle(.received(message)) }
+        return true
+    }
+
+    private func handle(_ event: Instance.Event) {
+        events.append(event)
+        while let event = events.begin() {
+            for directive in instance.handle(event, at: loop.now) { carryOut(directive) }
+            events.end()
+        }
+    }
+
+    private func carryOut(_ directive: Instance.Directive) {
+        switch directive {
+        case .send(let message, to: let node): post(message.bytes, node)
+        case .list(let addresses, for: let node):
+            run { [uplinks = Set(view().interfaces.keys)] in .listed($0.list(addresses, uplinks: uplinks), for: node) }
+        case .install(let connections, let participants, let isOptional):
+            run { [slices = view().routing.slices, name = view().nodeName] kernel in
+                let plan = Plan(connections, slices: slices.values, participants: participants)
+                return .installed(kernel.install(plan, on: name, isOptional: isOptional))
+            }
+        case .redirect(let connections, for: let node):
+            run {
+                $0.redirect(connections)
+                return .changed(for: node)
+            }
+        case .expire(let connections, for: let node):
+            run {
+                $0.expire(connections)
+                return .changed(for: node)
+            }
+        case .release: worker.run({ [kernel] in kernel.release() }, completion: { _ in })
+        case .report(let news): deliver(news)
+        case .log(let text, let id): report.notify(text, id)
+        case .wake(at: let instant): timer?.arm(at: instant)
+        }
+    }
+
+    private func run(_ job: @escaping @Sendable (Kernel) -> Instance.Event) {
+        worker.run({ [kernel] in job(kernel) }, completion: { [unowned self] in handle($0) })
+    }
+}

@@ -1,0 +1,180 @@
+internal import Glibc
+import NetLink
+import Netfilter
+internal import Synchronization
+import System
+import Wire
+
+/// Reads and rewrites conntrack entries. That may take long, so it is not for the loop.
+final class Kernel: Sendable {
+    private static let tableName = "lbd-handover"
+    /// How long the old path still works: until each client's ARP or NDP entry has expired, even without a notification.
+    private static let overlapSeconds: UInt32 = 60
+    /// How often an entry is created whose place a packet has taken meanwhile.
+    private static let attemptLimit = 3
+
+    /// The socket that owns the table of `Ruleset.hold`, while that exists.
+    private let tables = Mutex<NFTables?>(nil)
+
+    /// Tries out what a handover needs, which also loads the kernel's modules. Returns what is missing.
+    func check() -> String? {
+        guard if_nametoindex("kube-ipvs0") == 0 else { return "kube-proxy is in IPVS mode" }
+        // Addresses that are reserved for documentation.
+        let ends = (1...4).map { SocketAddress(.v4(IPv4Address(rawValue: 0xC000_0200 + $0)), port: 9) }
+        let sample = TrackedConnection(
+            transport: TrackedConnection.tcp, client: ends[0], destination: ends[1], server: ends[2], peer: ends[3],
+            state: TrackedConnection.established, isAssured: true, timeoutSeconds: 1)
+        do throws(Errno) {
+            try NFTables.open().send(try Self.holdBatch())
+            let socket = try ConntrackSocket()
+            try? socket.send(sample.deletion)
+            try socket.send(sample.creation(.oneWay))
+            try? socket.send(sample.deletion)
+            return nil
+        } catch {
+            return "\(error)"
+        }
+    }
+
+    /// The connections to `addresses` of clients behind the `uplinks`. Those of this node's own pods and programs do not
+    /// depend on who announces the address.
+    func list(_ addresses: ClosedRange<IPAddress>, uplinks: Set<UInt32>) -> Listing {
+        do throws(Errno) {
+            let flows = try Conntrack.flows { Listing.isWanted($0, to: addresses) }
+            let hops = try Routes.nextHops(to: Set(flows.lazy.map(\.client.address)))
+            return Listing(
+                flows.map(\.connection).filter {
+                    hops[$0.client.address].map { uplinks.contains($0.interfaceIndex) } ?? false
+                })
+        } catch {
+            return Listing(isCut: true)
+        }
+    }
+
+    /// Makes the connections of the `plan` lead through this node, `nodeName`.
+    func install(_ plan: Plan, on nodeName: String, isOptional: Bool) -> Installation {
+        var result = Installation(strandedCount: plan.strandedCount)
+        guard !isOptional || plan.strandedCount == 0 else { return result }
+        do throws(Errno) {
+            try hold()
+            let socket = try ConntrackSocket()
+            for (node, connections) in plan.connections {
+                for connection in connections {
+                    do throws(Errno) {
+                        if node != nodeName {
+                            let source = try Self.forward(connection, socket)
+                            result.moved.append(.init(connection: connection, node: node, source: source))
+                        } else if try Self.replace(connection.forwarded, by: connection, socket) {
+                            result.moved.append(.init(connection: connection, node: node, source: nil))
+                        }
+                    } catch {
+                        result.strandedCount += 1
+                        result.problem = "\(error)"
+                    }
+                }
+            }
+        } catch {
+            result.problem = "\(error)"
+        }
+        return result
+    }
+
+    /// Carries out `Message.Body.redirect`. A connection for which that fails breaks, and the others go on.
+    func redirect(_ connections: [TrackedConnection]) {
+        try? hold()
+        guard let socket = try? ConntrackSocket() else { return }
+        for connection in connections { _ = try? Self.replace(connection, by: connection.forwarded, socket) }
+    }
+
+    /// Carries out `Message.Body.expire`. Without it, these entries would stay for a day.
+    func expire(_ connections: [TrackedConnection]) {
+        guard let socket = try? ConntrackSocket() else { return }
+        for connection in connections { try? socket.send(connection.settled(for: Self.overlapSeconds).update) }
+    }
+
+    /// Removes the table of `Ruleset.hold`, by closing its socket.
+    func release() { tables.withLock { $0 = nil } }
+
+    private func hold() throws(Errno) {
+        guard tables.withLock({ $0 == nil }) else { return }
+        var batch = try Self.holdBatch()
+        batch.end()
+        let socket = try NFTables.open()
+        try socket.send(batch)
+        tables.withLock { $0 = socket }
+    }
+
+    private static func holdBatch() throws(Errno) -> Batch {
+        var batch = Batch(table: tableName)
+        for family in [AddressFamily.ipv4, .ipv6] { try batch.add(.hold(family)) }
+        return batch
+    }
+
+    /// Creates the entry for a pod on another node, masqueraded as kube-proxy would. Returns the new source.
+    private static func forward(_ connection: TrackedConnection, _ socket: borrowing ConntrackSocket) throws(Errno)
+        -> SocketAddress
+    {
+        var entry = connection.settled()
+        entry.peer = SocketAddress(try SourceAddress.towards(connection.server.address), port: 0)
+        try create(entry, .anyPeerPort, socket)
+        guard let found = try socket.find(entry) else { throw Errno(ENOENT, "find a conntrack entry") }
+        return found.peer
+    }
+
+    /// On the pod's node: makes the packets of `new` reach the pod with the source that those of `old` have there, and
+    /// sends the replies the new way. Returns false if the connection is unknown here.
+    private static func replace(
+        _ old: TrackedConnection, by new: TrackedConnection, _ socket: borrowing ConntrackSocket
+    )
+        throws(Errno) -> Bool
+    {
+        guard let previous = try socket.find(old), previous.client == old.client, previous.server == old.server else {
+            return false
+        }
+        var entry = new.settled()
+        entry.peer = previous.peer
+        try? socket.send(previous.deletion)
+        // Packets that are still on the old way must reach the pod too, or it would reset the connection.
+        try? create(previous.settled(for: overlapSeconds), .oneWay, socket)
+        try create(entry, .exact, socket)
+        return true
+    }
+
+    /// Creates an entry, in place of those that have one of its directions.
+    private static func create(
+        _ entry: TrackedConnection, _ variant: TrackedConnection.Variant, _ socket: borrowing ConntrackSocket
+    )
+        throws(Errno)
+    {
+        var reply = entry
+        (reply.client, reply.destination) = (entry.server, entry.peer)
+        for attempt in 1...attemptLimit {
+            do throws(Errno) {
+                return try socket.send(entry.creation(variant))
+            } catch {
+                guard error.code == EEXIST, attempt < attemptLimit else { throw error }
+                try? socket.send(entry.deletion)
+                if variant == .exact { try? socket.send(reply.deletion) }
+            }
+        }
+    }
+}
+
+extension TrackedConnection {
+    /// kube-proxy's timeout for an idle TCP connection.
+    private static let idleSeconds: UInt32 = 86_400
+    /// conntrack's timeout while data is unacknowledged. That of a handshake is shorter.
+    private static let unacknowledgedSeconds: UInt32 = 300
+
+    /// The same with a handshake or a transfer that is under way taken as complete, since its last packets may pass the
+    /// new entry by. `seconds` replaces the timeout.
+    fileprivate func settled(for seconds: UInt32? = nil) -> TrackedConnection {
+        var entry = self
+        if transport == Self.tcp, isOpen {
+            (entry.state, entry.isAssured) = (Self.established, true)
+            if timeoutSeconds <= Self.unacknowledgedSeconds { entry.timeoutSeconds = Self.idleSeconds }
+        }
+        entry.timeoutSeconds = seconds ?? max(entry.timeoutSeconds, 1)
+        return entry
+    }
+}

@@ -1,0 +1,86 @@
+import Balancer
+import NetLink
+import Reporting
+import Wire
+
+/// Moves the open connections of an address from its owner to this node, and helps other nodes to do the same.
+struct Instance {
+    enum Event {
+        case fetch(HandoverRequest)
+        case received(Message)
+        /// The end of a `Directive.list`.
+        case listed(Listing, for: String)
+        /// The end of a `Directive.redirect` or `expire`.
+        case changed(for: String)
+        /// The end of a `Directive.install`.
+        case installed(Installation)
+        case timer
+    }
+
+    enum Directive: Hashable {
+        case send(Message, to: String)
+        /// Read the connections to these addresses, which that node has asked for.
+        case list(ClosedRange<IPAddress>, for: String)
+        /// Make these connections lead through this node. If it `isOptional`, move none unless all can move.
+        case install([TrackedConnection], participants: Set<String>, isOptional: Bool)
+        /// Carry out the message of this name.
+        case redirect([TrackedConnection], for: String), expire([TrackedConnection], for: String)
+        /// Remove the rules that `install` and `redirect` have added: see `Ruleset.hold`.
+        case release
+        case report(HandoverReport)
+        case log(String, MessageID)
+        case wake(at: Instant)
+    }
+
+    /// How long the rules stay after a change of entries: longer than the pause between two rounds.
+    private static let holdTime = Duration.milliseconds(500)
+
+    private var receiver: Receiver
+    private var responder: Responder
+    private var releaseAt: Instant?
+    private var wakeAt: Instant?
+
+    /// `number` is random, so that no reply to the previous daemon fits a request of this one.
+    init(nodeName: String, number: UInt32) {
+        receiver = Receiver(nodeName: nodeName, number: number)
+        responder = Responder(nodeName: nodeName)
+    }
+
+    /// Handles an event and returns what to do about it, in order.
+    mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        let wasDonating = responder.isDonating
+        switch event {
+        case .fetch(let request):
+            receiver.add(request, at: now)
+        case .received(let message):
+            switch message.body {
+            case .page, .done: receiver.receive(message, at: now, &directives)
+            case .list, .next, .redirect, .expire, .end: responder.receive(message, at: now, &directives)
+            }
+        case .listed(let listing, for: let name):
+            responder.finish(for: name, listing: listing, &directives)
+        case .changed(for: let name):
+            responder.finish(for: name, listing: nil, &directives)
+            releaseAt = now.advanced(by: Self.holdTime)
+        case .installed(let installation):
+            receiver.finish(installation, at: now, &directives)
+            releaseAt = now.advanced(by: Self.holdTime)
+        case .timer:
+            wakeAt = nil
+        }
+        receiver.act(at: now, &directives)
+        responder.act(at: now)
+        if responder.isDonating != wasDonating { directives.append(.report(.donating(!wasDonating))) }
+        if let due = releaseAt, due <= now {
+            releaseAt = nil
+            directives.insert(.release, at: 0)
+        }
+        let deadlines = [receiver.nextDeadline, responder.nextDeadline, releaseAt]
+        if let next = deadlines.compactMap({ $0 }).min(), next != wakeAt {
+            wakeAt = next
+            directives.append(.wake(at: next))
+        }
+        return directives
+    }
+}

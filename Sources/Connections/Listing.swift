@@ -1,0 +1,44 @@
+import NetLink
+import Wire
+
+/// The connections that an owner hands over.
+struct Listing: Hashable, Sendable {
+    /// The most connections in one handover.
+    static let limit = 4_096
+    /// TCP_CONNTRACK_SYN_RECV to TCP_CONNTRACK_LAST_ACK.
+    private static let liveStates: ClosedRange<UInt8> = 2...6
+
+    var connections: [TrackedConnection] = []
+    /// Whether open connections are missing, because they are too many or of another protocol than TCP and UDP.
+    var isCut = false
+
+    /// Whether `flow` leads from one of these `addresses` to a pod, and may carry further packets.
+    static func isWanted(_ flow: Flow, to addresses: ClosedRange<IPAddress>) -> Bool {
+        addresses.contains(flow.destination.address) && flow.server != flow.destination && flow.isAnswered
+            && !flow.hasZone && (flow.transport != TrackedConnection.tcp || liveStates.contains(flow.connection.state))
+    }
+}
+
+extension Listing {
+    /// As many of these `connections` as can be handed over, the open ones first.
+    init(_ connections: [TrackedConnection]) {
+        let movable = connections.filter {
+            $0.transport == TrackedConnection.tcp || $0.transport == TrackedConnection.udp
+        }
+        let open = movable.filter(\.isOpen)
+        self.connections = Array((open + movable.filter { !$0.isOpen }).prefix(Self.limit))
+        isCut = open.count > Self.limit || movable.count < connections.count
+    }
+}
+
+extension TrackedConnection {
+    /// Whether a client would notice its loss. A DNS query or a connection that is being closed does not count.
+    var isOpen: Bool { transport == Self.tcp ? state <= Self.established : isAssured }
+
+    /// What stays the same while a connection lives.
+    var identity: TrackedConnection {
+        var same = self
+        (same.state, same.isAssured, same.timeoutSeconds) = (0, false, 0)
+        return same
+    }
+}

@@ -1,0 +1,77 @@
+import KubeWatch
+import NetLink
+import Wire
+
+/// The connections of a handover, by the node of their pod. That node has to take part, because the pod must go on
+/// seeing the source address and port that it knows.
+struct Plan: Hashable, Sendable {
+    /// Those that can move.
+    var connections: [String: [TrackedConnection]] = [:]
+    /// How many open ones cannot: their endpoint is on none of the participating nodes, or is not listed any more.
+    var strandedCount = 0
+
+    /// `participants` are the nodes that can rewrite connections, this one included.
+    init(_ all: [TrackedConnection], slices: some Sequence<EndpointSlice>, participants: Set<String>) {
+        guard !all.isEmpty else { return }
+        var nodes: [IPAddress: String] = [:]
+        for endpoint in slices.lazy.flatMap(\.endpoints) {
+            // A new pod may already have the address of one that has ended.
+            guard let address = endpoint.address.flatMap({ IPAddress($0) }),
+                endpoint.isServing || nodes[address] == nil
+            else { continue }
+            nodes[address] = endpoint.nodeName ?? nodes[address]
+        }
+        for connection in all {
+            if let node = nodes[connection.server.address], participants.contains(node) {
+                connections[node, default: []].append(connection)
+            } else if connection.isOpen {
+                strandedCount += 1
+            }
+        }
+    }
+}
+
+/// What has become of a `Plan` on the node that takes the addresses.
+struct Installation: Hashable, Sendable {
+    /// A connection that leads through this node now.
+    struct Moved: Hashable, Sendable {
+        /// The old owner's entry.
+        var connection: TrackedConnection
+        /// The node of its pod.
+        var node: String
+        /// The source of its packets when they leave this node; nil if the pod is here.
+        var source: SocketAddress?
+    }
+
+    var moved: [Moved] = []
+    /// How many open connections cannot move.
+    var strandedCount = 0
+    /// What the kernel has refused.
+    var problem: String?
+
+    /// What the `donor` and the pods' nodes have to do, in order.
+    func requests(donor: String) -> [(node: String, body: Message.Body)] {
+        let elsewhere = moved.filter { $0.node != donor }.map(\.connection)
+        var requests = Message.pages(of: elsewhere).map { (node: donor, body: Message.Body.expire($0)) }
+        for (node, group) in Dictionary(grouping: moved, by: \.node).sorted(by: { $0.key < $1.key }) {
+            let redirects = group.compactMap { moved in
+                moved.source.map { source in
+                    var redirect = node == donor ? moved.connection : moved.connection.forwarded
+                    redirect.peer = source
+                    return redirect
+                }
+            }
+            requests += Message.pages(of: redirects).map { (node, .redirect($0)) }
+        }
+        return requests
+    }
+}
+
+extension TrackedConnection {
+    /// The same connection as the next node sees it, after this translation.
+    var forwarded: TrackedConnection {
+        var next = self
+        (next.client, next.destination) = (peer, server)
+        return next
+    }
+}

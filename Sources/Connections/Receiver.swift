@@ -1,0 +1,199 @@
+import Balancer
+import NetLink
+import Wire
+
+/// The part of the node that takes addresses. It makes one request at a time.
+///
+/// A round lists the owner's connections, installs them here, and has the pods' nodes redirect them. The addresses move
+/// after the first round. Later rounds fetch the connections that were opened before each client had noticed the move.
+struct Receiver {
+    /// The pauses before the later rounds. Most clients switch at once, and all are notified within 0.2 s.
+    private static let pauses: [Duration] = [.milliseconds(30), .milliseconds(220)]
+    private static let retryPeriod = Duration.milliseconds(50)
+    private static let attemptLimit = 10
+    /// The most optional requests that wait. The Balancer repeats those that are dropped.
+    private static let queueLimit = 64
+
+    private struct Round {
+        var request: HandoverRequest
+        var dueAt: Instant
+        var index = 0
+        /// The connections that earlier rounds have listed.
+        var known: Set<TrackedConnection> = []
+        var movedCount = 0
+        var strandedCount = 0
+
+        /// Whether the addresses may still stay where they are.
+        var mayCancel: Bool { request.isOptional && index == 0 }
+    }
+
+    private enum Step {
+        case listing(Listing, page: UInt16)
+        case installing
+        case telling([(node: String, body: Message.Body)])
+    }
+
+    /// A request that has no reply yet.
+    private struct Call {
+        var message: Message
+        var node: String
+        var attemptCount = 0
+        var dueAt: Instant
+    }
+
+    private let nodeName: String
+    private var number: UInt32
+    private var waiting: [Round] = []
+    private var current: (round: Round, step: Step)?
+    private var call: Call?
+    /// The addresses that were reported as waiting for their connections to end.
+    private var postponed: Set<IPAddress> = []
+
+    init(nodeName: String, number: UInt32) {
+        self.nodeName = nodeName
+        self.number = number
+    }
+
+    var nextDeadline: Instant? { current == nil ? waiting.lazy.map(\.dueAt).min() : call?.dueAt }
+
+    mutating func add(_ request: HandoverRequest, at now: Instant) {
+        if request.isOptional {
+            let isNew = !waiting.contains { $0.request.addresses == request.addresses }
+            if isNew, waiting.count < Self.queueLimit { waiting.append(Round(request: request, dueAt: now)) }
+        } else if let twin = waiting.firstIndex(where: {
+            $0.index == 0 && !$0.request.isOptional && $0.request.donor == request.donor
+        }) {
+            waiting[twin].request.addresses += request.addresses
+        } else {
+            waiting.append(Round(request: request, dueAt: now))
+        }
+    }
+
+    /// Handles a reply.
+    mutating func receive(_ reply: Message, at now: Instant, _ directives: inout [Instance.Directive]) {
+        guard reply.number == call?.message.number, reply.sender == call?.node, let (round, step) = current else {
+            return
+        }
+        switch (step, reply.body) {
+        case (.listing(var listing, let page), .page(let connections, let hasMore, let isCut)):
+            listing.connections += connections
+            listing.isCut = isCut
+            if isCut, round.mayCancel {
+                postpone("there are more than \(Listing.limit), or some are not TCP or UDP", &directives)
+            } else if hasMore, !connections.isEmpty, listing.connections.count < Listing.limit {
+                current?.step = .listing(listing, page: page + 1)
+                ask(reply.sender, .next(page: page + 1), at: now)
+            } else {
+                install(listing, &directives)
+            }
+        case (.telling(let rest), .done): tell(rest, at: now, &directives)
+        default: break
+        }
+    }
+
+    /// Handles the end of a `Directive.install`.
+    mutating func finish(_ installation: Installation, at now: Instant, _ directives: inout [Instance.Directive]) {
+        guard case (let round, .installing)? = current else { return }
+        if round.mayCancel, installation.moved.isEmpty, installation.strandedCount > 0 || installation.problem != nil {
+            let reason =
+                "\(installation.strandedCount) lead to endpoints that are not on a node that can hand them over"
+            return postpone(installation.problem ?? reason, &directives)
+        }
+        current?.round.movedCount += installation.moved.count
+        current?.round.strandedCount += installation.strandedCount
+        tell(installation.requests(donor: round.request.donor), at: now, &directives)
+    }
+
+    /// Begins a round, and sends or repeats a request, if that is due.
+    mutating func act(at now: Instant, _ directives: inout [Instance.Directive]) {
+        if let call, call.dueAt <= now, call.attemptCount == Self.attemptLimit { giveUp(call, at: now, &directives) }
+        if current == nil { beginRound(at: now) }
+        guard let call, call.dueAt <= now else { return }
+        directives.append(.send(call.message, to: call.node))
+        self.call?.attemptCount += 1
+        self.call?.dueAt = now.advanced(by: Self.retryPeriod)
+    }
+
+    private mutating func beginRound(at now: Instant) {
+        // Clients are waiting for all other rounds.
+        let due = waiting.indices.filter { waiting[$0].dueAt <= now }
+        guard let index = due.first(where: { !waiting[$0].mayCancel }) ?? due.first else { return }
+        let round = waiting.remove(at: index)
+        guard let first = round.request.addresses.min(), let last = round.request.addresses.max() else { return }
+        current = (round, .listing(Listing(), page: 0))
+        ask(round.request.donor, .list(first...last), at: now)
+    }
+
+    private mutating func ask(_ node: String, _ body: Message.Body, at now: Instant) {
+        number &+= 1
+        call = Call(message: Message(sender: nodeName, number: number, body), node: node, dueAt: now)
+    }
+
+    private mutating func install(_ listing: Listing, _ directives: inout [Instance.Directive]) {
+        guard var round = current?.round else { return }
+        let addresses = Set(round.request.addresses)
+        let new = listing.connections.filter {
+            addresses.contains($0.destination.address) && round.known.insert($0.identity).inserted
+        }
+        (current, call) = ((round, .installing), nil)
+        directives.append(
+            .install(new, participants: round.request.participants.union([nodeName]), isOptional: round.mayCancel))
+    }
+
+    private mutating func tell(
+        _ requests: [(node: String, body: Message.Body)], at now: Instant, _ directives: inout [Instance.Directive]
+    ) {
+        guard let next = requests.first else { return endRound(hasFailed: false, at: now, &directives) }
+        current?.step = .telling(Array(requests.dropFirst()))
+        ask(next.node, next.body, at: now)
+    }
+
+    private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [Instance.Directive]) {
+        guard let (round, step) = current else { return }
+        if case .telling(let rest) = step { return tell(rest.filter { $0.node != call.node }, at: now, &directives) }
+        guard !round.mayCancel else { return postpone("\"\(call.node)\" does not reply", &directives) }
+        endRound(hasFailed: true, at: now, &directives)
+    }
+
+    private mutating func endRound(hasFailed: Bool, at now: Instant, _ directives: inout [Instance.Directive]) {
+        guard var round = current?.round else { return }
+        (current, call) = (nil, nil)
+        if round.index == 0, !hasFailed {
+            postponed.subtract(round.request.addresses)
+            directives.append(.report(.fetched(round.request.addresses, from: round.request.donor)))
+        }
+        if !hasFailed, round.index < Self.pauses.count {
+            round.dueAt = now.advanced(by: Self.pauses[round.index])
+            round.index += 1
+            return waiting.append(round)
+        }
+        release(round.request.donor, &directives)
+        guard round.movedCount + round.strandedCount > 0 else { return }
+        let addresses = round.request.addresses
+        let subject = addresses.count == 1 ? "\(addresses[0])" : "\(addresses.count) addresses"
+        let rest = round.strandedCount > 0 ? "; \(round.strandedCount) could not be moved and will break" : ""
+        directives.append(
+            .log(
+                "took over \(round.movedCount) open connection\(round.movedCount == 1 ? "" : "s") to \(subject) from "
+                    + "\"\(round.request.donor)\"\(rest)", .connectionsMoved))
+    }
+
+    private mutating func postpone(_ reason: String, _ directives: inout [Instance.Directive]) {
+        guard let request = current?.round.request else { return }
+        (current, call) = (nil, nil)
+        release(request.donor, &directives)
+        if postponed.count >= Self.queueLimit { postponed = [] }
+        for address in request.addresses where postponed.insert(address).inserted {
+            directives.append(
+                .log(
+                    "\(address) follows its pod to this node once its open connections can go along: \(reason)",
+                    .cannotMoveConnections))
+        }
+    }
+
+    /// Tells the `donor` that it may exit, unless another round needs it.
+    private func release(_ donor: String, _ directives: inout [Instance.Directive]) {
+        guard !waiting.contains(where: { $0.request.donor == donor }) else { return }
+        directives.append(.send(Message(sender: nodeName, number: number, .end), to: donor))
+    }
+}

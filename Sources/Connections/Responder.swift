@@ -1,0 +1,82 @@
+import NetLink
+import Wire
+
+/// The part of the old owner and of the pods' nodes: they answer requests, and carry out a repeated one only once.
+struct Responder {
+    /// How long a node is remembered after its last request.
+    private static let idleTime = Duration.seconds(1)
+    /// The most nodes that are served at a time.
+    private static let callerLimit = 16
+
+    private struct Caller {
+        /// The number of its last request.
+        var number: UInt32
+        /// The reply to that; nil while the kernel is at work.
+        var reply: Message.Body?
+        /// The pages of its last list; nil if it has asked for none.
+        var pages: [Message.Body]?
+        var endsAt: Instant
+    }
+
+    private let nodeName: String
+    private var callers: [String: Caller] = [:]
+
+    init(nodeName: String) { self.nodeName = nodeName }
+
+    /// Whether another node may ask for a further list.
+    var isDonating: Bool { callers.values.contains { $0.pages != nil } }
+
+    var nextDeadline: Instant? { callers.values.lazy.map(\.endsAt).min() }
+
+    /// Handles a request.
+    mutating func receive(_ request: Message, at now: Instant, _ directives: inout [Instance.Directive]) {
+        let (name, known) = (request.sender, callers[request.sender])
+        guard request.body != .end else {
+            callers[name] = nil
+            return
+        }
+        guard known != nil || callers.count < Self.callerLimit else { return }
+        if let known, known.number == request.number || known.reply == nil {
+            // One job at a time for each caller, so that none can pile up.
+            if known.number == request.number { reply(to: name, &directives) }
+            return
+        }
+        var caller = Caller(number: request.number, pages: known?.pages, endsAt: now.advanced(by: Self.idleTime))
+        switch request.body {
+        case .list(let addresses):
+            caller.pages = []
+            directives.append(.list(addresses, for: name))
+        case .next(let page):
+            guard let pages = caller.pages, page < pages.count else { return }
+            caller.reply = pages[Int(page)]
+        case .redirect(let connections): directives.append(.redirect(connections, for: name))
+        case .expire(let connections): directives.append(.expire(connections, for: name))
+        case .page, .done, .end: return
+        }
+        callers[name] = caller
+        reply(to: name, &directives)
+    }
+
+    /// The kernel has done the job for the node `name`. `listing` is the result of a `Directive.list`.
+    mutating func finish(for name: String, listing: Listing?, _ directives: inout [Instance.Directive]) {
+        if let listing {
+            let parts = listing.connections.isEmpty ? [[]] : Message.pages(of: listing.connections)
+            let pages = parts.indices.map {
+                Message.Body.page(parts[$0], hasMore: $0 < parts.count - 1, isCut: listing.isCut)
+            }
+            callers[name]?.pages = pages
+            callers[name]?.reply = pages.first
+        } else {
+            callers[name]?.reply = .done
+        }
+        reply(to: name, &directives)
+    }
+
+    /// Forgets the callers that have been idle.
+    mutating func act(at now: Instant) { callers = callers.filter { now < $0.value.endsAt } }
+
+    private func reply(to name: String, _ directives: inout [Instance.Directive]) {
+        guard let caller = callers[name], let body = caller.reply else { return }
+        directives.append(.send(Message(sender: nodeName, number: caller.number, body), to: name))
+    }
+}

@@ -1,0 +1,101 @@
+import Wire
+
+/// The contents of one nftables table, in terms close to nft(8)'s.
+package struct Ruleset: Hashable, Sendable {
+    /// A value that a rule can load.
+    package enum Field: Hashable, Sendable {
+        case source, destination, transport, port
+        /// `ct original …`: as the client sent it, before any NAT.
+        case originalSource, originalDestination, originalPort
+        /// `ct reply saddr`: the endpoint that the connection goes to.
+        case replySource
+        case inputInterface, inputKind, priority, mark, connectionState, connectionStatus, tcpFlags
+        /// A number below `count`, at random or by the source address.
+        case random(count: Int), hash(count: Int)
+    }
+
+    package enum Statement: Hashable, Sendable {
+        /// Continues if the field, reduced to `mask`, has these bytes.
+        case match(Field, [UInt8], mask: [UInt8]? = nil)
+        /// Continues if the set has the concatenation of the fields; or, unless `isIn`, if it lacks it.
+        case lookup([Field], set: String, isIn: Bool = true)
+        /// Adds the concatenation to the set.
+        case add([Field], set: String)
+        /// Goes to the chain that the map has for it.
+        case dispatch([Field], map: String)
+        /// DNAT to the address and port that the map has for it.
+        case translate([Field], map: String)
+        /// Sets or clears these bits of the packet's mark.
+        case mark(UInt32, isSet: Bool)
+        case goto(String)
+        case accept, drop, reset, masquerade, notrack
+    }
+
+    package struct Chain: Hashable, Sendable {
+        /// The raw values are those of NF_INET_….
+        package enum Hook: UInt32, Sendable { case prerouting = 0, forward = 2, output = 3, postrouting = 4 }
+
+        /// Where packets enter a chain.
+        package struct Base: Hashable, Sendable {
+            package var isNAT: Bool
+            package var hook: Hook
+            package var priority: Int32
+
+            package init(isNAT: Bool = false, hook: Hook, priority: Int32) {
+                (self.isNAT, self.hook, self.priority) = (isNAT, hook, priority)
+            }
+        }
+
+        package var name: String
+        package var base: Base?
+        package var rules: [[Statement]]
+
+        package init(name: String, base: Base? = nil, rules: [[Statement]]) {
+            (self.name, self.base, self.rules) = (name, base, rules)
+        }
+    }
+
+    /// A set, or a map.
+    package struct Container: Hashable, Sendable {
+        /// lbd changes the elements of a `refilledSet` and the rules those of a `dynamicSet`. The others are constant.
+        package enum Kind: Sendable { case set, refilledSet, dynamicSet, chainMap, endpointMap }
+
+        package struct Element: Hashable, Sendable {
+            /// The bytes of each field, padded to four.
+            package var key: [UInt8]
+            package var chain: String?
+            package var endpoint: SocketAddress?
+
+            package init(key: [UInt8], chain: String? = nil, endpoint: SocketAddress? = nil) {
+                (self.key, self.chain, self.endpoint) = (key, chain, endpoint)
+            }
+        }
+
+        package var name: String
+        package var kind: Kind
+        package var key: [Field]
+        package var elements: [Element]
+
+        package init(name: String, kind: Kind = .set, key: [Field], elements: [Element] = []) {
+            (self.name, self.kind, self.key, self.elements) = (name, kind, key, elements)
+        }
+    }
+
+    package var family: AddressFamily
+    package var containers: [Container]
+    package var chains: [Chain]
+
+    package init(family: AddressFamily, containers: [Container] = [], chains: [Chain]) {
+        (self.family, self.containers, self.chains) = (family, containers, chains)
+    }
+}
+
+extension FixedWidthInteger {
+    /// The bytes in the machine's order, as the kernel has its own numbers.
+    package var nativeBytes: [UInt8] { withUnsafeBytes(of: self) { Array($0) } }
+}
+
+extension SocketAddress {
+    /// The port as a part of a concatenation.
+    package var portBytes: [UInt8] { [UInt8(port >> 8), UInt8(port & 0xFF), 0, 0] }
+}

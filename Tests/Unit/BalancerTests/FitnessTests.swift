@@ -1,0 +1,148 @@
+import KubeWatch
+import Testing
+import Wire
+
+@testable import Balancer
+
+extension Rig {
+    /// What a daemon of this release tells while all is well.
+    static let modern = "192.168.1.12/24,kube-proxy,current,pods,handover"
+
+    /// pi1 announces the Service `web`, whose only pod is there, and pi2 is there by its `presence`.
+    static func owner(
+        beside presence: String = modern, isLocal: Bool = false, _ edit: (inout Settings) -> Void = { _ in }
+    ) -> Rig {
+        var settings = Settings(nodeName: "pi1", installationID: "a")
+        settings.followsPods = true
+        edit(&settings)
+        var rig = Rig.leader(settings)
+        rig.send(.kubeProxy(isHealthy: true))
+        rig.send(.handover(.supported))
+        var service = Service.named("web")
+        service.isTrafficLocal = isLocal
+        rig.put(service)
+        rig.putEndpoints("web", on: ["pi1"])
+        rig.pass(.seconds(3))
+        rig.send(Group.member("pi2", presence: presence))
+        return rig
+    }
+
+    /// Gives `web` ready and terminating endpoints on these nodes.
+    mutating func putPods(_ ready: [String], terminating: [String] = []) {
+        let endpoints = (ready + terminating).map { node in
+            var endpoint = EndpointSlice.Endpoint(nodeName: node, isServing: true)
+            endpoint.isDraining = !ready.contains(node)
+            return endpoint
+        }
+        let slice = EndpointSlice(metadata: meta("default", "web"), serviceName: "web", endpoints: endpoints)
+        send(.change(.upserted(.endpointSlice(slice))))
+    }
+
+    /// pi2 takes all addresses.
+    mutating func lose() { send(Group.claims(occupied.sorted(), by: "pi2", epoch: 5)) }
+
+    /// The API server becomes unreachable.
+    mutating func loseServer() {
+        answersLeases = false
+        for kind in Cluster.neededKinds { send(.change(.interrupted(kind, reason: "connection refused"))) }
+    }
+
+    var toldPresence: Presence? { node.nodes.gossip.told?.presence }
+}
+
+/// A node that cannot deliver traffic gives way to one that can.
+@Suite struct FitnessTests {
+    @Test func aStaleNodeGivesWayOnceAnotherHasStayedCurrent() {
+        var rig = Rig.owner()
+        rig.loseServer()
+        rig.pass(.seconds(19))
+        #expect(rig.toldPresence?.groupText == "192.168.1.11/24,kube-proxy,stale,pods,handover")
+        rig.pass(.milliseconds(1_100))
+        #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover")
+        #expect(rig.records.contains(.cannotDeliver) && ClusterView(rig.node).isRefused)
+        rig.pass(.seconds(2))
+        #expect(rig.answered.isEmpty)
+        rig.answersLeases = true
+        rig.sync()
+        #expect(rig.toldPresence?.defect == nil && rig.records.contains(.deliversAgain))
+    }
+
+    @Test func silentWatchesAreStaleToo() {
+        var rig = Rig.owner()
+        rig.answersLeases = false
+        rig.pass(Freshness.silenceLimit)
+        #expect(rig.toldPresence?.view == .stale && rig.toldPresence?.defect == nil)
+        rig.pass(Freshness.patience)
+        #expect(rig.toldPresence?.defect == .staleView)
+    }
+
+    @Test(arguments: ["192.168.1.12/24,kube-proxy,stale", "192.168.1.12/24,kube-proxy"])
+    func nothingMovesUnlessAnotherNodeIsKnownToBeCurrent(presence: String) {
+        var rig = Rig.owner(beside: presence)
+        rig.loseServer()
+        rig.pass(.seconds(120))
+        #expect(rig.answered.count == 1 && rig.toldPresence?.defect == nil)
+    }
+
+    @Test func anAddressIsNotTakenBackUntilTheAPIServerHasBeenHeardAgain() {
+        var rig = Rig.owner(beside: "192.168.1.12/24,kube-proxy", isLocal: true)
+        rig.answersLeases = false
+        rig.lose()
+        rig.pass(.seconds(10))
+        #expect(rig.answered.isEmpty)
+        rig.renew("pi2")
+        rig.pass(.seconds(1))
+        #expect(rig.answered.count == 1, "the pod is still here, so pi2 was wrong")
+    }
+
+    @Test func aNodeWhoseKubeletIsSilentGivesWay() {
+        var rig = Rig.owner()
+        rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi1"), isUnreachable: true)))))
+        rig.pass(.seconds(2))
+        #expect(rig.answered.isEmpty && rig.status?.contains("kubelet does not report") == true)
+    }
+
+    @Test func theOnlyEligibleNodeKeepsTheAddressDespiteItsDefect() {
+        var rig = Rig.owner(isLocal: true)
+        rig.send(.forwarding(Diagnosis(.forwardingOff, "forwarding is off: turn it on")))
+        rig.pass(.seconds(5))
+        let overview = rig.node.overview(at: rig.now)
+        #expect(rig.answered.count == 1 && overview.problems == ["forwarding is off: turn it on"])
+        #expect(overview.members.first?.problem == "IP forwarding is off" && overview.members.first?.kubeProxy == nil)
+        #expect(overview.services.first?.problem?.hasSuffix("is better off: IP forwarding is off") == true)
+    }
+
+    @Test func anUnknownDefectIsStillOne() {
+        let presence = Presence("!192.168.1.12/24,defect:fire")
+        #expect(presence.defect == .other && presence.kubeProxy == .silent && presence.prefixes.count == 1)
+    }
+
+    @Test func anotherNodesDefectDoesNotSuggestThatTheClusterHasKubeProxy() {
+        var rig = Rig.leader()
+        rig.send(.kubeProxy(isHealthy: false))
+        rig.send(Group.member("pi2", presence: "!192.168.1.12/24,defect:kubelet"))
+        rig.pass(.seconds(5))
+        #expect(rig.toldPresence?.kubeProxy == nil)
+    }
+
+    @Test(arguments: [(Rig.modern, 0), ("192.168.1.12/24,kube-proxy", 1)])
+    func aReadyEndpointComesBeforeATerminatingOneUnlessADaemonIsOlder(presence: String, count: Int) {
+        var rig = Rig.owner(beside: presence, isLocal: true)
+        rig.putPods([], terminating: ["pi1", "pi2"])
+        rig.pass(.seconds(2))
+        #expect(rig.answered.count == 1)
+        rig.putPods(["pi2"], terminating: ["pi1"])
+        rig.pass(.seconds(2))
+        #expect(rig.answered.count == count)
+    }
+
+    @Test(arguments: [("192.192.192.192", 1), ("10.0.0.1", 0)])
+    func onlyCiliumsPlaceholderIsOnEveryNode(address: String, count: Int) {
+        var rig = Rig.owner(isLocal: true)
+        let endpoints = [EndpointSlice.Endpoint(nodeName: nil, address: address)]
+        let slice = EndpointSlice(metadata: rig.meta("default", "web"), serviceName: "web", endpoints: endpoints)
+        rig.send(.change(.upserted(.endpointSlice(slice))))
+        rig.pass(.seconds(2))
+        #expect(rig.answered.count == count)
+    }
+}

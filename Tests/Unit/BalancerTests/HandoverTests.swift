@@ -1,0 +1,110 @@
+import KubeWatch
+import Testing
+import Wire
+
+@testable import Balancer
+
+/// An address follows its pod, and a node fetches the open connections before it takes an address from a live owner.
+@Suite struct HandoverTests {
+    /// pi2 has the address and the pod.
+    private func standby(beside presence: String = Rig.modern, _ edit: (inout Settings) -> Void = { _ in }) -> Rig {
+        var rig = Rig.owner(beside: presence, edit)
+        rig.lose()
+        rig.putPods(["pi2"])
+        rig.clear()
+        return rig
+    }
+
+    /// Whether each request was optional.
+    private func requests(_ rig: Rig) -> [Bool] {
+        rig.directives.compactMap { if case .fetchConnections(let request) = $0 { request.isOptional } else { nil } }
+    }
+
+    private func arrive(_ rig: inout Rig) { rig.send(.handover(.fetched(rig.occupied.sorted(), from: "pi2"))) }
+
+    @Test(arguments: [(Rig.modern, true), ("192.168.1.12/24,kube-proxy", false)])
+    func nodesWithAPodComeFirstIfAllDaemonsAgree(presence: String, isFollowed: Bool) {
+        var rig = Rig.owner(beside: presence)
+        for index in 0..<8 {
+            rig.put(.named("s\(index)"))
+            rig.putEndpoints("s\(index)", on: ["pi1"])
+        }
+        rig.pass(.seconds(3))
+        let firsts = rig.occupied.map { rig.node.candidates(for: $0)?.order(for: $0).first }
+        #expect(firsts.count == 9 && firsts.allSatisfy { $0 == "pi1" } == isFollowed)
+    }
+
+    @Test func theAddressFollowsThePodOnlyWithItsConnections() {
+        var rig = standby()
+        rig.putPods(["pi1"], terminating: ["pi2"])
+        rig.pass(.seconds(9))
+        #expect(requests(rig).isEmpty)
+        rig.pass(.seconds(12))
+        #expect(requests(rig) == [true, true] && rig.answered.isEmpty, "without a report it tries again")
+        arrive(&rig)
+        rig.pass(.seconds(2))
+        let moves = rig.directives.compactMap { if case .moved(let move) = $0, move.to == "pi1" { move } else { nil } }
+        #expect(rig.answered.count == 1 && moves.last?.reason == .pod)
+    }
+
+    @Test func aRolloutThatPassesByMovesNothing() {
+        var rig = standby()
+        for _ in 0..<5 {
+            rig.putPods(["pi1"], terminating: ["pi2"])
+            rig.pass(.seconds(8))
+            rig.putPods(["pi1", "pi2"])
+            rig.pass(.seconds(1))
+        }
+        #expect(requests(rig).isEmpty && rig.answered.isEmpty)
+    }
+
+    @Test(arguments: [Rig.modern + ",preferred", "192.168.1.12/24,current,pods", "192.168.1.12/24,current,handover"])
+    func theAddressStaysWithAnOwnerThatIsPreferredOrDoesNotTakePart(presence: String) {
+        var rig = standby(beside: presence)
+        rig.putPods(["pi1"])
+        rig.pass(.seconds(60))
+        #expect(requests(rig).isEmpty && rig.answered.isEmpty)
+    }
+
+    @Test func aStaleNodeDoesNotAttractTheAddress() {
+        var rig = standby(beside: "192.168.1.12/24,kube-proxy,stale,pods,handover")
+        rig.putPods(["pi1"])
+        rig.loseServer()
+        rig.pass(.seconds(60))
+        #expect(requests(rig).isEmpty)
+    }
+
+    @Test(arguments: [true, false])
+    func aNecessaryMoveWaitsHalfASecondAtMost(isAnswered: Bool) {
+        var rig = standby()
+        rig.send(Group.member("pi2", takesPart: false, incarnation: 2, presence: Rig.modern))
+        rig.pass(.milliseconds(400))
+        #expect(requests(rig) == [false] && rig.answered.isEmpty)
+        if isAnswered { arrive(&rig) } else { rig.pass(.milliseconds(101)) }
+        #expect(rig.answered.count == 1)
+    }
+
+    @Test func aFailoverDoesNotWait() {
+        var rig = standby()
+        rig.send(Group.member("pi3", presence: "192.168.2.13/24"))
+        rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
+        #expect(requests(rig).isEmpty && rig.answered.count == 1)
+    }
+
+    @Test func aFailbackFetchesTheConnections() {
+        var rig = standby { ($0.election.failsBack, $0.election.isPreferred) = (true, true) }
+        rig.pass(.seconds(40))
+        #expect(requests(rig) == [false] && rig.answered.count == 1)
+    }
+
+    @Test func aStoppingOwnerStaysUntilItsConnectionsAreFetched() {
+        var rig = Rig.owner()
+        rig.send(.stop)
+        rig.send(.handover(.donating(true)))
+        rig.lose()
+        rig.pass(.milliseconds(400))
+        #expect(rig.answered.isEmpty && !rig.directives.contains(.gossip(.leave)))
+        rig.send(.handover(.donating(false)))
+        #expect(rig.directives.contains(.gossip(.leave)))
+    }
+}
