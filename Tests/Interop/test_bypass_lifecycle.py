@@ -91,7 +91,8 @@ class Home:
 
 @pytest.fixture(scope="module")
 def shared_home(request: pytest.FixtureRequest, folder: Path) -> Iterator[Home]:
-    with pod_cluster(folder_of(request, folder)) as cluster:
+    # DEAD is to own no address, although it has the only pod of `single`.
+    with pod_cluster(folder_of(request, folder), election={"followPods": False}) as cluster:
         yield Home(cluster)
 
 

@@ -315,6 +315,10 @@ class Cluster(Fleet[LbdNode]):
             members = node.status()["members"]
             fit = {member["name"] for member in members if member["alive"] and member.get("kubeProxy") != "silent"}
             assert fit >= self.nodes.keys(), f"{node.name} sees {members}"
+            # The exclusion label is a test's own choice; any other problem lowers a node's rank.
+            assert all("label" in member["problem"] for member in members if "problem" in member and member["alive"]), (
+                f"{node.name} sees {members}"
+            )
         return True
 
     def _assert_gossiping(self) -> bool:

@@ -29,6 +29,7 @@ from .waiting import eventually
 
 _POD_NETWORKS = ("10.244.0.0/16", "fd00:244::/32")
 _PODS = "/api/v1/namespaces/default/pods"
+_SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
 _POOLS = POOL6 + "- {name: routed, protocol: bgp, auto-assign: false, addresses: [10.9.0.0/24]}\n"
 
 PORTS = [
@@ -71,9 +72,12 @@ class PodCluster(Cluster):
 
     control: KubeControlPlane
 
-    def __init__(self, control: KubeControlPlane, folder: Path, proxy: str, has_overlay: bool) -> None:
-        """`proxy` is `iptables-nft`, `iptables-legacy` or `nftables`. Pod traffic is routed, or uses VXLAN."""
-        super().__init__(control, folder, UNPROBED)
+    def __init__(
+        self, control: KubeControlPlane, folder: Path, proxy: str, has_overlay: bool, **settings: Any
+    ) -> None:
+        """`proxy` is `iptables-nft`, `iptables-legacy` or `nftables`. Pod traffic is routed, or uses VXLAN. Each
+        lbd.yaml gets the `settings`."""
+        super().__init__(control, folder, UNPROBED | settings)
         self._proxy = proxy
         self._backend = "legacy" if proxy == "iptables-legacy" else "nft"
         self._has_overlay = has_overlay
@@ -177,8 +181,11 @@ class PodCluster(Cluster):
 
     def add_service(self, name: str, pods: Iterable[EchoPod], owner: str | None = None, **spec: Any) -> objects.Json:
         """A dual-stack Service of these pods, as the API server stored it. With `owner` it is a LoadBalancer whose
-        addresses go to that node first, and has them when this returns."""
-        self.select(name, pods)
+        addresses go to that node first, unless only others have a pod, and has them when this returns."""
+        pods = list(pods)
+        # The addresses go to the node whose pod is listed first, and the port `own` gives each node its own slice.
+        first = [pod for pod in pods if pod.host.name == owner] or pods
+        self.select(name, first)
         spec = {
             "type": "LoadBalancer" if owner else "ClusterIP", "selector": {name: "yes"}, "ports": PORTS,
             "ipFamilyPolicy": "RequireDualStack",
@@ -192,7 +199,15 @@ class PodCluster(Cluster):
         if spec["type"] == "LoadBalancer":
             self.control.address(name)
         stored: objects.Json = self.control.get(f"{objects.SERVICES}/{name}")
+        if first != pods:
+            families = set(stored["spec"]["ipFamilies"])
+            eventually(f"the endpoints of {name}", lambda: self._listed_families(name) == families, pause=0.02)
+            self.select(name, [pod for pod in pods if pod not in first])
         return stored
+
+    def _listed_families(self, service: str) -> set[str]:
+        slices = self.control.get(f"{_SLICES}?labelSelector=kubernetes.io/service-name%3D{service}")["items"]
+        return {each["addressType"] for each in slices if each["endpoints"]}
 
     def add_ingress(self, service: str) -> None:
         """An Ingress with this Service's port 80 as its backend."""
@@ -264,7 +279,9 @@ def load_balancer_addresses(service: objects.Json) -> list[str]:
 
 
 @contextlib.contextmanager
-def pod_cluster(folder: Path, proxy: str = "iptables-nft", has_overlay: bool = True) -> Iterator[PodCluster]:
+def pod_cluster(
+    folder: Path, proxy: str = "iptables-nft", has_overlay: bool = True, **settings: Any
+) -> Iterator[PodCluster]:
     """A running cluster with its own control plane."""
 
     def make(namespace: Namespace) -> KubeControlPlane:
@@ -273,7 +290,10 @@ def pod_cluster(folder: Path, proxy: str = "iptables-nft", has_overlay: bool = T
         assert control.version >= (1, 31), "this needs a current Kubernetes: install micromamba, and run it again"
         return control
 
-    with running(make) as control, contextlib.closing(PodCluster(control, folder, proxy, has_overlay)) as cluster:
+    with (
+        running(make) as control,
+        contextlib.closing(PodCluster(control, folder, proxy, has_overlay, **settings)) as cluster,
+    ):
         cluster.start()
         cluster.pools(_POOLS)
         cluster.wait_fit()
