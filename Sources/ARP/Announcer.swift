@@ -27,6 +27,8 @@ public struct Announcer: Sendable {
         case clients([Client])
         /// The addresses of the other nodes, which are no clients; replaces the previous ones.
         case nodes(Set<IPAddress>)
+        /// All senders that conntrack has at present for each of these addresses: the answer to `lookForIdleClients`.
+        case senders([IPAddress: [Sender]])
         /// The instant of the last `Directive.wake` has come; also harmless at any other time.
         case timer
     }
@@ -56,6 +58,7 @@ public struct Announcer: Sendable {
     private var announcements: [UInt32: Announcements] = [:]
     private var clients = Clients()
     private var telling = Telling()
+    private var rebalancing = Rebalancing()
     private var isMuted = false
     /// Whether what is taken is what the daemon before this one had: that is known before any interface. Later, another
     /// node may have had it until now.
@@ -105,6 +108,14 @@ public struct Announcer: Sendable {
         announcements[index]?.contains(address) ?? false
     }
 
+    /// When `lookForIdleClients` is to be called; nil while this node carries no client that belongs elsewhere.
+    public var lookDue: Instant? { rebalancing.due }
+
+    /// The addresses for which `Event.senders` is wanted now.
+    public mutating func lookForIdleClients(at now: Instant) -> Set<IPAddress> {
+        rebalancing.look(at: shares, clients, now: now)
+    }
+
     /// Takes an event and returns what is to be done about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
@@ -122,9 +133,11 @@ public struct Announcer: Sendable {
             return []
         case .carriers(of: let address, let share?):
             shares[address] = share
+            rebalancing.note(share, of: address, at: now)
             if isClaimed(address) { telling.begin(misled(about: address, at: now), at: now) }
             return tellClients(at: now)
         case .carriers(of: let address, nil):
+            rebalancing.note(nil, of: address, at: now)
             guard let index = shares.removeValue(forKey: address)?.interfaceIndex, isClaimed(address, on: index)
             else { return [] }
             // From here on it is as if the address had just been taken over.
@@ -155,11 +168,16 @@ public struct Announcer: Sendable {
             self.isMuted = isMuted
             return tellClients(at: now)
         case .clients(let clients):
-            for client in clients { merge(client, at: now) }
+            for client in clients {
+                if client.isIdleReport(at: now) { move(client, at: now) } else { merge(client, at: now) }
+                noteCarrier(of: client.id, at: now)
+            }
             for address in Set(clients.map(\.id.address)).sorted() where isClaimed(address) {
                 telling.begin(misled(about: address, at: now), at: now)
             }
             return tellClients(at: now)
+        case .senders(let senders):
+            return giveUpIdleClients(senders, at: now)
         case .nodes(let addresses):
             clients.nodes = addresses
             return []
@@ -198,6 +216,7 @@ public struct Announcer: Sendable {
         }
         tallies[request.target]?.replies += 1
         if let share = shares[request.target] {
+            defer { noteCarrier(of: Client.ID(of: request.target, host: request.senderAddress), at: now) }
             return isMuted ? nil : share.answer(request, from: own, isOwner: isOwner, clients: &clients, at: now)
         }
         if !isMuted {
@@ -235,9 +254,43 @@ public struct Announcer: Sendable {
     private mutating func merge(_ client: Client, at now: Instant) {
         guard let share = shares[client.id.address], isClaimed(client.id.address), !isMuted,
             let known = clients[client.id], share.carriers.contains(known.belief), known.belief != client.belief,
-            known.hardwareAddress == client.hardwareAddress
+            known.hardwareAddress == client.hardwareAddress, !rebalancing.hasStayed(known, by: client, at: now)
         else { return clients.merge(client, at: now) }
         telling.begin([known], at: now)
+    }
+
+    /// The client's carrier may have changed to this node.
+    private mutating func noteCarrier(of id: Client.ID, at now: Instant) {
+        guard let share = shares[id.address], let client = clients[id], clients.own.contains(client.belief) else {
+            return
+        }
+        rebalancing.note(client.hardwareAddress, on: client.belief, in: share, at: now)
+    }
+
+    /// Reports this node's idle clients that belong elsewhere, or moves them if it is the owner.
+    private mutating func giveUpIdleClients(_ senders: [IPAddress: [Sender]], at now: Instant) -> [Directive] {
+        guard !isMuted else { return [] }
+        var idle: [Client] = []
+        for (address, senders) in senders.sorted(by: { $0.key < $1.key }) {
+            guard let share = shares[address] else { continue }
+            idle += rebalancing.idleHosts(of: address, in: share, clients, senders: senders, at: now)
+        }
+        let reports = idle.prefix(Rebalancing.reportLimit).map { $0.idleReport(at: now) }
+        for report in reports { move(report, at: now) }
+        let foreign = reports.filter { !isClaimed($0.id.address) }
+        return (foreign.isEmpty ? [] : [.share(foreign)]) + tellClients(at: now)
+    }
+
+    /// As the owner, moves a host that its carrier has reported as idle.
+    private mutating func move(_ report: Client, at now: Instant) {
+        guard let share = shares[report.id.address], isClaimed(report.id.address), !isMuted else { return }
+        let entries = clients.of(report.id.address, at: now).filter { $0.hardwareAddress == report.hardwareAddress }
+        guard let host = entries.lastTold(at: report.hardwareAddress) else { return }
+        // The reporter has missed that the host is elsewhere, so its evidence is worthless. It gets the news again.
+        guard host.belief == report.belief else { return clients.tell(host.id, of: host.belief, at: now) }
+        guard let carrier = rebalancing.destination(of: host, in: share, at: now) else { return }
+        for entry in entries { clients.tell(entry.id, of: carrier, at: now) }
+        telling.begin(entries, at: now)
     }
 
     /// The clients that believe `address` to be at a node that does not carry them.

@@ -43,7 +43,12 @@ extension Instance {
             interfaces(for: address, of: keys).allSatisfy({ $0 == place?.interfaceIndex })
         else { throw .notOnLink }
         guard let place else { return nil }
-        return try shares.share(of: place, among: candidates, nodes.live, knowsPods: knowledge.isCurrent)
+        var share = try shares.share(of: place, among: candidates, nodes.live, knowsPods: knowledge.isCurrent)
+        // Each kube-proxy has its own affinities, so a client that moves would come to another pod.
+        if !knowledge.isCurrent || keys.contains(where: { cluster.services[$0]?.proxying.hasAffinity == true }) {
+            share.isRebalanced = false
+        }
+        return share
     }
 
     /// Tells the other nodes whether this one can carry, and people why a share is refused.

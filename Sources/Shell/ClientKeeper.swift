@@ -24,7 +24,10 @@ final class ClientKeeper {
         self.loop = loop
         self.write = write
         savedAt = loop.now
-        if let kept, case .clients(let clients)? = try? ClientMessage(kept, at: loop.now) { announcer.learn(clients) }
+        if let kept, case .clients(let clients)? = try? ClientMessage(kept, at: loop.now) {
+            // The file's ages leave out the time since it was written, in which the clients may have moved.
+            announcer.learn(clients.map(\.datedBack))
+        }
         announcer.onClients = { [unowned self] in share($0) }
         gossip.onHosts = { [announcer] in announcer.learn(nodes: $0) }
         gossip.onClientMessage = { [unowned self] in receive($0, from: $1) }

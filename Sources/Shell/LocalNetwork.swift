@@ -22,6 +22,7 @@ final class LocalNetwork {
     private let hostAddresses: Set<IPAddress>
     private let placement: PlacementTransport
     let announcer: AnnouncerTransport
+    private let senders: SenderReader
     private let resolver: ResolverTransport
     private let introductions: Introductions
     private let prober: ProberTransport
@@ -47,6 +48,7 @@ final class LocalNetwork {
             isSupported ? mode : .none,
             hostAddresses: isSupported ? hostAddresses : [], loop: loop)
         announcer = try AnnouncerTransport(loop: loop, refreshInterval: .seconds(configuration.refreshSeconds))
+        senders = try SenderReader(for: announcer, loop: loop)
         resolver = try ResolverTransport(loop: loop) { deliver(.asked($0)) }
         let introductions = try Introductions(
             loop: loop, onVendor: { deliver(.vendor($0, $1)) }, deliver: { deliver(.probed($0)) })
@@ -97,6 +99,7 @@ final class LocalNetwork {
                 return AnnouncerTransport.Interface(
                     index: link.interface.index, hardwareAddress: address, isWireless: link.isWireless)
             })
+        senders.uplinks = Set(links.filter(\.isUsable).map(\.interface.index))
         placement.update(interfaces: fresh)
         let stations = fresh.compactMap { interface in
             interface.isUp

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 import pytest
 from lab.cluster import Cluster
 from lab.kinds import Kind
+from lab.lan import Host
 from lab.neighbours import address6, neighbour, resolve
 from lab.node import LbdNode
 from lab.shares import SHARE, carriers, crowd, wait_for_carriers
@@ -165,3 +166,60 @@ def test_each_pod_serves_the_clients_of_its_node_and_they_outlive_the_owner(clus
             if nodes[name] is not owner:
                 connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
                 assert connection.recv(100).startswith(b"HTTP/1.0 200")
+
+
+def test_idle_clients_spread_after_the_annotation_and_after_reboots(cluster: Cluster) -> None:
+    """Two Services go through it at once, since a carrier needs 30 s to settle."""
+    clients = crowd(cluster.lan, 9, list(Kind))
+    cluster.pools("address-pools: [{name: fresh, protocol: layer2, addresses: [192.168.2.122/31]}]\n")
+    _, rebooted = cluster.expose(annotations=SHARE, externalTrafficPolicy="Local")
+    namespace, annotated = cluster.expose(externalTrafficPolicy="Local")
+    addresses = (rebooted, annotated)
+
+    def beliefs() -> dict[tuple[Host, str], str]:
+        return {(client, address): neighbour(client, address)[0] for client in clients for address in addresses}
+
+    with contextlib.ExitStack() as ends:
+        for client in clients:
+            ends.callback(client.namespace.ip, "link", "delete", "eth0")
+            # All namespaces share one table, and a full one forgets what is unused for a minute.
+            client.namespace.sysctl("net.ipv4.neigh.eth0.gc_stale_time", 600)
+        wait_for_carriers(cluster, rebooted)
+        # The hash does not depend on the address.
+        preferred = {client: resolve(client, rebooted) for client in clients}
+        assert len(set(preferred.values())) == len(cluster.nodes)
+        with cluster.sniffer.move(annotated, returns=True):
+            for node in cluster.nodes.values():
+                assert node.stop() == 0
+                eventually("its clients are elsewhere", lambda: node.host.mac not in beliefs().values())
+                node.start()
+                wait_for_carriers(cluster, rebooted)
+        cluster.wait_fit()
+        held = {}
+        for address in addresses:
+            for client in clients:
+                eventually("the page", lambda: cluster.curl(address, client), 20)
+            client = next(each for each in clients if neighbour(each, address)[0] != preferred[each])
+            with client.namespace.entered():
+                held[client, address] = ends.enter_context(socket.create_connection((address, 80), 5))
+        before = beliefs()
+        path = f"/api/v1/namespaces/{namespace}/services/web"
+        cluster.control.api("PATCH", path, {"metadata": {"annotations": SHARE}})
+        wanted = {key: before[key] if key in held else preferred[key[0]] for key in before}
+        assert {key[1] for key in before if before[key] != wanted[key]} == set(addresses)
+
+        def have_spread() -> bool:
+            wrong = [(key[0].name, key[1], mac) for key, mac in beliefs().items() if mac != wanted[key]]
+            assert not wrong, wrong
+            return True
+
+        eventually("the idle clients have spread", have_spread, 120, 1)
+        for connection in held.values():
+            connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            assert connection.recv(100).startswith(b"HTTP/1.0 200")
+        for (client, address), mac in wanted.items():
+            assert cluster.curl(address, client) == f"hello from web-{cluster.node_with(mac).name}\n"
+        for address in addresses:
+            loads = Counter(cluster.node_with(mac).name for key, mac in wanted.items() if key[1] == address)
+            for node in cluster.nodes.values():
+                eventually("the status", lambda: Counter(carriers(node, address)) == loads)

@@ -41,6 +41,22 @@ public struct Client: Hashable, Sendable {
         self.toldAt = toldAt
     }
 
+    /// The same as a guess, against which any other word on the host's belief counts more.
+    public var datedBack: Client {
+        Client(
+            id, at: hardwareAddress, heardAt: heardAt, belief: belief,
+            toldAt: toldAt.advanced(by: .zero - Clients.lifetime))
+    }
+
+    /// The report of the carrier at `belief` that the host has no connection: see `ClientMessage`.
+    func idleReport(at now: Instant) -> Client {
+        let longAgo = now.advanced(by: .zero - Clients.lifetime * 4)
+        return Client(id, at: hardwareAddress, heardAt: longAgo, belief: belief, toldAt: longAgo)
+    }
+
+    /// Whether it is such a report.
+    func isIdleReport(at now: Instant) -> Bool { heardAt.duration(to: now) > Clients.lifetime * 3 }
+
     /// Whether `left` comes before `right`: who was heard later comes first.
     static func isLater(_ left: Client, _ right: Client) -> Bool {
         (right.heardAt, left.id) < (left.heardAt, right.id)

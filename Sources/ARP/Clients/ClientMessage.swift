@@ -8,6 +8,9 @@ public import Wire
 /// ```
 ///  The family is 4 or 6, and both IP addresses have 4 or 16 bytes accordingly. `heard` and `told` say how many
 /// milliseconds ago that was, 49 days at most. All numbers are in network byte order.
+///
+/// A client that was heard more than three weeks ago is a report of the carrier in `belief` that the host has no
+/// connection. No node remembers a client for that long, so release 0.3 drops it as outdated.
 public enum ClientMessage: Hashable, Sendable {
     /// The sender knows these clients.
     case clients([Client])

@@ -28,6 +28,8 @@ public final class AnnouncerTransport {
     public var onTrouble: ([UInt32: Errno]) -> Void = { _ in }
     /// Gets the clients that the other nodes are to be told of.
     public var onClients: ([Client]) -> Void = { _ in }
+    /// Gets the shared addresses for which `learn(senders:)` is to be called.
+    public var onSendersWanted: (Set<IPAddress>) -> Void = { _ in }
     /// While this is true, it answers and announces nothing, and drops the requests that arrive.
     public var isMuted = false {
         didSet { if isMuted != oldValue { handle(.muted(isMuted)) } }
@@ -44,6 +46,7 @@ public final class AnnouncerTransport {
     private var announcer: Announcer
     private var rng: PRNG
     private var timer: Timer?
+    private var lookTimer: Timer?
     /// They let through the requests for all addresses that may be claimed. By family; empty before the pools are
     /// known.
     private var filters: [AddressFamily: Filter] = [:]
@@ -74,6 +77,7 @@ public final class AnnouncerTransport {
         rng = PRNG(seed: generator.next())
         timer = try loop.timer { [unowned self] in handle(.timer) }
         settled = try loop.timer(slack: Self.settleTime) { [unowned self] in narrowFilters() }
+        lookTimer = try loop.timer(slack: .seconds(1)) { [unowned self] in lookForIdleClients() }
     }
 
     /// See `Announcer.droppedCount`.
@@ -99,6 +103,17 @@ public final class AnnouncerTransport {
     /// Sets the addresses of the other nodes, which are no clients; replaces the previous ones.
     public func learn(nodes: Set<IPAddress>) {
         handle(.nodes(nodes))
+    }
+
+    /// Takes all senders that conntrack has at present for each of these addresses.
+    public func learn(senders: [IPAddress: [Sender]]) {
+        handle(.senders(senders))
+    }
+
+    private func lookForIdleClients() {
+        let addresses = announcer.lookForIdleClients(at: loop.now)
+        if let due = announcer.lookDue { lookTimer?.arm(at: due) }
+        if !addresses.isEmpty { onSendersWanted(addresses) }
     }
 
     /// Answers for `address` on the interface with this index from now on, and announces it.
@@ -288,6 +303,8 @@ public final class AnnouncerTransport {
     }
 
     private func handle(_ event: Announcer.Event) {
+        let lookDue = announcer.lookDue
+        defer { if let due = announcer.lookDue, due != lookDue { lookTimer?.arm(at: due) } }
         for directive in announcer.handle(event, at: loop.now, using: &rng) {
             switch directive {
             case .send(let frame, on: let index): send(frame, on: index)

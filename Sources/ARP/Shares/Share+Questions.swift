@@ -18,8 +18,7 @@ extension Share {
         let carrier = carrier(of: request.sender, among: clients.of(request.target, at: now)) ?? own
         guard isOwner else {
             // The owner may die before it has told the others. This guess is dated back, so that its word counts more.
-            let longAgo = now.advanced(by: .zero - Clients.lifetime)
-            clients.merge(Client(id, at: request.sender, heardAt: now, belief: carrier, toldAt: longAgo), at: now)
+            clients.merge(Client(id, at: request.sender, heardAt: now, belief: carrier, toldAt: now).datedBack, at: now)
             return nil
         }
         clients.hear(id, at: request.sender, told: carrier, at: now)

@@ -9,6 +9,8 @@ public struct Share: Hashable, Sendable {
     public var carriers: Set<MACAddress>
     /// The other nodes of that network.
     public var bystanders: Set<MACAddress>
+    /// Whether clients without a connection are led to the carrier that the hash prefers.
+    public var isRebalanced = false
 
     /// A share with these properties.
     public init(on interfaceIndex: UInt32, carriers: Set<MACAddress>, bystanders: Set<MACAddress> = []) {
@@ -23,9 +25,13 @@ public struct Share: Hashable, Sendable {
     /// The carrier of the host at `station`: the one that it was told last, as long as that can carry; else the first
     /// by a hash of the two. A host has one entry for the address, though it may ask from several of its own.
     func carrier(of station: MACAddress, among clients: some Sequence<Client>) -> MACAddress? {
-        let last = clients.lazy.filter { $0.hardwareAddress == station }.max(by: Client.isToldEarlier)
-        if let last, carriers.contains(last.belief) { return last.belief }
-        return carriers.max { Self.weight($0, station) < Self.weight($1, station) }
+        if let last = clients.lastTold(at: station), carriers.contains(last.belief) { return last.belief }
+        return preferredCarrier(of: station)
+    }
+
+    /// The carrier that the host at `station` gets if it has none.
+    func preferredCarrier(of station: MACAddress) -> MACAddress? {
+        carriers.max { Self.weight($0, station) < Self.weight($1, station) }
     }
 
     /// Rendezvous hashing: each node comes to the same choice without asking another.
@@ -37,8 +43,28 @@ public struct Share: Hashable, Sendable {
 
     /// How many of the hosts among `clients` each node carries.
     func loads(of clients: some Sequence<Client>) -> [MACAddress: Int] {
+        Dictionary(hosts(among: clients).map { ($0.belief, 1) }, uniquingKeysWith: +)
+    }
+
+    /// The hosts that the node at `own` carries although the hash prefers another.
+    func misplaced(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
+        hosts(among: clients).filter {
+            own.contains($0.belief) && carriers.contains($0.belief)
+                && preferredCarrier(of: $0.hardwareAddress) != $0.belief
+        }
+    }
+
+    /// For each host, the entry that was told last.
+    private func hosts(among clients: some Sequence<Client>) -> [Client] {
         let hosts = Dictionary(clients.map { ($0.hardwareAddress, $0) }) { Client.isToldEarlier($0, $1) ? $1 : $0 }
-        return Dictionary(hosts.filter { !isNode($0.key) }.map { ($0.value.belief, 1) }, uniquingKeysWith: +)
+        return hosts.values.filter { !isNode($0.hardwareAddress) }
+    }
+}
+
+extension Sequence<Client> {
+    /// Of the entries of the host at `station`, the one that was told last.
+    func lastTold(at station: MACAddress) -> Client? {
+        lazy.filter { $0.hardwareAddress == station }.max(by: Client.isToldEarlier)
     }
 }
 

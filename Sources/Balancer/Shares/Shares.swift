@@ -59,6 +59,8 @@ struct Shares {
         if let intrusion = intrusions[address], intrusion.persists { throw .claimed(by: intrusion.station) }
         let hasKubeProxies = neighbours.contains { $0.value.kubeProxy != nil }
         var share = Share(on: place.interfaceIndex, carriers: [])
+        // Without kube-proxy, as with Cilium, conntrack does not show who has a connection.
+        share.isRebalanced = hasKubeProxies
         for (name, presence) in neighbours {
             guard let offer = presence.offer, let station = offer.station(for: address) else { continue }
             // Only a node that is heard would be missed in time.

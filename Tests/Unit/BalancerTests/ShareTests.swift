@@ -58,6 +58,13 @@ import Wire
         #expect(rig.records.count { $0 == .shareRefused } == 1)
     }
 
+    @Test func itIsRebalancedUnlessClientsAreBoundToTheirPods() {
+        var rig = pair()
+        #expect(rig.node.announcer.shares.current.values.map(\.isRebalanced) == [true])
+        rig.change("web") { $0.proxying.hasAffinity = true }
+        #expect(rig.node.announcer.shares.current.values.map(\.isRebalanced) == [false])
+    }
+
     @Test func aSpeakerOfMetalLBEndsIt() {
         var rig = pair()
         rig.send(Group.member("pi3", takesPart: nil))
