@@ -5,10 +5,12 @@ import contextlib
 
 
 async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Answers each request of a connection."""
+    """Answers each request of a connection. The header `Pod` has the pod's address."""
+    pod = writer.get_extra_info("sockname")[0]
+    response = f"HTTP/1.1 200 OK\r\nPod: {pod}\r\nContent-Length: 6\r\n\r\nhello\n".encode()
     with contextlib.closing(writer), contextlib.suppress(OSError, asyncio.IncompleteReadError):
         while await reader.readuntil(b"\r\n\r\n"):
-            writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nhello\n")
+            writer.write(response)
 
 
 async def serve() -> None:

@@ -1,5 +1,6 @@
-"""Counts the requests that are lost when a node fails with its pods. Then measures how long clients of several kinds
-and a newcomer lose an address, with lbd and with keepalived. Prints three tables.
+"""Counts the requests that are lost and the open connections that survive when a node fails with its pods, or gives up
+its address. Then measures how long clients of several kinds and a newcomer lose an address, with lbd and with
+keepalived. Prints three tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of
 each fault, 100 unless told otherwise. With --docs, writes failover.svg, and docs/failover.md with new tables.

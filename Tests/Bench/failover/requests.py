@@ -1,4 +1,5 @@
-"""What clients lose when a node fails with its pods: directly and through Traefik, with and without the bypass.
+"""What clients lose when a node fails with its pods or gives up its address: new requests and open connections,
+directly and through Traefik, with and without the bypass.
 
 kube-proxy and Traefik are real. Kubernetes would drop the dead pod after about 50 s, long after a trial has ended, so
 no controller for that runs.
@@ -9,8 +10,9 @@ from __future__ import annotations
 import contextlib
 import http.client
 import signal
+import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
@@ -34,6 +36,9 @@ _STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
 _SHUTDOWN_SECONDS = 0.5
 """At a reboot, between the end of the pods and the end of the link."""
 _TRIALS_WITHOUT_BYPASS = 2
+_OPEN_COUNT = 10
+"""How many connections are open on each path before the fault."""
+_OPEN_INTERVAL_SECONDS = 0.2
 _PORTS = {"direct": 80, "Traefik": traefik.PORT}
 
 
@@ -46,6 +51,9 @@ class Fault:
     has_server: bool = False
     """Whether the API server goes with the node."""
     is_planned: bool = False
+    ends_node: bool = True
+    """Whether the node and its pod go away. If not, the bypass plays no part."""
+    is_label: bool = False
 
 
 FAULTS = (
@@ -54,6 +62,8 @@ FAULTS = (
     Fault("power cut: the control plane", is_owner=True, has_server=True),
     Fault("reboot: a worker", is_owner=False, is_planned=True),
     Fault("reboot: the owner", is_owner=True, is_planned=True),
+    Fault("stop of lbd: the owner", is_owner=True, ends_node=False),
+    Fault("exclusion label: the owner", is_owner=True, ends_node=False, is_label=True),
 )
 
 
@@ -69,6 +79,8 @@ class Sample:
     late: list[float]
     slowest: float
     """How many seconds the slowest successful request took."""
+    survivors: int
+    """How many of the open connections still worked at the end."""
 
     @property
     def last(self) -> float:
@@ -87,6 +99,26 @@ def _request(address: str, port: int, timeout: float = _LOST_SECONDS) -> tuple[f
     return begin, None
 
 
+def _ask(connection: http.client.HTTPConnection) -> str | None:
+    """One request on an open connection; returns the pod's address. Traefik answers this one itself."""
+    connection.request("OPTIONS", "*")
+    response = connection.getresponse()
+    response.read()
+    assert not response.will_close, "the next request would use a new connection"
+    return response.getheader("Pod")
+
+
+def _survives(connection: http.client.HTTPConnection, delay: float, ended: threading.Event) -> bool:
+    """Keeps using an open connection, from after the delay until once more after the end."""
+    time.sleep(delay)
+    with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
+        while not ended.wait(_OPEN_INTERVAL_SECONDS):
+            _ask(connection)
+        _ask(connection)
+        return True
+    return False
+
+
 class Site(Scope):
     """Three nodes with a pod each, and Traefik on one that never fails. Both Services share one address, so that one
     trial measures both paths, and two nodes own nothing."""
@@ -95,6 +127,9 @@ class Site(Scope):
         self._bed = bed = self._open.enter_context(Bed())
         self._open.enter_context(bed.control.data_path(bed.lan, bed.folder))
         self._pods = bed.start_pods()
+        for node in bed.nodes:
+            # Else the address would follow Traefik's pod, and its owner could not fail.
+            node.write_settings(election={"followPods": False})
         bed.start_daemons()
         shared = {"metallb.universe.tf/allow-shared-ip": "site"}
         bed.services.create(["web"], is_floor=False, annotations=shared)
@@ -131,27 +166,34 @@ class Site(Scope):
         owner = self._settle()
         node = owner if fault.is_owner else next(each for each in bed.nodes if each not in (owner, self._survivor))
         marks = [each.process.mark() for each in bed.nodes]
-        start, results = self._under_requests(lambda: self._inflict(fault, node))
+        doomed = bed.lan.nodes[node.name].pods["web"].address if fault.ends_node else ""
+        with self._open_connections(doomed) as survivors:
+            start, results = self._under_requests(lambda: self._inflict(fault, node))
         samples = [
             Sample(
                 fault.name, path, node.settings.get("bypass", True), len(found),
                 lost=[begin - start for begin, seconds in found if seconds is None],
                 late=[begin - start for begin, seconds in found if seconds and seconds > _LATE_SECONDS],
-                slowest=max(seconds or 0 for _, seconds in found),
+                slowest=max(seconds or 0 for _, seconds in found), survivors=survivors[path],
             )
             for path, found in results.items()
         ]
         say(f"  {fault.name}: " + "; ".join(
-            f"{one.path} {len(one.lost)} lost, {len(one.late)} late, last {one.last:.2f} s" for one in samples
+            f"{one.path} {len(one.lost)} lost, {len(one.late)} late, last {one.last:.2f} s, {one.survivors} survive"
+            for one in samples
         ))
         if any(one.has_bypass and one.last > _STILL_FAILING_SECONDS for one in samples):
             for each, mark in zip(bed.nodes, marks):
                 say("\n".join([f"log of {each.name}:", *each.process.lines(mark)]))
         if fault.has_server:
             bed.lan.control.run("nft", "delete table ip unplugged")
-        bed.lan.rejoin(node.name)
-        self._pods[node.name].start()
-        node.start()
+        if fault.ends_node:
+            bed.lan.rejoin(node.name)
+            self._pods[node.name].start()
+        if fault.is_label:
+            node.exclude(False)
+        else:
+            node.start()
         return samples
 
     def _inflict(self, fault: Fault, node: LbdNode) -> float:
@@ -161,6 +203,9 @@ class Site(Scope):
             rules = "table ip unplugged { chain input { type filter hook input priority 0; iifname mgmt0 drop; }; }"
             lan.control.run("nft", rules)
         start = time.monotonic()
+        if not fault.ends_node:
+            (node.exclude if fault.is_label else node.stop)()
+            return start
         if fault.is_planned:
             node.process.signal(signal.SIGUSR2)
             node.process.wait()
@@ -170,6 +215,38 @@ class Site(Scope):
         node.kill()
         self._pods[node.name].kill()
         return start
+
+    @contextlib.contextmanager
+    def _open_connections(self, doomed: str) -> Iterator[dict[str, int]]:
+        """Inside, each path has connections in use, none of them to the pod at the address `doomed`. Afterwards the
+        result has the number of survivors by path."""
+        survivors: dict[str, int] = {}
+        ended = threading.Event()
+        with ThreadPoolExecutor(len(_PORTS) * _OPEN_COUNT) as pool:
+            try:
+                used = {
+                    path: [
+                        pool.submit(_survives, self._connect(port, doomed), delay, ended)
+                        for delay in (number * _OPEN_INTERVAL_SECONDS / _OPEN_COUNT for number in range(_OPEN_COUNT))
+                    ]
+                    for path, port in _PORTS.items()
+                }
+                yield survivors
+            finally:
+                ended.set()
+        survivors |= {path: sum(each.result() for each in found) for path, found in used.items()}
+
+    def _connect(self, port: int, doomed: str) -> http.client.HTTPConnection:
+        def attempt() -> http.client.HTTPConnection | None:
+            connection = http.client.HTTPConnection(self._address, port, _LOST_SECONDS)
+            if _ask(connection) != doomed:
+                return connection
+            connection.close()
+            return None
+
+        with self._bed.lan.client.namespace.entered():
+            connection: http.client.HTTPConnection = eventually("a connection to a pod that stays", attempt, pause=0)
+        return connection
 
     def _under_requests(
         self, inflict: Callable[[], float]
@@ -200,6 +277,10 @@ class Site(Scope):
         with self._bed.lan.client.namespace.entered():
             ports = [*_PORTS.values()] * 20
             eventually("all requests succeed", lambda: all(_request(self._address, port, 0.3)[1] for port in ports))
+        eventually(
+            "no node is excluded",
+            lambda: not any("problem" in each for status in self._bed.whole_statuses() for each in status["members"]),
+        )
         owner: LbdNode = eventually("an owner", self._owner)
         return owner
 
@@ -225,12 +306,13 @@ def measure(trials: int) -> list[Sample]:
             for number in range(1, rounds + 1):
                 say(f"requests {'with' if has_bypass else 'without'} the bypass, round {number} of {rounds}")
                 for fault in FAULTS:
-                    samples += site.trial(fault)
+                    if has_bypass or fault.ends_node:
+                        samples += site.trial(fault)
     return samples
 
 
 def table(samples: list[Sample]) -> str:
-    """A line for each fault, setting and path, in Markdown. Counts are means per trial."""
+    """A line for each fault, setting and path, in Markdown. Counts of requests are means per trial."""
 
     def last(chosen: list[Sample], share: float) -> str:
         if percentile([len(one.lost + one.late) for one in chosen], share) == 0:
@@ -239,15 +321,20 @@ def table(samples: list[Sample]) -> str:
         return "still failing" if seconds > _STILL_FAILING_SECONDS else f"{seconds:.2f} s"
 
     lines = [["what happens", "bypass", "path", "trials", "lost", "late", "slowest", "last began: median", "worst"]]
+    lines[0].append("connections that survive")
     for fault in FAULTS:
         name = fault.name
         for has_bypass, setting in ((True, "on"), (False, "off")):
             for path in _PORTS:
                 key = (fault.name, has_bypass, path)
                 chosen = [one for one in samples if (one.fault, one.has_bypass, one.path) == key]
+                if not chosen:
+                    continue
                 counts = sum(len(one.lost) for one in chosen), sum(len(one.late) for one in chosen)
                 cells = [f"{count / len(chosen):.1f}" for count in counts]
                 cells.append(f"{max(one.slowest for one in chosen):.1f} s")
-                lines.append([name, setting, path, str(len(chosen)), *cells, last(chosen, 0.5), last(chosen, 1)])
+                cells += [last(chosen, 0.5), last(chosen, 1)]
+                cells.append(f"{sum(one.survivors for one in chosen)} of {len(chosen) * _OPEN_COUNT}")
+                lines.append([name, setting, path, str(len(chosen)), *cells])
                 name = ""
     return aligned(lines, left=3)
