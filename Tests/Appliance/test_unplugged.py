@@ -50,7 +50,7 @@ def test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade(served: Served,
 @pytest.mark.parametrize("is_owner", [True, False], ids=["the owner", "another, slowly"])
 def test_a_reboot_without_a_drain_loses_no_new_connection(served: Served, visitor: Visitor, is_owner: bool) -> None:
     """The node's pod ends once systemd has stopped all units, and starts later than lbd. A connection that is open
-    through the owner when its address moves is reset, as at any planned stop."""
+    through the owner when its address moves is handed over."""
     shelf = served.shelf
     node = served.owner if is_owner else _bystander(served)
     if not is_owner:
@@ -63,18 +63,14 @@ def test_a_reboot_without_a_drain_loses_no_new_connection(served: Served, visito
         shelf.lan.set_link(node.name, False, "cni0")
         shelf.lan.leave_switch(node.name)
         visitor.next_pages()
-        reset = []
-        if is_owner:
-            move = shelf.sniffer.wait_for_answer(served.address, since=since, other_than=node.host.mac)
-            reset = visitor.reset_by_move(move.time)
-        assert visitor.failed(since) == reset
+        assert visitor.failed(since) == []
         shelf.lan.join_switch(node.name)
         node.machine.boot()
         _wait_for_bypass(served, node, "recovering")
         assert len(visitor.next_pages()) == 2
         shelf.lan.set_link(node.name, True, "cni0")
         _wait_for_all_pods(served, visitor)
-    assert visitor.failed(since) == reset
+    assert visitor.failed(since) == []
 
 
 def _bystander(served: Served) -> Pi:

@@ -28,7 +28,6 @@ class Visitor(Scope):
         self._address = address
         self._ended = threading.Event()
         self._requests: list[tuple[float, Future[str]]] = []
-        self._resets: dict[float, float] = {}
 
     def _begin(self) -> None:
         self._threads = self._open.enter_context(ThreadPoolExecutor(128))
@@ -44,24 +43,16 @@ class Visitor(Scope):
         """When each failed request began, of those from `since` until now, on the monotonic clock."""
         return [began for began, page in list(self._requests) if began >= since and not page.result()]
 
-    def reset_by_move(self, moved: float) -> list[float]:
-        """When each request began that was open at the instant `moved` and was then reset."""
-        return sorted(began for began, reset in dict(self._resets).items() if began <= moved <= reset)
-
     def _run(self) -> None:
         while not self._ended.wait(_INTERVAL_SECONDS):
-            began = time.monotonic()
-            self._requests.append((began, self._threads.submit(self._fetch, began)))
+            self._requests.append((time.monotonic(), self._threads.submit(self._fetch)))
 
-    def _fetch(self, began: float) -> str:
+    def _fetch(self) -> str:
         with contextlib.suppress(OSError), self._host.namespace.entered():
-            try:
-                with socket.create_connection((self._address, 80), _CONNECT_SECONDS) as connection:
-                    connection.settimeout(10)
-                    connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
-                    return connection.makefile().read().partition("\n\n")[2]
-            except ConnectionError:
-                self._resets[began] = time.monotonic()
+            with socket.create_connection((self._address, 80), _CONNECT_SECONDS) as connection:
+                connection.settimeout(10)
+                connection.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                return connection.makefile().read().partition("\n\n")[2]
         return ""
 
 
