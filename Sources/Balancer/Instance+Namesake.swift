@@ -3,47 +3,56 @@ import Wire
 
 /// If two hosts use one node's name, only one of them takes part: see `Namesake`.
 extension Instance {
+    /// The random number of the daemon that has these metadata in the gossip; nil for another program.
+    public static func daemon(inMetadata bytes: [UInt8]) -> UInt64? { Metadata(bytes)?.instance }
+
     /// Looks for the entry of another host in `lease`, if that is this node's own.
     mutating func hearNamesake(in lease: Lease, at now: Instant) {
         guard lease.metadata.key == nodes.membership.ownKey, let text = lease.addresses,
             let edition = Edition(among: text),
-            edition.instance != settings.instance
+            edition.instance != settings.instance, !localNetworks.addresses.isEmpty
         else { return }
         let isRenewal = nodes.membership.renewedAt(settings.nodeName) == now
         // An entry that nobody has renewed yet may be an old one. It counts only before this daemon takes part.
-        guard isRenewal || !knowledge.isCurrent && nodes.namesake.endsAt == nil else { return }
-        hearNamesake(at: Presence(text).prefixes.map(\.address), isCertain: isRenewal, now: now)
+        guard isRenewal || !knowledge.isCurrent && nodes.namesake.isEmpty else { return }
+        // Addresses that both hosts have, such as that of docker's bridge, decide nothing.
+        let told = Set(Presence(text).prefixes.map(\.address))
+        let theirs = told.subtracting(localNetworks.addresses)
+        guard let first = theirs.min() else { return }
+        let own = Set(localNetworks.presence.prefixes.map(\.address)).subtracting(told).min()
+        nodes.namesake.hear(at: theirs, isCertain: isRenewal, precedes: own.map { first < $0 } ?? true, now: now)
     }
 
-    /// Takes the gossip's report of another host with this node's name. It may be an old address of this very host.
-    mutating func hearNamesake(at address: SocketAddress, now: Instant) {
-        // Without a cluster there is no Lease to show that the other one lives: but it is heard again and again.
-        let isCertain = knowledge.isCurrent || !settings.hasCluster && nodes.namesake.isHeardAgain(at: now)
-        hearNamesake(at: [address.address], isCertain: isCertain, now: now)
+    /// Takes the report that another host with this node's name gossips at `address`. It is repeated while that lives.
+    mutating func hearNamesake(at address: IPAddress, in turn: inout Turn) {
+        guard !localNetworks.addresses.isEmpty, !localNetworks.addresses.contains(address) else { return }
+        let own = nodes.namesake.ownAddress ?? ownAddress
+        // With a cluster only the Lease orders the two: the other host may be of another cluster.
+        nodes.namesake.hear(
+            at: [address], isCertain: knowledge.isCurrent || !settings.hasCluster || nodes.namesake.knows(address),
+            precedes: settings.hasCluster ? nil : own.map { address < $0 } ?? true, now: turn.now)
+        // Clients may have learnt the other host's hardware address.
+        if !nodes.namesake.isOld(address, at: turn.now), nameOwners.isEmpty { announceAll(in: &turn) }
     }
 
-    private mutating func hearNamesake(at addresses: [IPAddress], isCertain: Bool, now: Instant) {
-        let foreign = addresses.filter { !localNetworks.addresses.contains($0) }
-        guard !localNetworks.addresses.isEmpty, !foreign.isEmpty else { return }
-        nodes.namesake.hear(at: foreign, isCertain: isCertain, now: now)
+    /// The addresses of this node's Node.
+    private var nodeAddresses: [IPAddress] { cluster.nodes[settings.nodeName]?.internalAddresses ?? [] }
+
+    /// The addresses of the other hosts that have more right to this node's name, ascending.
+    private var nameOwners: [IPAddress] {
+        localNetworks.addresses.isDisjoint(with: nodeAddresses) ? nodes.namesake.owners(node: nodeAddresses) : []
     }
 
-    /// Takes part once all lists are complete and the name is this host's. If the name is the other host's, steps
-    /// aside.
+    /// Takes part once all lists are complete and the name is this host's. If the name is another host's, steps aside.
     mutating func judgeName(in turn: inout Turn) {
-        guard !knowledge.isCurrent || nodes.namesake.endsAt != nil, cluster.isComplete || !settings.hasCluster,
-            !knowledge.isLeaving
-        else {
-            return
-        }
+        guard !knowledge.isCurrent || !nodes.namesake.isEmpty else { return }
         nodes.namesake.expire(at: turn.now, heardAt: nodes.membership.heardAt ?? .zero)
-        let node = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
-        let told = localNetworks.presence.prefixes.map(\.address)
-        guard !nodes.namesake.mayHaveName(node: node, own: localNetworks.addresses, told: told) else {
-            if nodes.namesake.isAlive, !knowledge.isAside { stepAside(in: &turn) }
+        guard cluster.isComplete || !settings.hasCluster, !knowledge.isLeaving else { return }
+        guard nameOwners.isEmpty else {
+            if !knowledge.isAside { stepAside(in: &turn) }
             return
         }
-        nodes.namesake.keepName(at: turn.now)
+        if nodes.namesake.isInDoubt, localNetworks.addresses.isDisjoint(with: nodeAddresses) { return }
         if knowledge.isAside {
             knowledge = .starting(offlineAt: nil)
             turn.emit(.withdraw(false))
@@ -62,16 +71,11 @@ extension Instance {
         turn.record(.error, .nameTaken, namesakeProblem ?? "", node: settings.nodeName)
     }
 
-    /// Why this host takes no part, and what to do about it; nil where it may.
+    /// That another host has this node's name, and what to do about it; nil if none has.
     var namesakeProblem: String? {
-        let places = nodes.namesake.addresses.map(\.description).joined(separator: ", ")
-        if nodes.namesake.isForeign, let secret = settings.gossipSecret {
-            return
-                "another host, at \(places), has this node's name and gossip secret, probably in a second cluster "
-                + "restored from a backup: the two take addresses from each other. Delete the Secret \(secret) in one "
-                + "of the clusters; lbd creates a new one there"
-        }
-        guard knowledge.isAside else { return nil }
+        guard knowledge.isAside else { return nodes.namesake.isEmpty ? nil : sharedNameProblem }
+        let places = (nameOwners.isEmpty ? nodes.namesake.addresses : nameOwners).map(\.description)
+            .joined(separator: ", ")
         let addresses = localNetworks.addresses
         let own = cluster.nodes.filter { !addresses.isDisjoint(with: $0.value.internalAddresses) }.keys.min()
         guard settings.hasCluster else {
@@ -84,5 +88,17 @@ extension Instance {
         return
             "the node \"\(settings.nodeName)\" is another host, at \(places), so this one announces nothing: "
             + "set `node` in lbd.yaml to \(name)"
+    }
+
+    /// The same on a host that takes part.
+    private var sharedNameProblem: String? {
+        let places = nodes.namesake.addresses.map(\.description).joined(separator: ", ")
+        guard !places.isEmpty else { return nil }
+        let text = "another host, at \(places), has this node's name and gossip secret: rename that host"
+        guard settings.hasCluster else { return text + ", or set `node` in its lbd.yaml" }
+        let cure =
+            settings.gossipSecret.map { "delete the Secret \($0) in one of the clusters; lbd creates a new one there" }
+            ?? "give one of the clusters another gossip secret"
+        return text + ", unless it is in a second cluster, such as one restored from a backup. If it is, \(cure)"
     }
 }

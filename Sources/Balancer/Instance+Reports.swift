@@ -6,6 +6,16 @@ import SWIM
 extension Instance {
     /// Notes what the gossip has learnt.
     mutating func hear(_ report: SWIM.Report, in turn: inout Turn) {
+        switch report {
+        case .changed(let member) where member.name == settings.nodeName && !settings.hasCluster:
+            nodes.namesake.ownAddress = member.address.address
+            return
+        // The journal has it already.
+        case .nameTaken(by: let other) where nodes.namesake.isOld(other.address, at: turn.now):
+            return hearNamesake(at: other.address, in: &turn)
+        default:
+            break
+        }
         if !mutations.contains(.trustsLeasesAlone) || report == .hasLeft { nodes.gossip.hear(report, in: &turn) }
         switch report {
         // This may have come by TCP, and says nothing of nodes whose datagrams do not arrive.
@@ -18,7 +28,7 @@ extension Instance {
             noticeAbsence(of: duration, in: &turn)
             loseOthersIfSilent(in: &turn)
         case .nameTaken(by: let address):
-            hearNamesake(at: address, now: turn.now)
+            hearNamesake(at: address.address, in: &turn)
             loseOthersIfSilent(in: &turn)
         case .changed, .forgotten, .told, .stretched, .answeredByStreamAlone, .heard, .hasLeft:
             loseOthersIfSilent(in: &turn)

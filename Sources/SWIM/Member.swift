@@ -30,3 +30,10 @@ public struct Member: Hashable, Sendable {
     /// Its state as this node sees it.
     public var status = Status.alive
 }
+
+extension Member {
+    /// A live member that says nothing about itself.
+    public init(name: String, listeningAt address: SocketAddress) {
+        self.init(name: name, address: address)
+    }
+}

@@ -54,13 +54,20 @@ final class Gossip {
     private var transport: SWIM.Transport?
     /// The address that the others are given for this node; nil while this host has none.
     private var address: IPAddress?
-    /// Whether this node must stay silent, because another host has its name.
+    /// Whether this node must stay out of the group, because another host has its name. It goes on asking that host
+    /// whether it is still there.
     var isWithdrawn = false {
         didSet {
             // Not immediately: the message that caused this may have come through the port that is to be closed.
-            if isWithdrawn != oldValue { timer?.arm(at: loop.now) }
+            guard isWithdrawn != oldValue else { return }
+            isPortOutdated = true
+            timer?.arm(at: loop.now)
         }
     }
+    /// Whether the port is to be opened anew, without any members.
+    private var isPortOutdated = false
+    private var namesakes: Namesakes
+    private var namesakeTimer: EventLoop.Timer?
     private var unreadable = UnreadableGossip()
     /// Whether this node stays out of the group until it can answer. MetalLB's speakers give addresses up as soon as a
     /// new member appears, even one that does not answer yet.
@@ -112,9 +119,11 @@ final class Gossip {
             node: node, configured: settings.join, port: settings.port, families: families, remembered: kept.peers,
             at: loop.now)
         heartbeat = Heartbeat.Instance(name: node, instance: number)
+        namesakes = Namesakes(name: node, instance: number)
         rng = PRNG(seed: try Random.seed())
         waitsToAnswer = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
         timer = try loop.timer { [unowned self] in look() }
+        namesakeTimer = try loop.timer { [unowned self] in askNamesakes() }
         // Runs before any request is answered: after a stop of this process it shows that other nodes may answer by
         // now.
         beatTimer = try loop.timer(priority: -50) { [unowned self] in
@@ -199,7 +208,7 @@ final class Gossip {
 
     /// Sends a direct message.
     func post(_ bytes: [UInt8], to audience: Audience) {
-        guard let transport else { return }
+        guard let transport, !isWithdrawn else { return }
         for destination in rendezvous.destinations(for: audience, at: loop.now) {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
@@ -230,12 +239,54 @@ final class Gossip {
 
     /// Handles a direct message that came from `source` and waited for `age`.
     private func receive(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
-        guard let packet = try? Heartbeat.Packet(bytes) else {
+        let packet = try? Heartbeat.Packet(bytes)
+        if let packet, packet.sender == node { return hearNamesake(packet, from: source) }
+        guard !isWithdrawn else { return }
+        guard let packet else {
             let message = try? ClientMessage(bytes, at: loop.now)
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
         }
         if let event = rendezvous.hear(packet.sender, at: source) { transport?.handle(event) }
         handle(.received(packet, age: age))
+    }
+
+    /// Whether the gossip talks to the host at `peer`, which says that these `members` are alive.
+    private func admits(_ peer: SocketAddress, members: [Alive]) -> Bool {
+        for member in members where member.node == node && !rendezvous.ownAddresses.contains(member.address.address) {
+            guard let daemon = Balancer.Instance.daemon(inMetadata: member.metadata) else { continue }
+            namesakes.suspect(daemon, at: member.address, now: loop.now)
+            awaitNamesakes()
+        }
+        return !isWithdrawn
+    }
+
+    // MARK: Other hosts with this node's name
+
+    private func hearNamesake(_ packet: Heartbeat.Packet, from source: SocketAddress) {
+        guard let address, !rendezvous.ownAddresses.contains(source.address) else { return }
+        let own = SocketAddress(address, port: settings.port)
+        switch namesakes.hear(packet, from: source, own: own, at: loop.now) {
+        case .answer(let answer):
+            transport?.sendDirectly(answer.bytes, to: source)
+        case .alive(at: let other):
+            // Without a Node the lower address has the name, so both hosts have to compare the same two.
+            if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
+            deliver(.gossip(.nameTaken(by: other)))
+        case nil:
+            break
+        }
+        awaitNamesakes()
+    }
+
+    private func askNamesakes() {
+        for (packet, address) in namesakes.takeDue(at: loop.now, using: &rng) {
+            transport?.sendDirectly(packet.bytes, to: address)
+        }
+        awaitNamesakes()
+    }
+
+    private func awaitNamesakes() {
+        if let due = namesakes.nextDeadline { namesakeTimer?.arm(at: due) }
     }
 
     // MARK: Clients
@@ -257,7 +308,8 @@ final class Gossip {
 
     /// Makes the changes and checks that are due.
     private func look() {
-        if isWithdrawn { transport = nil }
+        if isPortOutdated { transport = nil }
+        isPortOutdated = false
         secrets.advance(to: loop.now)
         updateAddress()
         if mayGossip { useSecrets() }
@@ -280,7 +332,7 @@ final class Gossip {
         let there = SocketAddress(fresh, port: settings.port)
         if let transport { return transport.handle(.address(there)) }
         // Without the interfaces it is not known which address is this host's.
-        guard mayGossip, !isWithdrawn, !links.isEmpty,
+        guard mayGossip, !links.isEmpty,
             !waitsToAnswer || startedAt.advanced(by: Self.longestWait) <= loop.now
         else { return }
         do throws(Errno) {
@@ -293,6 +345,7 @@ final class Gossip {
             useSecrets()
             for event in rendezvous.introduction() { transport.handle(event) }
             transport.onDirect = { [unowned self] bytes, source, age in receive(bytes, from: source, age: age) }
+            transport.admits = { [unowned self] peer, members in admits(peer, members: members) }
             transport.hear(on: rendezvous.listening)
             transport.onReport = { [unowned self] report in learn(report) }
             transport.onTrouble = { [report, deliver] error in
@@ -323,6 +376,8 @@ final class Gossip {
     }
 
     private func learn(_ report: SWIM.Report) {
+        // That may be an old address of this very host. Only an answer to `namesakes` counts.
+        if case .nameTaken = report { return }
         if let event = rendezvous.follow(report, at: loop.now) { transport?.handle(event) }
         keep()
         meetNodes()
@@ -348,7 +403,7 @@ final class Gossip {
 
     /// The counters of the gossip; nil while there is none, also since another program has the port.
     var traffic: NodeStatus.GossipTraffic? {
-        guard report.problems[.gossipPort] == nil else { return nil }
+        guard report.problems[.gossipPort] == nil, !isWithdrawn else { return nil }
         return transport.map { transport in
             NodeStatus.GossipTraffic(
                 transport.counters, strangers: unreadable.strangers.map(\.description),

@@ -11,6 +11,9 @@ public final class Transport {
     public var onTrouble: (Errno?) -> Void = { _ in }
     /// Gets the messages that others have sent by `sendDirectly` or `sendToNetwork`, with their source and age.
     public var onDirect: ([UInt8], SocketAddress, Duration) -> Void = { _, _, _ in }
+    /// Decides whether the gossip talks to the host at an address. Gets what that host says about members, if anything.
+    /// Direct messages are not affected.
+    public var admits: (SocketAddress, [Alive]) -> Bool = { _, _ in true }
     /// What has been counted since the start.
     public private(set) var counters = TransportCounters()
     /// The hosts whose packets no key could decrypt since the last `takeRefused`.
@@ -116,7 +119,7 @@ public final class Transport {
 
     private func carryOut(_ directive: Directive) {
         switch directive {
-        case .send(let messages, to: let address): send(messages, to: address)
+        case .send(let messages, to: let address): if admits(address, []) { send(messages, to: address) }
         case .exchange(let state, with: let address, id: let id):
             begin(.pushPull(state), with: address, id: id)
         case .pingByStream(let ping, to: let address, id: let id, until: let instant):
@@ -191,7 +194,10 @@ public final class Transport {
                 }
             }
             // From an address that is no member's, every packet is a sign of life.
-            if !messages.isEmpty || !instance.hasMember(at: source) { handle(.received(messages, from: source)) }
+            guard !messages.isEmpty || !instance.hasMember(at: source),
+                admits(source, messages.compactMap { if case .alive(let alive) = $0 { alive } else { nil } })
+            else { return }
+            handle(.received(messages, from: source))
         } catch {
             count(error, from: source)
         }
@@ -260,7 +266,7 @@ public final class Transport {
         _ request: StreamMessage, with address: SocketAddress, id: Int, until deadline: Instant? = nil,
         isSecondTry: Bool = false
     ) {
-        guard begun.count < TransportLimit.begun,
+        guard begun.count < TransportLimit.begun, admits(address, []),
             let bytes = encode(request, to: address, usesShortKey: isSecondTry)
         else {
             return tell(request, nil, id: id)
@@ -314,13 +320,18 @@ public final class Transport {
 
     // MARK: What goes over connections
 
-    /// The message that came from `peer`; nil if none could be read.
+    /// The message that came from `peer`; nil if none could be read, or the peer is not admitted.
     private func unwrap(
         _ result: Result<StreamReader.Reading, SWIMError>, from peer: SocketAddress
     ) -> StreamMessage? {
         switch result {
         case .success(let reading):
             counters.received += 1
+            var members: [Alive] = []
+            if case .pushPull(let state) = reading.message {
+                members = state.nodes.filter { $0.status == .alive }.map(\.alive)
+            }
+            guard admits(peer, members) else { return nil }
             keys.note(reading.choice, by: peer, at: loop.now)
             return reading.message
         case .failure(let error):

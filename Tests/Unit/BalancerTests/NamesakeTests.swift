@@ -1,4 +1,5 @@
 import KubeWatch
+import SWIM
 import Testing
 import Wire
 
@@ -54,25 +55,46 @@ import Wire
     }
 
     /// A second cluster from a backup has the same secret and the same names, and each host has its own Node.
-    @Test func aNamesakeThatNeverStepsAsideIsOfAnotherCluster() throws {
+    @Test func aNamesakeMayBeOfAnotherCluster() throws {
         let secret = ObjectKey(namespace: "metallb-system", name: "memberlist")
         var rig = Rig.leader(Settings(nodeName: "pi1", installationID: "a", gossipSecret: secret))
         putNode(&rig, "192.168.1.11")
         let other = SocketAddress(try #require(IPAddress("192.168.1.13")), port: 7946)
         func isTold() -> Bool {
             rig.node.overview(at: rig.now).problems.contains {
-                $0.contains("Delete the Secret metallb-system/memberlist in one of the clusters")
+                $0.contains("delete the Secret metallb-system/memberlist in one of the clusters")
             }
         }
-        for _ in 0..<6 {
-            #expect(!isTold())
-            rig.send(.gossip(.nameTaken(by: other)))
-            rig.pass(.seconds(10))
-        }
+        #expect(!isTold())
         rig.send(.gossip(.nameTaken(by: other)))
         #expect(isTold())
         rig.pass(.seconds(90))
         #expect(!isTold())
+    }
+
+    /// Neither has the Node's address, as behind NAT. Only one that writes the same Lease is of the same cluster.
+    @Test func aHostOfAnotherClusterDoesNotGetTheName() throws {
+        var rig = announcing()
+        putNode(&rig, "203.0.113.1")
+        rig.send(.gossip(.nameTaken(by: try #require(SocketAddress("192.168.1.10:7946")))))
+        #expect(rig.answered == [served])
+        rig.renew("pi1", addresses: "192.168.1.10/24,edition:9.1")
+        #expect(rig.answered == [])
+    }
+
+    /// This host gossips at another address than its lowest, and a third host comes after both.
+    @Test func plainHostsCompareTheAddressesThatTheyGossipAt() throws {
+        var rig = Rig(Settings(nodeName: "pi1", installationID: "a", hasCluster: false))
+        rig.send(.gossip(.changed(.init(name: "pi1", listeningAt: try #require(SocketAddress("192.168.1.30:7946"))))))
+        for _ in 0..<30 {
+            for other in ["192.168.1.20:7946", "192.168.1.40:7946"] {
+                rig.send(.gossip(.nameTaken(by: try #require(SocketAddress(other)))))
+                #expect(rig.node.knowledge.isAside)
+            }
+            rig.pass(.seconds(5))
+        }
+        #expect(rig.node.namesakeProblem?.hasPrefix("another host, at 192.168.1.20, already has the name") == true)
+        #expect(rig.records.count { $0 == .nameTaken } <= 5)
     }
 
     @Test func theOneWithTheNodesAddressGoesOn() {

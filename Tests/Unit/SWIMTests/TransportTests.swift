@@ -90,6 +90,24 @@ import Wire
         #expect(group.members["a"]?.counters.sendErrors == 0)
     }
 
+    @Test func aHostThatIsNotAdmittedNeitherJoinsNorLearnsOfMembers() throws {
+        let group = try Group()
+        let first = try group.add("a")
+        try group.add("b")
+        try group.add("c")
+        var refusals = 0
+        group.members["a"]?.admits = { _, members in
+            let isRefused = members.contains { $0.node == "b" }
+            if isRefused { refusals += 1 }
+            return !isRefused
+        }
+        group.members["b"]?.handle(.join([first]))
+        group.members["c"]?.handle(.join([first]))
+        try group.wait { refusals >= 2 && group.view("a")["c"] == .alive }
+        #expect(group.view("a") == ["c": .alive])
+        #expect(group.view("b") == [:])
+    }
+
     @Test func broadcastsAndUserStatesArrive() throws {
         let group = try Group()
         let first = try group.add("a")
