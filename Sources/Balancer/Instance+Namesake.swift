@@ -6,17 +6,26 @@ extension Instance {
     /// The random number of the daemon that has these metadata in the gossip; nil for another program.
     public static func daemon(inMetadata bytes: [UInt8]) -> UInt64? { Metadata(bytes)?.instance }
 
+    /// The node whose daemon renews the Lease `key`; nil for another kind of Lease.
+    public static func node(ofLease key: ObjectKey) -> String? {
+        key.name.hasPrefix(Membership.leasePrefix) ? String(key.name.dropFirst(Membership.leasePrefix.count)) : nil
+    }
+
+    /// The random number of the daemon that has written a node's Lease, and its addresses; nil if that is not told.
+    public static func daemon(inLease lease: Lease) -> (number: UInt64, addresses: Set<IPAddress>)? {
+        guard let text = lease.addresses, let edition = Edition(among: text) else { return nil }
+        return (edition.instance, Set(Presence(text).prefixes.map(\.address)))
+    }
+
     /// Looks for the entry of another host in `lease`, if that is this node's own.
     mutating func hearNamesake(in lease: Lease, at now: Instant) {
-        guard lease.metadata.key == nodes.membership.ownKey, let text = lease.addresses,
-            let edition = Edition(among: text),
-            edition.instance != settings.instance, !localNetworks.addresses.isEmpty
+        guard lease.metadata.key == nodes.membership.ownKey, let (number, told) = Self.daemon(inLease: lease),
+            number != settings.instance, !localNetworks.addresses.isEmpty
         else { return }
         let isRenewal = nodes.membership.renewedAt(settings.nodeName) == now
         // An entry that nobody has renewed yet may be an old one. It counts only before this daemon takes part.
         guard isRenewal || !knowledge.isCurrent && nodes.namesake.isEmpty else { return }
         // Addresses that both hosts have, such as that of docker's bridge, decide nothing.
-        let told = Set(Presence(text).prefixes.map(\.address))
         let theirs = told.subtracting(localNetworks.addresses)
         guard let first = theirs.min() else { return }
         let own = Set(localNetworks.presence.prefixes.map(\.address)).subtracting(told).min()

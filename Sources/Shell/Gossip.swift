@@ -46,6 +46,7 @@ final class Gossip {
     /// The cluster's secret, where this node has another one from a file. Nodes without the file use it.
     private var clusterSecrets: [[UInt8]]
     private var rendezvous: Rendezvous
+    private var outsiders: Outsiders
     private var kept: KeptGossip
     private var links: [Link] = []
     /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
@@ -118,6 +119,7 @@ final class Gossip {
         rendezvous = Rendezvous(
             node: node, configured: settings.join, port: settings.port, families: families, remembered: kept.peers,
             at: loop.now)
+        outsiders = Outsiders(kept: hasCluster ? kept.outsiders : [:])
         heartbeat = Heartbeat.Instance(name: node, instance: number)
         namesakes = Namesakes(name: node, instance: number)
         rng = PRNG(seed: try Random.seed())
@@ -154,6 +156,9 @@ final class Gossip {
 
     /// Follows a change of the Nodes, the Leases or the Secret from the API server.
     func follow(_ change: Change) {
+        for (host, name) in outsiders.follow(change, at: loop.now) {
+            if let event = rendezvous.invite(name, at: host) { transport?.handle(event) }
+        }
         if let event = rendezvous.follow(change) { transport?.handle(event) }
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name == node:
@@ -212,7 +217,7 @@ final class Gossip {
         for destination in rendezvous.destinations(for: audience, at: loop.now) {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
-            case .member(let address): transport.sendDirectly(bytes, to: address)
+            case .member(let address): if admits(address) { transport.sendDirectly(bytes, to: address) }
             }
         }
     }
@@ -240,8 +245,11 @@ final class Gossip {
     /// Handles a direct message that came from `source` and waited for `age`.
     private func receive(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
         let packet = try? Heartbeat.Packet(bytes)
-        if let packet, packet.sender == node { return hearNamesake(packet, from: source) }
-        guard !isWithdrawn else { return }
+        if let packet {
+            noteClaim(to: packet.sender, by: packet.instance, at: source.address)
+            guard packet.sender != node else { return hearNamesake(packet, from: source) }
+        }
+        guard admits(source) else { return }
         guard let packet else {
             let message = try? ClientMessage(bytes, at: loop.now)
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
@@ -251,13 +259,22 @@ final class Gossip {
     }
 
     /// Whether the gossip talks to the host at `peer`, which says that these `members` are alive.
-    private func admits(_ peer: SocketAddress, members: [Alive]) -> Bool {
+    private func admits(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
+        if let own = members.first(where: { $0.address.address == peer.address }) {
+            noteClaim(to: own.node, by: Balancer.Instance.daemon(inMetadata: own.metadata), at: peer.address)
+        }
         for member in members where member.node == node && !rendezvous.ownAddresses.contains(member.address.address) {
             guard let daemon = Balancer.Instance.daemon(inMetadata: member.metadata) else { continue }
             namesakes.suspect(daemon, at: member.address, now: loop.now)
             awaitNamesakes()
         }
-        return !isWithdrawn
+        return !isWithdrawn && !outsiders.includes(peer.address, at: loop.now)
+    }
+
+    /// The `daemon` at `host` says that it is the node `name`.
+    private func noteClaim(to name: String, by daemon: UInt64?, at host: IPAddress) {
+        guard !rendezvous.ownAddresses.contains(host) else { return }
+        outsiders.hear(name, daemon: daemon, at: host, now: loop.now)
     }
 
     // MARK: Other hosts with this node's name
@@ -387,7 +404,7 @@ final class Gossip {
     private func keep() {
         let fresh = KeptGossip(
             secrets: settings.takesClusterSecret ? secrets.kept : clusterSecrets, peers: rendezvous.remembered,
-            address: address ?? kept.address, hasSpeakers: rendezvous.hasSpeakers)
+            address: address ?? kept.address, hasSpeakers: rendezvous.hasSpeakers, outsiders: outsiders.kept)
         guard fresh != kept else { return }
         kept = fresh
         save(fresh.encoded)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from contextlib import ExitStack, closing
 from pathlib import Path
 
@@ -14,6 +15,10 @@ from lab.waiting import eventually
 
 VIP = "192.168.2.53"
 FIRST = [f"192.168.2.{number}" for number in range(128, 132)]
+SECOND = [f"192.168.2.{number}" for number in range(200, 204)]
+
+SILENCE_SECONDS = 1
+"""How long a daemon that is starved of CPU may answer nothing."""
 
 
 def is_warned(node: LbdNode, *words: str) -> bool:
@@ -61,3 +66,63 @@ def test_of_two_hosts_with_one_node_one_announces(tmp_path: Path) -> None:
         eventually("the cause", lambda: is_warned(copy, "is another host", original.host.address), 40)
         eventually("one announces", lambda: client.is_served_by(dict.fromkeys(FIRST, original.host.mac)))
         eventually("the cause, on the other too", lambda: is_warned(original, "this node's name", copy.host.address), 30)
+
+
+def is_group(site: Site) -> bool:
+    """Whether each running daemon has exactly the others of its cluster as live members, each at its host's address."""
+    running = [node for node in site.nodes.values() if node.is_running]
+    for node in running:
+        found = {member["address"] for member in node.status()["gossip"] if member["status"] == "alive"}
+        assert found == {f"{other.host.address}:7946" for other in running if other is not node}, f"{node.name}: {found}"
+    return True
+
+
+def test_a_cluster_from_a_backup_is_a_group_of_its_own(tmp_path: Path) -> None:
+    """It begins with the first one's gossip.json. The two stay apart when a node dies, and without an API server; and a
+    node with a new address is still a member."""
+    names = ("gooseberry", "blackberry")
+    copies = {f"{name}2": name for name in names}
+    with (
+        Lan((*names, *copies)) as lan,
+        Site(lan, tmp_path, {name: name for name in names}, FIRST) as first,
+        Site(lan, tmp_path, copies, SECOND, number=1) as second,
+        Asking(lan.client, FIRST + SECOND) as client,
+    ):
+        gooseberry, blackberry = first.nodes.values()
+        first.start()
+        eventually("the first group", lambda: is_group(first))
+        eventually("its addresses", lambda: all(client.owners()[address] for address in FIRST))
+        since = time.monotonic()
+        for host, name in copies.items():
+            kept = (first.nodes[name].folder / "state/gossip.json").read_text()
+            (second.nodes[host].folder / "state/gossip.json").write_text(kept)
+        second.start()
+        eventually("two groups", lambda: is_group(first) and is_group(second), 30)
+        eventually("all addresses", client.is_served, 30)
+        assert client.silences(SILENCE_SECONDS, since).keys() <= set(SECOND)
+
+        marks = {node: node.process.mark() for site in (first, second) for node in site.nodes.values()}
+        eventually("the cause", lambda: is_warned(gooseberry, "restored from a backup", "metallb-system/memberlist"), 30)
+        for node in marks:
+            kept_file = node.folder / "state/gossip.json"
+            eventually(
+                f"{node.name} keeps the other cluster's hosts in mind",
+                lambda path=kept_file: len(json.loads(path.read_text()).get("outsiders", {})) == len(names), 45,
+            )
+        assert is_group(first) and is_group(second)
+        for node, mark in marks.items():
+            assert not [line for line in node.process.lines(mark) if "no longer announcing" in line], node.tail()
+
+        # No Lease tells any more where blackberry is, and its namesake goes on sending heartbeats.
+        first.control.stop()
+        blackberry.kill()
+        gooseberry.restart()
+        gooseberry.wait_for_line("serving the last known state", since=marks[gooseberry])
+        assert is_group(first) and is_group(second)
+
+        blackberry.host.namespace.ip("address", "delete", f"{blackberry.host.address}/24", "dev", "eth0")
+        blackberry.host.number = 31
+        blackberry.host.namespace.ip("address", "add", f"{blackberry.host.address}/24", "dev", "eth0")
+        blackberry.host.namespace.ip("route", "replace", "default", "via", "192.168.2.1")
+        blackberry.start()
+        eventually("blackberry is back at its new address", lambda: is_group(first) and is_group(second), 30)

@@ -12,32 +12,37 @@ struct KeptGossip: Hashable {
     var address: IPAddress?
     /// Whether speakers of MetalLB's were among the members.
     var hasSpeakers = false
+    /// The hosts that use a node's name and are not of this cluster, with these names.
+    var outsiders: [IPAddress: String] = [:]
 
     private struct File: Codable {
         var secrets: [Data]
         var peers: [String: String]
         var address: String?
         var hasSpeakers: Bool?
+        var outsiders: [String: String]?
     }
 
     /// The contents of its file.
     var encoded: [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .prettyPrinted, .withoutEscapingSlashes]
+        let others = Dictionary(outsiders.map { ($0.key.description, $0.value) }) { $1 }
         let file = File(
             secrets: secrets.map { Data($0) }, peers: peers.mapValues(\.description), address: address?.description,
-            hasSpeakers: hasSpeakers ? true : nil)
+            hasSpeakers: hasSpeakers ? true : nil, outsiders: others.isEmpty ? nil : others)
         return (try? encoder.encode(file)).map { Array($0) } ?? []
     }
 
     init(
         secrets: [[UInt8]] = [], peers: [String: SocketAddress] = [:], address: IPAddress? = nil,
-        hasSpeakers: Bool = false
+        hasSpeakers: Bool = false, outsiders: [IPAddress: String] = [:]
     ) {
         self.secrets = secrets
         self.peers = peers
         self.address = address
         self.hasSpeakers = hasSpeakers
+        self.outsiders = outsiders
     }
 
     /// Reads the contents of the file; nil if `bytes` are something else. Invalid entries are left out.
@@ -47,5 +52,8 @@ struct KeptGossip: Hashable {
         peers = file.peers.compactMapValues { SocketAddress($0) }
         address = file.address.flatMap { IPAddress($0) }
         hasSpeakers = file.hasSpeakers ?? false
+        for (text, name) in file.outsiders ?? [:] {
+            if let address = IPAddress(text) { outsiders[address] = name }
+        }
     }
 }

@@ -80,6 +80,12 @@ struct PeerBook {
         return true
     }
 
+    /// Looks for the node `name` at `address` until the group reports it, even if it is a member elsewhere.
+    mutating func expect(_ name: String, at address: IPAddress) {
+        guard heard.count < Self.maximumRemembered, families.contains(address.family) else { return }
+        heard[name] = SocketAddress(address, port: port)
+    }
+
     /// Where the daemon `name` listens, if that is known. If the group has not reported it yet, this is where it was
     /// heard or was before a boot, or its Node's address.
     func address(of name: String) -> SocketAddress? {

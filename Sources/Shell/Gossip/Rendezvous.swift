@@ -119,6 +119,14 @@ struct Rendezvous {
         book.hear(name, at: address) ? joinAnew() : nil
     }
 
+    /// The node `name` was refused at `address`, and may wait long until it tries again. Returns what the gossip has to
+    /// know to join it there.
+    mutating func invite(_ name: String, at address: IPAddress) -> SWIM.Event? {
+        guard name != node else { return nil }
+        book.expect(name, at: address)
+        return joinAnew()
+    }
+
     /// Follows the interfaces as they are now.
     mutating func follow(_ links: [Link]) {
         ownAddresses = Set(links.flatMap(\.interface.addresses).map(\.address))
