@@ -146,6 +146,7 @@ extension Instance {
         let duration = max(scaledByAwareness(timing.probeInterval), timing.probeInterval * stretch)
         probe = Probe(
             of: member, sequence: sequence, timeout: timing.probeTimeout * stretch, duration: duration, at: turn.now)
+        remind(member, in: &turn)
         let ping = Message.ping(ownPing(to: member.name))
         if member.status == .suspect {
             let suspect = Suspect(incarnation: member.incarnation, node: member.name, from: list.own.name)
@@ -153,6 +154,18 @@ extension Instance {
         } else {
             send(ping, to: member.address, in: &turn)
         }
+    }
+
+    /// Tells another program who is in the group. A MetalLB speaker that was killed and started again answers pings
+    /// as before, but looks for other speakers alone. It would announce every address until the next state exchange.
+    private mutating func remind(_ member: Member, in turn: inout Turn) {
+        guard list.own.metadata.starts(with: Member.mark), !member.metadata.starts(with: Member.mark) else { return }
+        let others = list.random(Capacity.introductions, using: &turn.rng) {
+            $0.member.status == .alive && $0.member.metadata.starts(with: Member.mark)
+        }
+        var budget = Budget()
+        let news = ([list.own] + others).map { Message.alive($0.alive) }
+        turn.emit(.send(news.filter { budget.spend(encodedLength: $0.encodedLength) }, to: member.address))
     }
 
     /// Whether the member need not be pinged this time, because it is known to be alive by other means and its link is

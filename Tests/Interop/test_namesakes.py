@@ -40,7 +40,9 @@ def test_of_three_plain_hosts_with_one_name_one_announces(tmp_path: Path) -> Non
             "hostAddresses": [{"address": VIP}],
             "gossip": {"secretFile": str(tmp_path / "secret"), "join": [host.address for host in lan.nodes.values()]},
         }
-        first, *others = [ends.enter_context(closing(LbdNode(lan, name, None, tmp_path, settings))) for name in lan.nodes]
+        first, *others = [
+            ends.enter_context(closing(LbdNode(lan, name, None, tmp_path, settings))) for name in lan.nodes
+        ]
         client = ends.enter_context(Asking(lan.client, [VIP]))
         # Multicast does not help, as on Wi-Fi.
         lan.set_multicast(False)
@@ -65,7 +67,7 @@ def test_of_two_hosts_with_one_node_one_announces(tmp_path: Path) -> None:
         site.start()
         eventually("the cause", lambda: is_warned(copy, "is another host", original.host.address), 40)
         eventually("one announces", lambda: client.is_served_by(dict.fromkeys(FIRST, original.host.mac)))
-        eventually("the cause, on the other too", lambda: is_warned(original, "this node's name", copy.host.address), 30)
+        eventually("the cause, on both", lambda: is_warned(original, "this node's name", copy.host.address), 30)
 
 
 def is_group(site: Site) -> bool:
@@ -73,7 +75,8 @@ def is_group(site: Site) -> bool:
     running = [node for node in site.nodes.values() if node.is_running]
     for node in running:
         found = {member["address"] for member in node.status()["gossip"] if member["status"] == "alive"}
-        assert found == {f"{other.host.address}:7946" for other in running if other is not node}, f"{node.name}: {found}"
+        wanted = {f"{other.host.address}:7946" for other in running if other is not node}
+        assert found == wanted, f"{node.name}: {found}"
     return True
 
 
@@ -102,7 +105,7 @@ def test_a_cluster_from_a_backup_is_a_group_of_its_own(tmp_path: Path) -> None:
         assert client.silences(SILENCE_SECONDS, since).keys() <= set(SECOND)
 
         marks = {node: node.process.mark() for site in (first, second) for node in site.nodes.values()}
-        eventually("the cause", lambda: is_warned(gooseberry, "restored from a backup", "metallb-system/memberlist"), 30)
+        eventually("the cause", lambda: is_warned(gooseberry, "from a backup", "metallb-system/memberlist"), 30)
         for node in marks:
             kept_file = node.folder / "state/gossip.json"
             eventually(

@@ -1,4 +1,4 @@
-"""A cluster of some hosts of a LAN, on a stand-in of its own. Several may share the LAN, and the names of their nodes."""
+"""A cluster of some hosts of a LAN, on a stand-in of its own. Several may share the LAN and their node names."""
 
 from __future__ import annotations
 
@@ -26,7 +26,9 @@ SECRET = "gooseberries and blackberries for breakfast"
 class Site(Scope):
     """From `with` to the end of it. It has a Service for each address, and no data path; no daemon runs at first."""
 
-    def __init__(self, lan: Lan, folder: Path, names: dict[str, str], addresses: Iterable[str], number: int = 0) -> None:
+    def __init__(
+        self, lan: Lan, folder: Path, names: dict[str, str], addresses: Iterable[str], number: int = 0
+    ) -> None:
         """`names` has the node's name for each host; of several hosts with one name, the last has the Node's address.
         Clusters on one LAN differ in their `number`."""
         self.addresses = list(addresses)

@@ -53,6 +53,7 @@ class Speaker(Scope):
         self._owned: frozenset[str] = frozenset()
         self._refused: list[str] = []
         self._is_ending = False
+        self._lock = threading.Lock()
         self._silent = threading.Event()
         self._ended = threading.Event()
 
@@ -81,6 +82,23 @@ class Speaker(Scope):
             while self._refused:
                 join(self.serf, self._refused.pop())
 
+    @property
+    def members(self) -> set[str]:
+        """The live members that it knows, itself too."""
+        with self._lock:
+            return set(self._members)
+
+    def crash(self, pause: float = 0) -> None:
+        """Kills it, and starts it again after this time. It then knows no member, and its Pod has not changed."""
+        with self._lock:
+            self.serf.kill()
+            self._owned = frozenset()
+            self._members = set()
+            time.sleep(pause)
+            self._log = self._read_log(self.serf.process.mark())
+            start(self.serf)
+            time.sleep(READING_SECONDS)
+
     def _end(self) -> None:
         """By SIGINT the agent says farewell. It would then wait for longer than a speaker does."""
         self._is_ending = True
@@ -96,15 +114,16 @@ class Speaker(Scope):
             if entries:
                 self._services.append([entry["ip"] for entry in entries])
         while not self._ended.wait(_LOOK_SECONDS):
-            self._take_news()
-            if self._host.name not in self._members:
-                if self._members:
-                    time.sleep(_FAREWELL_SECONDS)
-                self._owned = frozenset()
-                self._silent.set()
-                return
-            if not self._is_ending:
-                self._choose()
+            with self._lock:
+                self._take_news()
+                if self._host.name not in self._members:
+                    if self._members:
+                        time.sleep(_FAREWELL_SECONDS)
+                    self._owned = frozenset()
+                    self._silent.set()
+                    return
+                if not self._is_ending:
+                    self._choose()
 
     def _choose(self) -> None:
         """The first address of a Service decides about all of them."""
@@ -160,6 +179,7 @@ class Speakers(Scope):
         self._folder = folder
         self._key = key
         self._running: dict[str, contextlib.ExitStack] = {}
+        self._speakers: dict[str, Speaker] = {}
 
     def _begin(self) -> None:
         self._open.callback(self.end)
@@ -179,9 +199,17 @@ class Speakers(Scope):
                 stack.callback(self._control.delete, path_of(host.name))
                 folder = self._folder / f"speaker-{host.name}-{time.monotonic_ns()}"
                 folder.mkdir(parents=True)
-                stack.enter_context(Speaker(host, folder, self._key, self._control))
+                self._speakers[host.name] = stack.enter_context(Speaker(host, folder, self._key, self._control))
                 eventually("its Pod runs", lambda path=path_of(host.name): self._is_running(path))
                 self._running[host.name] = stack.pop_all()
+
+    def crash(self, name: str, pause: float = 0) -> None:
+        """Kills the speaker on a node, and starts it again in the same Pod after this time."""
+        self._speakers[name].crash(pause)
+
+    def members(self, name: str) -> set[str]:
+        """The live members that the speaker on a node knows, itself too."""
+        return self._speakers[name].members
 
     def _prepare(self, host: Host) -> None:
         """Tells nodes with lbd of agents' versions: see `join`. They would not listen to an agent by the name of a node

@@ -6,11 +6,11 @@ import Wire
 /// restored from a backup, for example. Nothing is exchanged with them.
 ///
 /// The cluster's Nodes and Leases say where a node is. Another host with its name is refused while the node's Lease is
-/// fresh. That may still be the node itself at a new address, so the refusal ends with the Lease. It lasts only if both
-/// were seen alive at the same time, and then until the cluster has the address.
+/// fresh. That may still be the node itself at a new address, so the refusal ends with the renewals. It lasts only if
+/// both were seen alive at the same time, and then until the cluster has the address.
 struct Outsiders {
-    /// How long a version of a Lease counts as a sign of life: its duration.
-    private static let leaseTime = Duration.seconds(40)
+    /// How long a version of a Lease counts as a sign of life: a little longer than until the next renewal.
+    private static let leaseTime = Duration.seconds(15)
     /// How late the last renewal of a daemon that has ended may arrive.
     private static let renewalDelay = Duration.seconds(3)
     /// The most hosts that are remembered, and the most further addresses of one node.

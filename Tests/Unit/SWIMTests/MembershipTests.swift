@@ -177,6 +177,20 @@ import Wire
         #expect(rig.member("a")?.address == .host(1))
     }
 
+    /// It may have been restarted, and then knows no member.
+    @Test func anotherProgramIsToldOfLbdsMembersWithEachPing() {
+        var rig = Rig(metadata: Member.mark)
+        let own = Alive(incarnation: 1, node: "a", address: .host(1), metadata: Member.mark)
+        let daemon = Alive(incarnation: 1, node: "b", address: .host(2), metadata: Member.mark)
+        rig.receive([.alive(daemon), .alive(Alive(incarnation: 1, node: "c", address: .host(3)))], from: .host(2))
+        rig.drain()
+        rig.clear()
+        rig.pass(.seconds(8)) { answered($0) }
+        let reminders = rig.directives.count { $0 == .send([.alive(own), .alive(daemon)], to: .host(3)) }
+        #expect(reminders > 0 && reminders == rig.pings.count { $0.to == .host(3) })
+        #expect(!rig.sent.contains { $0.message == .alive(own) && $0.to == .host(2) })
+    }
+
     @Test func newMetadataIsToldWithALargerIncarnation() {
         var rig = Rig.group(of: 3)
         rig.send(.metadata([1, 2]))

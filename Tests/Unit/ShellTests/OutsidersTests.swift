@@ -45,12 +45,12 @@ import Wire
     }
 
     /// Its last renewal arrives late, and the new daemon does not reach the API server.
-    @Test func aNodeAtANewAddressIsAdmittedWhenItsLeaseEnds() {
+    @Test func aNodeAtANewAddressIsAdmittedWhenTheRenewalsEnd() {
         var outsiders = refusing()
         renew(&outsiders, at: 2)
-        outsiders.hear("b", daemon: 8, at: other, now: at(41))
-        #expect(outsiders.includes(other, at: at(41)))
-        #expect(!outsiders.includes(other, at: at(42)))
+        outsiders.hear("b", daemon: 8, at: other, now: at(16))
+        #expect(outsiders.includes(other, at: at(16)))
+        #expect(!outsiders.includes(other, at: at(17)))
         #expect(outsiders.kept == [:])
     }
 
