@@ -9,7 +9,9 @@ package struct Ruleset: Hashable, Sendable {
         case originalSource, originalDestination, originalPort
         /// `ct reply saddr`: the endpoint that the connection goes to.
         case replySource
-        case inputInterface, inputKind, priority, mark, connectionState, connectionStatus, tcpFlags
+        /// `ct direction`: 0 for the client's packets, 1 for replies.
+        case direction
+        case inputInterface, inputName, inputKind, priority, mark, connectionState, connectionStatus, tcpFlags
         /// A number below `count`, at random or by the source address.
         case random(count: Int), hash(count: Int)
     }
@@ -21,6 +23,8 @@ package struct Ruleset: Hashable, Sendable {
         case lookup([Field], set: String, isIn: Bool = true)
         /// Adds the concatenation to the set.
         case add([Field], set: String)
+        /// Adds it to an `expiringSet`, or renews it there.
+        case update([Field], set: String)
         /// Goes to the chain that the map has for it.
         case dispatch([Field], map: String)
         /// DNAT to the address and port that the map has for it.
@@ -58,7 +62,11 @@ package struct Ruleset: Hashable, Sendable {
     /// A set, or a map.
     package struct Container: Hashable, Sendable {
         /// lbd changes the elements of a `refilledSet` and the rules those of a `dynamicSet`. The others are constant.
-        package enum Kind: Sendable { case set, refilledSet, dynamicSet, chainMap, endpointMap }
+        package enum Kind: Hashable, Sendable {
+            case set, refilledSet, dynamicSet, chainMap, endpointMap
+            /// A dynamic set whose elements last this long.
+            case expiringSet(Duration)
+        }
 
         package struct Element: Hashable, Sendable {
             /// The bytes of each field, padded to four.

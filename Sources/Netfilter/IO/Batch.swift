@@ -33,10 +33,10 @@ package struct Batch {
         try table(NFT_MSG_DELTABLE, family)
     }
 
-    /// Adds the table. It belongs to the socket that sends this, and goes when that is closed.
-    package mutating func add(_ ruleset: Ruleset) throws(Errno) {
+    /// Adds the table. If it `isOwned`, it belongs to the socket that sends this, and goes when that is closed.
+    package mutating func add(_ ruleset: Ruleset, isOwned: Bool = true) throws(Errno) {
         let family = ruleset.family
-        try table(NFT_MSG_NEWTABLE, family, flags: NFT_TABLE_F_OWNER.rawValue)
+        try table(NFT_MSG_NEWTABLE, family, flags: isOwned ? NFT_TABLE_F_OWNER.rawValue : nil)
         for chain in ruleset.chains { try add(chain, family) }
         for container in ruleset.containers { try add(container, family) }
         for chain in ruleset.chains {
@@ -114,6 +114,9 @@ package struct Batch {
         case .dynamicSet:
             put(NFTNL_SET_FLAGS, NFT_SET_EVAL.rawValue)
             put(NFTNL_SET_DESC_SIZE, Self.dynamicLimit)
+        case .expiringSet(let timeout):
+            put(NFTNL_SET_FLAGS, NFT_SET_EVAL.rawValue | NFT_SET_TIMEOUT.rawValue)
+            nftnl_set_set_u64(set, UInt16(NFTNL_SET_TIMEOUT.rawValue), UInt64(timeout.nanoseconds / 1_000_000))
         case .chainMap:
             put(NFTNL_SET_FLAGS, NFT_SET_MAP.rawValue)
             put(NFTNL_SET_DATA_TYPE, NFT_DATA_VERDICT.rawValue)

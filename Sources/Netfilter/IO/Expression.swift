@@ -35,8 +35,8 @@ extension Ruleset.Field {
         case .transport: (4, 12)
         case .port, .originalPort: (4, 13)
         case .inputInterface: (4, 20)
-        case .inputKind: (16, 41)
-        case .priority, .mark, .connectionState, .connectionStatus, .tcpFlags, .random, .hash: (4, 19)
+        case .inputName, .inputKind: (16, 41)
+        case .priority, .mark, .connectionState, .connectionStatus, .direction, .tcpFlags, .random, .hash: (4, 19)
         }
     }
 
@@ -55,6 +55,9 @@ extension Ruleset.Field {
         func meta(_ key: nft_meta_keys) -> [Expression] {
             [Expression("meta", [NFTNL_EXPR_META_DREG: register, NFTNL_EXPR_META_KEY: key.rawValue])]
         }
+        func connection(_ key: nft_ct_keys) -> [Expression] {
+            [Expression("ct", [NFTNL_EXPR_CT_DREG: register, NFTNL_EXPR_CT_KEY: key.rawValue])]
+        }
         func tracked(_ key: nft_ct_keys, isReply: Bool = false) -> [Expression] {
             [
                 Expression(
@@ -69,6 +72,7 @@ extension Ruleset.Field {
         case .tcpFlags: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 13, 1)
         case .transport: return meta(NFT_META_L4PROTO)
         case .inputInterface: return meta(NFT_META_IIF)
+        case .inputName: return meta(NFT_META_IIFNAME)
         case .inputKind: return meta(NFT_META_IIFKIND)
         case .priority: return meta(NFT_META_PRIORITY)
         case .mark: return meta(NFT_META_MARK)
@@ -76,9 +80,9 @@ extension Ruleset.Field {
         case .originalDestination: return tracked(isIPv4 ? NFT_CT_DST_IP : NFT_CT_DST_IP6)
         case .replySource: return tracked(isIPv4 ? NFT_CT_SRC_IP : NFT_CT_SRC_IP6, isReply: true)
         case .originalPort: return tracked(NFT_CT_PROTO_DST)
-        case .connectionState, .connectionStatus:
-            let key = self == .connectionState ? NFT_CT_STATE : NFT_CT_STATUS
-            return [Expression("ct", [NFTNL_EXPR_CT_DREG: register, NFTNL_EXPR_CT_KEY: key.rawValue])]
+        case .connectionState: return connection(NFT_CT_STATE)
+        case .connectionStatus: return connection(NFT_CT_STATUS)
+        case .direction: return connection(NFT_CT_DIRECTION)
         case .random(let count):
             return [
                 Expression(
@@ -129,12 +133,8 @@ extension Ruleset.Statement {
                     "lookup", [NFTNL_EXPR_LOOKUP_SREG: scratch, NFTNL_EXPR_LOOKUP_FLAGS: flags],
                     [NFTNL_EXPR_LOOKUP_SET: set.terminated])
             ]
-        case .add(let fields, let set):
-            return fields.load(family) + [
-                Expression(
-                    "dynset", [NFTNL_EXPR_DYNSET_SREG_KEY: scratch, NFTNL_EXPR_DYNSET_OP: NFT_DYNSET_OP_ADD.rawValue],
-                    [NFTNL_EXPR_DYNSET_SET_NAME: set.terminated])
-            ]
+        case .add(let fields, let set): return fields.load(family) + [Self.write(set, NFT_DYNSET_OP_ADD)]
+        case .update(let fields, let set): return fields.load(family) + [Self.write(set, NFT_DYNSET_OP_UPDATE)]
         case .dispatch(let fields, let map):
             return fields.load(family) + [Self.read(map, into: NFT_REG_VERDICT.rawValue)]
         case .translate(let fields, let map):
@@ -164,6 +164,12 @@ extension Ruleset.Statement {
         Expression(
             "lookup", [NFTNL_EXPR_LOOKUP_SREG: scratch, NFTNL_EXPR_LOOKUP_DREG: register],
             [NFTNL_EXPR_LOOKUP_SET: map.terminated])
+    }
+
+    private static func write(_ set: String, _ operation: nft_dynset_ops) -> Expression {
+        Expression(
+            "dynset", [NFTNL_EXPR_DYNSET_SREG_KEY: scratch, NFTNL_EXPR_DYNSET_OP: operation.rawValue],
+            [NFTNL_EXPR_DYNSET_SET_NAME: set.terminated])
     }
 
     private static func bitwise(and mask: [UInt8], xor: [UInt8]) -> Expression {

@@ -9,7 +9,7 @@ package final class NFTables: Sendable {
     package static let storedName = "nftables"
     private static let bufferBytes = 65_536
 
-    private let socket: NetlinkSocket
+    let socket: NetlinkSocket
 
     private init(_ socket: consuming NetlinkSocket) { self.socket = socket }
 
