@@ -91,6 +91,11 @@ let package = Package(
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
             ]),
         .target(
+            name: "Forwarding",
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
+            ]),
+        .target(
             name: "Web",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
@@ -113,7 +118,7 @@ let package = Package(
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
                 "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
-                "Netfilter", "Connections",
+                "Netfilter", "Connections", "Forwarding",
             ]),
         .executableTarget(
             name: "lbd",
@@ -156,6 +161,7 @@ let package = Package(
             ]),
         unitTests(
             "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Reporting", "Connections"]),
+        unitTests("ForwardingTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Forwarding"]),
         unitTests(
             "WebTests",
             dependencies: [

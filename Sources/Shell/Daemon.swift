@@ -275,7 +275,9 @@ package final class Daemon: FeatureHost {
             events.end()
         }
         // Last, so that no feature delays a failover.
-        if !changes.isEmpty { for feature in features { feature.update(changes) } }
+        guard !changes.isEmpty else { return }
+        dataPath?.forwarding.update(changes)
+        for feature in features { feature.update(changes) }
     }
 
     private func carryOut(_ directive: Directive) {
@@ -309,6 +311,7 @@ package final class Daemon: FeatureHost {
         case .exit:
             network?.end()
             stopFeatures(isRestart: false)
+            dataPath?.forwarding.stop()
             monitor.history.save()
             clients?.save()
             files.flush(within: .seconds(2))

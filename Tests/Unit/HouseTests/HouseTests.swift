@@ -32,6 +32,7 @@ import Testing
             "Netfilter",
         ],
         "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
+        "Forwarding": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
         "Web": [
             "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
         ],
@@ -43,7 +44,7 @@ import Testing
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
             "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web", "Netfilter",
-            "Connections",
+            "Connections", "Forwarding",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -55,7 +56,7 @@ import Testing
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true),
+        ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true), ("Forwarding", true),
     ]
 
     /// The C libraries.

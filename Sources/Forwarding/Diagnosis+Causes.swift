@@ -1,0 +1,43 @@
+import Balancer
+
+/// The causes and their cures, in words.
+extension Diagnosis {
+    private static let restartProxy =
+        "restart kube-proxy (delete its pod, or `sudo systemctl restart k3s` or `k3s-agent`), and remove "
+        + "`flush ruleset` from /etc/nftables.conf"
+
+    static let noRules = Diagnosis(
+        .noRules, "kube-proxy's rules are missing on this node, so lbd prefers other nodes: \(restartProxy)")
+
+    static let untranslated = Diagnosis(
+        .noRules,
+        "kube-proxy's rules on this node do not lead clients to the pods, so lbd prefers other nodes for a while: "
+            + restartProxy)
+
+    static let dropped = Diagnosis(
+        .noReplies,
+        "this node drops clients' packets on their way to the pods, so lbd prefers other nodes for a while: check the "
+            + "NetworkPolicies, and allow forwarding in the firewall (`sudo iptables -P FORWARD ACCEPT`, or "
+            + "`sudo ufw default allow routed`)")
+
+    static func forwardingOff(_ setting: Reading.Switch) -> Diagnosis {
+        Diagnosis(
+            .forwardingOff,
+            "IP forwarding is off on \(setting.interface ?? "this node"), so lbd prefers other nodes: run "
+                + "`sudo sysctl -w \(setting.key)=1`, and check /etc/sysctl.d and the network manager's settings")
+    }
+
+    static func noRoute(_ path: Targets.Path) -> Diagnosis {
+        Diagnosis(
+            .noRoute,
+            "this node has no route to the pods on \"\(path.node)\", so lbd prefers other nodes: restart the pod "
+                + "network (delete its pod on this node, or `sudo systemctl restart k3s` or `k3s-agent`)")
+    }
+
+    static func unreachable(_ path: Targets.Path) -> Diagnosis {
+        Diagnosis(
+            .noReplies,
+            "this node cannot reach the pod network on \"\(path.node)\", so lbd prefers other nodes for a while: "
+                + "allow its traffic in both nodes' firewalls (for flannel, `sudo ufw allow 8472/udp`)")
+    }
+}

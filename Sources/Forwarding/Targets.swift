@@ -1,0 +1,95 @@
+import KubeWatch
+import Wire
+
+/// Where this node would forward the traffic of the Services that lbd serves. Endpoints on nodes that are not known to
+/// be alive are left out, since nobody may reach them.
+struct Targets: Sendable {
+    /// The way from this node to the pods of one node.
+    struct Path: Hashable, Comparable, Sendable {
+        var node: String
+        var family: AddressFamily
+
+        static func < (left: Path, right: Path) -> Bool {
+            (left.node, left.family.bitWidth) < (right.node, right.family.bitWidth)
+        }
+    }
+
+    /// An address and port that clients connect to.
+    struct Frontend: Hashable, Sendable {
+        var address: SocketAddress
+        /// The IP protocol.
+        var transport: UInt8
+    }
+
+    /// The nodes whose daemons are alive, this one too.
+    var liveNodes: Set<String> = []
+    /// The Services' addresses whose traffic this node must forward.
+    var addresses: Set<IPAddress> = []
+    /// Those with `loadBalancerSourceRanges`, where kube-proxy leaves some clients' packets untranslated.
+    var restricted: Set<IPAddress> = []
+    /// The ports of `addresses` that lead to a pod.
+    var frontends: Set<Frontend> = []
+    /// The pods for whose clients another node might do better than this one.
+    var pods: [IPAddress: Path] = [:]
+    /// One pod of each path, to look its route up.
+    var samples: [Path: IPAddress] = [:]
+    /// A ClusterIP and TCP port, to try kube-proxy's rules.
+    var clusterIPs: [AddressFamily: SocketAddress] = [:]
+    /// A port that firewalls between the nodes allow, to try a path.
+    var gossipPort: UInt16 = 0
+}
+
+extension Targets {
+    /// The most paths whose routes are looked up.
+    private static let pathLimit = 256
+
+    /// Reads the `services` by kube-proxy's rules. `hosts` are the addresses of the nodes, by name.
+    init(
+        _ services: [Service], slices: some Sequence<EndpointSlice>, hosts: [String: [IPAddress]],
+        liveNodes: Set<String>, nodeName: String, gossipPort: UInt16
+    ) {
+        (self.liveNodes, self.gossipPort) = (liveNodes, gossipPort)
+        let slices = Dictionary(grouping: slices, by: \.serviceKey)
+        let hostAddresses = Set(hosts.values.joined())
+        for service in services where service.labels[Proxying.proxyLabel] == nil {
+            for case .ip(let text) in service.ingress {
+                guard let address = IPAddress(text) else { continue }
+                if service.proxying.sourceRanges != nil { restricted.insert(address) }
+                let own = (slices[service.metadata.key] ?? []).filter { $0.addressFamily == address.family }
+                let isElsewhere = own.contains { $0.endpoints.contains { $0.isServing && $0.nodeName != nodeName } }
+                for slice in own {
+                    var hasPod = false
+                    for endpoint in slice.endpoints where endpoint.isServing && !endpoint.isDraining {
+                        guard let pod = endpoint.address.flatMap({ IPAddress($0) }),
+                            !service.isTrafficLocal || endpoint.nodeName == nodeName,
+                            hosts[nodeName]?.contains(pod) != true
+                        else { continue }
+                        addresses.insert(address)
+                        guard let node = endpoint.nodeName, liveNodes.contains(node) else { continue }
+                        hasPod = true
+                        guard !hostAddresses.contains(pod) else { continue }
+                        add(pod, on: Path(node: node, family: pod.family), hasAlternative: isElsewhere)
+                    }
+                    if hasPod { addPorts(of: service, at: address, in: slice) }
+                }
+            }
+        }
+    }
+
+    private mutating func add(_ pod: IPAddress, on path: Path, hasAlternative: Bool) {
+        if hasAlternative { pods[pod] = path }
+        if samples[path] != nil || samples.count < Self.pathLimit { samples[path] = min(samples[path] ?? pod, pod) }
+    }
+
+    private mutating func addPorts(of service: Service, at address: IPAddress, in slice: EndpointSlice) {
+        let clusterIP = [IPAddress(service.clusterIP), service.proxying.secondClusterIP].first {
+            $0?.family == address.family
+        }
+        for port in service.proxying.ports where slice.ports.contains(where: { $0.name == port.name }) {
+            let (number, isTCP) = (port.port.number, port.port.transportProtocol == .tcp)
+            guard isTCP || port.port.transportProtocol == .udp else { continue }
+            frontends.insert(Frontend(address: SocketAddress(address, port: number), transport: isTCP ? 6 : 17))
+            if isTCP, case let host?? = clusterIP { clusterIPs[address.family] = SocketAddress(host, port: number) }
+        }
+    }
+}

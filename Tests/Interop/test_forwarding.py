@@ -1,0 +1,264 @@
+"""A node that cannot pass traffic on to the pods gives way to one that can, and says why.
+
+All tests share one cluster, in which each node's kube-proxy has another mode.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import shutil
+import signal
+import socket
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from lab import objects
+from lab.fixtures import folder_of, use
+from lab.lan import NODES
+from lab.node import LbdNode, lbd_binary
+from lab.pod_cluster import EchoPod, PodCluster, lan_addresses, load_balancer_addresses, pod_cluster, wait_for_pods
+from lab.process import Process
+from lab.proxies import KubeProxies
+from lab.traffic import Flow, ask, connected
+from lab.waiting import eventually
+
+NFTABLES, IPTABLES, LEGACY = NODES
+GIVES_WAY = "so lbd prefers other nodes"
+
+
+def _proxy(cluster: PodCluster, node: str) -> Process:
+    assert isinstance(cluster.data_path, KubeProxies)
+    return cluster.data_path._proxies[node]
+
+
+def _restart_proxy(cluster: PodCluster, node: str) -> None:
+    _proxy(cluster, node).kill()
+    _proxy(cluster, node).start()
+
+
+def _problems(cluster: PodCluster, node: str) -> list[str]:
+    return [problem for problem in cluster.nodes[node].status()["problems"] if GIVES_WAY in problem]
+
+
+def _complaints(cluster: PodCluster, marks: dict[str, int]) -> list[str]:
+    """The journals' lines about giving way."""
+    lines = [line for name, node in cluster.nodes.items() for line in node.process.lines(marks[name])]
+    return [line for line in lines if GIVES_WAY in line]
+
+
+def _others(cluster: PodCluster, node: str) -> list[EchoPod]:
+    return [cluster.echo_pods[f"web-{name}"] for name in NODES if name != node]
+
+
+def _owner(cluster: PodCluster, flow: Flow) -> LbdNode:
+    """The node to which the client sends."""
+    return cluster.node_with(json.loads(flow.client.ip("-json", "neighbour", "show", flow.address))[0]["lladdr"])
+
+
+def _wait_for_table(cluster: PodCluster, node: str, address: str) -> None:
+    """Waits until lbd observes the address, and has seen the rules and routes for it."""
+    namespace = cluster.lan.nodes[node].namespace
+    command = ("nft", "list", "set", "ip6" if ":" in address else "ip", "lbd-watch", "ports")
+    eventually(f"{node} observes {address}", lambda: f"{address} " in namespace.run(*command, check=False).stdout)
+
+
+def _wait_for_delivery(cluster: PodCluster, node: str, flow: Flow, pods: list[EchoPod]) -> None:
+    """Sends the client's traffic through this node, whoever announces, until it works and the node has no problem."""
+    via = lan_addresses(cluster.lan.nodes[node])[":" in flow.address]
+    flow.client.ip("route", "add", flow.address, "via", via)
+    try:
+        wait_for_pods(flow, pods)
+        eventually(f"{node} has no problem", lambda: flow.ask() and not _problems(cluster, node))
+    finally:
+        flow.client.ip("route", "del", flow.address)
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(request: pytest.FixtureRequest, folder: Path) -> Iterator[PodCluster]:
+    with pod_cluster(folder_of(request, folder), "nftables") as cluster:
+        # Otherwise the addresses would leave the nodes without a pod anyway.
+        cluster.nodes[NFTABLES].write_settings(election={"followPods": False})
+        cluster.nodes[NFTABLES].restart()
+        pods = [cluster.add_pod(f"web-{node}", node) for node in NODES]
+        address = load_balancer_addresses(cluster.add_service("first", pods, NFTABLES))[0]
+        flow = Flow(cluster.lan.client.namespace, address)
+        for node in NODES:
+            _wait_for_delivery(cluster, node, flow, pods)
+            _wait_for_table(cluster, node, address)
+            # As on most hosts. The policy DROP would keep untranslated packets out of conntrack.
+            cluster.lan.nodes[node].namespace.run("iptables-nft", "-P", "FORWARD", "ACCEPT")
+        tools = cluster.folder / "legacy"
+        tools.mkdir()
+        for name in (f"{program}{part}" for program in ("iptables", "ip6tables") for part in ("", "-save", "-restore")):
+            (tools / name).symlink_to(str(shutil.which("xtables-legacy-multi")))
+        _proxy(cluster, LEGACY).argv[1] = _proxy(cluster, LEGACY).argv[1].replace("PATH=", f"PATH={tools}:")
+        for node in (IPTABLES, LEGACY):
+            _proxy(cluster, node).argv.append("--proxy-mode=iptables")
+            _restart_proxy(cluster, node)
+        for node, program in ((IPTABLES, "iptables-nft-save"), (LEGACY, "iptables-legacy-save")):
+            namespace = cluster.lan.nodes[node].namespace
+            eventually(f"{node} has its new rules", lambda: address in namespace.run(program).stdout)
+            _wait_for_delivery(cluster, node, flow, pods)
+        yield cluster
+
+
+@pytest.fixture
+def site(request: pytest.FixtureRequest, shared_cluster: PodCluster) -> Iterator[PodCluster]:
+    """The cluster, in which all nodes can deliver. The test's Services are deleted afterwards."""
+    use(request, shared_cluster)
+    shared_cluster.wait_fit()
+    yield shared_cluster
+    for service in shared_cluster.control.api("GET", objects.SERVICES)["items"]:
+        if (name := service["metadata"]["name"]) not in ("first", "kubernetes"):
+            shared_cluster.control.delete(f"{objects.SERVICES}/{name}")
+
+
+@contextlib.contextmanager
+def _served_by(cluster: PodCluster, node: str, family: int = 0) -> Iterator[Flow]:
+    """A flow through `node` to the pods on the others. Inside, a test makes and cures a fault; then the node must
+    deliver again, and no other may have been blamed."""
+    marks, behind = cluster.marks(), _others(cluster, node)
+    name = f"web-{time.monotonic_ns()}"
+    address = load_balancer_addresses(cluster.add_service(name, behind, node))[family]
+    flow = Flow(cluster.lan.client.namespace, address)
+    wait_for_pods(flow, behind)
+    _wait_for_table(cluster, node, address)
+    assert _owner(cluster, flow).name == node
+    yield flow
+    _wait_for_delivery(cluster, node, flow, behind)
+    assert not _complaints(cluster, marks | {node: cluster.nodes[node].process.mark()})
+
+
+def _assert_gives_way(cluster: PodCluster, node: str, flow: Flow, reason: str, problem: str) -> None:
+    """The client gets its replies again, and the status of the node and of the others tells why."""
+    wait_for_pods(flow, _others(cluster, node))
+    assert _owner(cluster, flow).name != node
+    assert any(problem in each for each in _problems(cluster, node)), _problems(cluster, node)
+    members = _owner(cluster, flow).status()["members"]
+    assert [member.get("problem") for member in members if member["name"] == node] == [reason]
+
+
+@contextlib.contextmanager
+def _firewall(cluster: PodCluster, node: str, hook: str, rule: str) -> Iterator[None]:
+    namespace = cluster.lan.nodes[node].namespace
+    table = f"table inet wall {{\nchain wall {{\ntype filter hook {hook} priority 0\n{rule}\n}}\n}}\n"
+    namespace.run("nft", "-f", "-", stdin=table)
+    try:
+        yield
+    finally:
+        namespace.run("nft", "delete", "table", "inet", "wall")
+
+
+def test_no_node_is_blamed_for_what_no_node_delivers(site: PodCluster) -> None:
+    """Source ranges, a port that the Service lacks, and a pod that has hung. Meanwhile the change of kube-proxy's mode
+    would show too."""
+    marks, client = site.marks(), site.lan.client.namespace
+    hung = site.add_pod("hung", NFTABLES)
+    table = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nth dport 8080 drop\n}\n}\n"
+    hung.namespace.run("nft", "-f", "-", stdin=table)
+    private = site.add_service("private", _others(site, IPTABLES), IPTABLES, loadBalancerSourceRanges=["10.1.0.0/16"])
+    silent = load_balancer_addresses(site.add_service("hung", [hung], IPTABLES))
+    flows = [Flow(client, address) for address in (load_balancer_addresses(private)[0], *silent)]
+    flows += [Flow(client, address, 82) for address in silent]
+    _wait_for_table(site, IPTABLES, silent[0])
+    for _ in range(7):
+        assert not connected(flows, 2)
+    assert not _complaints(site, marks)
+    assert site.owner(silent[0]).name == IPTABLES
+
+
+@pytest.mark.parametrize(
+    ("key", "family", "where"),
+    [
+        ("net.ipv4.ip_forward", 0, "this node"),
+        ("net.ipv4.conf.eth0.forwarding", 0, "eth0"),
+        ("net.ipv4.conf.flannel/1.forwarding", 0, "flannel.1"),
+        ("net.ipv6.conf.all.forwarding", 1, "this node"),
+    ],
+)
+def test_forwarding_is_switched_off(site: PodCluster, key: str, family: int, where: str) -> None:
+    node = site.nodes[NFTABLES]
+    with _served_by(site, NFTABLES, family) as flow:
+        node.host.namespace.run("sysctl", "-w", f"{key}=0")
+        problem = f"IP forwarding is off on {where}, {GIVES_WAY}: run `sudo sysctl -w {key}=1`"
+        _assert_gives_way(site, NFTABLES, flow, "IP forwarding is off", problem)
+        if where == "eth0":
+            doctor = (str(lbd_binary()), "doctor", "--config", str(node.config), "--json")
+            findings = json.loads(node.host.namespace.run(*doctor, check=False).stdout)["findings"]
+            assert any(problem in str(finding) for finding in findings), findings
+        node.host.namespace.run("sysctl", "-w", f"{key}=1")
+
+
+@pytest.mark.parametrize(
+    ("node", "command", "problem"),
+    [
+        (NFTABLES, "nft flush ruleset", "rules are missing on this node"),
+        (IPTABLES, "iptables-nft -t nat -F", "rules are missing on this node"),
+        (LEGACY, "iptables-legacy -w -t nat -F", "do not lead clients to the pods"),
+    ],
+    ids=["nftables", "iptables-nft", "iptables-legacy"],
+)
+def test_the_rules_are_flushed(site: PodCluster, node: str, command: str, problem: str) -> None:
+    with _served_by(site, node) as flow:
+        site.lan.nodes[node].namespace.run(*command.split())
+        _assert_gives_way(site, node, flow, "kube-proxy's rules are missing", problem)
+        _wait_for_table(site, node, flow.address)
+        _restart_proxy(site, node)
+
+
+def test_the_route_to_a_nodes_pods_is_deleted(site: PodCluster) -> None:
+    namespace, network = site.lan.nodes[IPTABLES].namespace, f"{site.lan.nodes[LEGACY].pod_network}.0"
+    with _served_by(site, IPTABLES) as flow:
+        namespace.ip("route", "del", f"{network}/24")
+        _assert_gives_way(site, IPTABLES, flow, "it has no route to the pods", f'no route to the pods on "{LEGACY}"')
+        namespace.ip("route", "add", f"{network}/24", "via", network, "dev", "flannel.1", "onlink")
+
+
+def test_a_firewall_drops_what_is_forwarded(site: PodCluster) -> None:
+    with _served_by(site, NFTABLES, family=1) as flow, _firewall(site, NFTABLES, "forward", "drop"):
+        _assert_gives_way(site, NFTABLES, flow, "clients get no replies through it", "drops clients' packets")
+
+
+def test_a_firewall_blocks_the_overlay(site: PodCluster) -> None:
+    with _served_by(site, IPTABLES) as flow, _firewall(site, IPTABLES, "input", "udp dport 8472 drop"):
+        _assert_gives_way(site, IPTABLES, flow, "clients get no replies through it", "cannot reach the pod network")
+
+
+def test_a_udp_client_that_comes_before_the_rules_is_answered(site: PodCluster) -> None:
+    """Its conntrack entry has no translation, and kube-proxy deletes none when a Service only gets its address."""
+    behind = _others(site, NFTABLES)
+    cluster_ip = site.add_service("early", behind)["spec"]["clusterIP"]
+    for host in site.lan.nodes.values():
+        wait_for_pods(Flow(host.namespace, cluster_ip), behind)
+    with contextlib.ExitStack() as paused:
+        for node in NODES:
+            _proxy(site, node).signal(signal.SIGSTOP)
+            paused.callback(_proxy(site, node).signal, signal.SIGCONT)
+        site.control.api("PATCH", f"{objects.SERVICES}/early", {"spec": {"type": "LoadBalancer"}})
+        address = site.control.address("early")
+        namespace = site.owner(address).host.namespace
+        early = Flow(site.lan.client.namespace, address, 53, socket.SOCK_DGRAM).connect()
+
+        def is_tracked() -> bool:
+            with contextlib.suppress(OSError):
+                early.send(b"?")
+            return f"src={address}" in namespace.run("conntrack", "-L", "-p", "udp").stdout
+
+        eventually("an entry without translation", is_tracked)
+    with early:
+        eventually("a reply", lambda: ask(early, 0.2), 30)
+
+
+def test_the_table_does_not_spoil_a_saved_firewall(site: PodCluster) -> None:
+    """The output of `nft list` loads at a boot, without the interfaces, and while lbd runs. A stop removes it."""
+    node = site.nodes[NFTABLES]
+    namespace = node.host.namespace
+    saved = "".join(namespace.run("nft", "list", "table", family, "lbd-watch").stdout for family in ("ip", "ip6"))
+    namespace.run("unshare", "--net", "nft", "-f", "-", stdin=saved)
+    namespace.run("nft", "-f", "-", stdin=f"delete table ip lbd-watch\ndelete table ip6 lbd-watch\n{saved}")
+    assert node.stop() == 0
+    assert "lbd" not in namespace.run("nft", "list", "tables").stdout
+    node.start()

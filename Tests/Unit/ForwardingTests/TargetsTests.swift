@@ -1,0 +1,49 @@
+import KubeWatch
+import Testing
+import Wire
+
+@testable import Forwarding
+
+@Suite struct TargetsTests {
+    var cluster = Cluster()
+
+    @Test func onlyPortsWithAnEndpointAreObserved() {
+        #expect(cluster.targets.frontends == [.init(address: SocketAddress(Cluster.address, port: 80), transport: 6)])
+        #expect(cluster.targets.clusterIPs == [.ipv4: SocketAddress(Cluster.clusterIP, port: 80)])
+        #expect(Set(cluster.targets.pods.keys) == [Cluster.ownPod, Cluster.farPod])
+    }
+
+    @Test mutating func anAddressWithoutEndpointsOfItsFamilyNeedsNoForwarding() {
+        cluster.service.ingress.append(.ip("fd00::1"))
+        #expect(cluster.targets.addresses == [Cluster.address])
+    }
+
+    @Test mutating func aPodOnThisHostsNetworkNeedsNoForwarding() {
+        cluster.endpoints = [.init(nodeName: "a", address: "192.168.2.11")]
+        #expect(cluster.targets.addresses.isEmpty)
+    }
+
+    @Test mutating func externalEndpointsAndDeadNodesAreNotJudged() {
+        cluster.endpoints = [.init(nodeName: nil, address: "10.0.0.1"), .init(nodeName: "c", address: "10.244.3.2")]
+        let targets = cluster.targets
+        #expect(targets.addresses == [Cluster.address])
+        #expect(targets.frontends.isEmpty && targets.pods.isEmpty && targets.samples.isEmpty)
+    }
+
+    @Test mutating func thePolicyLocalLeavesOtherNodesPodsOut() {
+        cluster.service.isTrafficLocal = true
+        #expect(Set(cluster.targets.pods.keys) == [Cluster.ownPod])
+        cluster.endpoints.removeFirst()
+        #expect(cluster.targets.frontends.isEmpty)
+    }
+
+    @Test mutating func noOtherNodeDoesBetterForTheOnlyPodOnThisOne() {
+        cluster.endpoints.removeLast()
+        #expect(cluster.targets.pods.isEmpty)
+    }
+
+    @Test mutating func anotherProxysServiceIsLeftOut() {
+        cluster.service.labels[Proxying.proxyLabel] = "other"
+        #expect(cluster.targets.addresses.isEmpty)
+    }
+}
