@@ -164,7 +164,7 @@ extension Instance {
         if let key = keys.min() { first = cluster.services[key]?.ingressAddresses.first }
         var candidates = nodes.election.candidates(
             for: address, besides: first, servedBy: serving.intersection(chosen).intersection(bearers(of: address)),
-            ready: holders.readyLocalNodes)
+            ready: mutations.contains(.ignoresTermination) ? .everywhere : holders.readyLocalNodes)
         candidates.weights = nodeWeights(for: address, of: keys)
         if nodes.election.followsPods { candidates.pods = holders.podNodes }
         if ownership.unconfirmed.contains(address), let owner = ownership.registers[address]?.owner,

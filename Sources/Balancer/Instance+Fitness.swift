@@ -34,7 +34,7 @@ extension Instance {
 
     private var diagnosis: Diagnosis? {
         if let found = nodes.dataPath.forwardingFault { return found }
-        if nodes.freshness.isOutdated {
+        if nodes.freshness.isOutdated, !mutations.contains(.ignoresStaleView) {
             return Diagnosis(
                 .staleView,
                 "this node cannot reach the API server while other nodes can, so lbd prefers those: check the "

@@ -1,10 +1,10 @@
 /// Bugs that the simulation puts into the Balancer to see whether it finds them. The daemon has none of them.
 package struct Mutation: OptionSet, Hashable, Sendable {
     /// The mutations, a bit each.
-    package let rawValue: UInt16
+    package let rawValue: UInt32
 
     /// The mutations of these bits.
-    package init(rawValue: UInt16) {
+    package init(rawValue: UInt32) {
         self.rawValue = rawValue
     }
 
@@ -36,4 +36,10 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let stopsAtOnce = Mutation(rawValue: 4_096)
     /// A leader does not renew the DHCP leases that an earlier leader has got.
     package static let abandonsLeases = Mutation(rawValue: 8_192)
+    /// A node holds its view of the cluster against an owner that may have a newer one.
+    package static let trustsOwnView = Mutation(rawValue: 16_384)
+    /// A node does not give way when it alone has lost the API server.
+    package static let ignoresStaleView = Mutation(rawValue: 32_768)
+    /// A terminating endpoint counts as much as a ready one.
+    package static let ignoresTermination = Mutation(rawValue: 65_536)
 }

@@ -114,7 +114,7 @@ struct Ownership {
                 handovers.forget(entry.address)
                 // What a new daemon learns is old.
                 if before != nil || synchronization.services.isOver {
-                    unconfirmed.insert(entry.address)
+                    if !mutations.contains(.trustsOwnView) { unconfirmed.insert(entry.address) }
                     note(entry.address, from: before, to: entry.register.owner)
                 }
                 let isFree = entry.register.owner == Register.nobody
