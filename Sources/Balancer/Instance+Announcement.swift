@@ -169,7 +169,8 @@ extension Instance {
         if nodes.election.followsPods { candidates.pods = holders.podNodes }
         if ownership.unconfirmed.contains(address), let owner = ownership.registers[address]?.owner,
             owner != settings.nodeName, bearers(of: address).includes(owner),
-            let voter = nodes.election.voter(owner, overlookedAmong: candidates, for: address)
+            let voter = nodes.election.voter(
+                owner, overlookedAmong: candidates, for: address, isLocal: serving != .everywhere)
         {
             candidates.voters.append(voter)
             (candidates.isOwnerOnTrust, candidates.hindrance) = (true, nil)

@@ -111,12 +111,18 @@ struct Election: Hashable {
     }
 
     /// The live node `name`, if only what the API server has told keeps it from being one of these `candidates` for
-    /// `address`.
-    func voter(_ name: String, overlookedAmong candidates: Candidates, for address: IPAddress) -> Voter? {
+    /// `address`. `isLocal` says that only nodes with an endpoint can answer.
+    func voter(
+        _ name: String, overlookedAmong candidates: Candidates, for address: IPAddress, isLocal: Bool
+    ) -> Voter? {
         guard candidates.haveRegisters, !candidates.include(name) else { return nil }
         let others = (voters + barred).filter { $0.name == name && $0.knowsRegisters }
-        return Self.forwarders(among: Self.neighbours(of: address, among: candidates.voters + others))
-            .first { $0.name == name }
+        let near = Self.neighbours(of: address, among: candidates.voters + others)
+        // However badly off it is, it may know that no other node has an endpoint any more. While all nodes are without
+        // the API server, they know the same.
+        let mayKnowMore =
+            isLocal && others.contains { $0.presence.view == .current || $0.presence.defect == .staleView }
+        return (mayKnowMore ? near : Self.forwarders(among: near)).first { $0.name == name }
     }
 
     /// Those of the `able` nodes that count for `address`. If its order begins with a node that shares no registers
