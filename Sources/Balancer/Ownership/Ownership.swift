@@ -178,7 +178,7 @@ struct Ownership {
         guard let position = order.firstIndex(of: nodeName), candidates.haveRegisters || position == 0 else {
             vacantSince[address] = nil
             handovers.forget(address)
-            return letGo(address, to: order.first, among: candidates, isAnswering: isAnswering, at: now)
+            return letGo(address, to: order.first, in: circumstances, at: now)
         }
         keptUntil[address] = nil
         if registers[address]?.owner == nodeName { return isAnswering || !isAbsent }
@@ -303,15 +303,16 @@ struct Ownership {
     /// Whether this node goes on answering for `address`, which `heir` is to take, until that node has said that it
     /// took it.
     private mutating func letGo(
-        _ address: IPAddress, to heir: String?, among candidates: Candidates, isAnswering: Bool, at now: Instant
+        _ address: IPAddress, to heir: String?, in circumstances: Circumstances, at now: Instant
     ) -> Bool {
-        guard isAnswering, let heir, candidates.knowRegisters(heir), !isLost(address) else {
+        guard circumstances.isAnswering, let heir, circumstances.candidates.knowRegisters(heir), !isLost(address) else {
             keptUntil[address] = nil
             return false
         }
         let until = keptUntil[address] ?? now.advanced(by: Self.letGoLimit)
         keptUntil[address] = until
-        guard now < until else { return false }
+        // The heir in a stale view may have lost its endpoint since.
+        guard now < until else { return !circumstances.isFresh }
         schedule(address, at: until)
         return true
     }
