@@ -66,7 +66,7 @@ struct Ownership {
     private var freedUntil: [IPAddress: Instant] = [:]
     /// The addresses that this node gave up because nobody hears it answer for them, and until when it does not take
     /// them again.
-    private var renouncedUntil: [IPAddress: Instant] = [:]
+    private(set) var renouncedUntil: [IPAddress: Instant] = [:]
     private var failbackAt: Instant?
     /// When to judge each of these addresses again.
     private var dueAt: [IPAddress: Instant] = [:]
@@ -191,7 +191,9 @@ struct Ownership {
         _ address: IPAddress, from owner: String, in circumstances: Circumstances, at now: Instant
     ) -> Bool {
         let candidates = circumstances.candidates
-        let mayTake = !circumstances.isHeldBack && !isAbsent && renouncedUntil[address] ?? now <= now
+        let backOffEnd = renouncedUntil[address] ?? now
+        if now < backOffEnd { schedule(address, at: backOffEnd) }
+        let mayTake = !circumstances.isHeldBack && !isAbsent && backOffEnd <= now
         // Without the pods, the order does not depend on the view.
         let isInformed = candidates.pods == .everywhere || circumstances.isFresh && !unconfirmed.contains(address)
         if mayTake, isInformed, !candidates.isOwnerOnTrust {
