@@ -68,7 +68,7 @@ extension Instance {
         let circumstances = Ownership.Circumstances(
             candidates: candidates, isAnswering: isAnswering, isCurrent: cluster.isLive(.service),
             isHeldBack: nodes.isolation.takesNothingOver, introducedAt: ownership.synchronization.services.endedAt,
-            donor: claimants.donor, isFresh: nodes.freshness.isCurrent)
+            donor: claimants.donor, isFresh: nodes.freshness.isCurrent, followsPods: nodes.election.followsPods)
         guard decide(address, in: circumstances, at: turn.now) else {
             let isOthers = ownership.registers[address].map { candidates.include($0.owner) } ?? false
             if knowledge.isOffline { conflicts.note(address, isElsewhere: isOthers, at: turn.now) }

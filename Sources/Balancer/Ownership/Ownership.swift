@@ -41,6 +41,8 @@ struct Ownership {
         var donor: String?
         /// Whether the view is known to be up to date, so that an address may move for an optimization.
         var isFresh = true
+        /// Whether the order changes with the pods.
+        var followsPods = false
     }
 
     var synchronization: Synchronization
@@ -68,6 +70,8 @@ struct Ownership {
     /// them again.
     private(set) var renouncedUntil: [IPAddress: Instant] = [:]
     private var failbackAt: Instant?
+    /// With `failback`: since when this node is the first in the order of these addresses of other nodes.
+    private var firstSince: [IPAddress: Instant] = [:]
     /// When to judge each of these addresses again.
     private var dueAt: [IPAddress: Instant] = [:]
     /// No address is due before this; nil if none is due at any time.
@@ -197,7 +201,7 @@ struct Ownership {
         // Without the pods, the order does not depend on the view.
         let isInformed = candidates.pods == .everywhere || circumstances.isFresh && !unconfirmed.contains(address)
         if mayTake, isInformed, !candidates.isOwnerOnTrust {
-            if mayFailBack(address, among: candidates, at: now) {
+            if mayFailBack(address, in: circumstances, at: now) {
                 guard !awaitsConnections(of: address, in: circumstances, at: now) else { return false }
                 take(address, at: now)
                 return true
@@ -228,6 +232,7 @@ struct Ownership {
         vacantSince[address] = nil
         keptUntil[address] = nil
         claimedAt[address] = now
+        firstSince[address] = nil
         freedUntil[address] = nil
         handovers.forget(address)
         claim(address)
@@ -293,6 +298,7 @@ struct Ownership {
         vacantSince[address] = nil
         keptUntil[address] = nil
         claimedAt[address] = nil
+        firstSince[address] = nil
         freedUntil[address] = nil
         handovers.forget(address)
         if isFree { renouncedUntil[address] = nil }
@@ -319,9 +325,14 @@ struct Ownership {
         return true
     }
 
-    private mutating func mayFailBack(_ address: IPAddress, among candidates: Candidates, at now: Instant) -> Bool {
-        guard failsBack, let failbackAt, candidates.order(for: address).first == nodeName else { return false }
-        let due = max(failbackAt, claimedAt[address]?.advanced(by: Self.failbackDelay) ?? failbackAt)
+    private mutating func mayFailBack(_ address: IPAddress, in circumstances: Circumstances, at now: Instant) -> Bool {
+        guard failsBack, let failbackAt else { return false }
+        let isFirst = circumstances.candidates.order(for: address).first == nodeName
+        firstSince[address] = isFirst ? firstSince[address] ?? now : nil
+        guard let since = firstSince[address] else { return false }
+        // Each step of a rollout may put another node first.
+        let settledAt = since.advanced(by: circumstances.followsPods ? Handovers.settleTime : .zero)
+        let due = max(failbackAt, settledAt, claimedAt[address]?.advanced(by: Self.failbackDelay) ?? failbackAt)
         if now < due { schedule(address, at: due) }
         return due <= now
     }
