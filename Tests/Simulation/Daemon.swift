@@ -28,6 +28,7 @@ final class Daemon {
         case routing(BGP.Event)
         case dhcp(DHCP.Client.Event)
         case bypass(BypassShell.Completion)
+        case mover(MoverShell.Event)
     }
 
     /// A datagram that has come to the gossip's port.
@@ -49,6 +50,7 @@ final class Daemon {
         case dhcp
         case hostResolver
         case bypass
+        case mover
     }
 
     /// The port of the gossip.
@@ -121,6 +123,8 @@ final class Daemon {
     var routes: [Prefix: BGP.Path]?
     /// nil unless the scenario has pods.
     var bypass: BypassShell?
+    /// nil without a cluster.
+    var mover: MoverShell?
     /// Whether it has taken over from the process before it.
     var hasInherited = false
     /// What it answers for, and since when.

@@ -94,6 +94,28 @@ struct Mutant: CustomTestStringConvertible {
             $0.useFailingHosts(.fair)
             $0.mutations.installsNoTable = true
         },
+        Mutant(name: "a node with a stale view and a current one take an address from each other") {
+            $0.useRollouts(.fair)
+            // Then the number of moves is the only rule about stale views that holds before the peace.
+            $0.weather?.hasAPIFaults = true
+            $0.mutations.balancer = .trustsOwnView
+        },
+        Mutant(name: "a node with a stale view takes an address back") {
+            $0.useRollouts(.fair)
+            $0.mutations.balancer = .trustsOwnView
+        },
+        Mutant(name: "a node with a stale view does not give way") {
+            $0.useRollouts(.fair)
+            $0.mutations.balancer = .ignoresStaleView
+        },
+        Mutant(name: "a terminating endpoint counts as a ready one") {
+            $0.useRollouts(.fair)
+            $0.mutations.balancer = .ignoresTermination
+        },
+        Mutant(name: "connections are never handed over, so no address follows its pod") {
+            $0.useRollouts(.fair)
+            $0.mutations.losesHandovers = true
+        },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
             scenario.mutations.beatTiming.inquiryCount = 0

@@ -10,6 +10,7 @@ struct Mutations {
     var beats: Heartbeat.Mutation = []
     var beatTiming = Heartbeat.Timing()
     var installsNoTable = false
+    var losesHandovers = false
 
     static let nothing = Mutations()
 }

@@ -4,7 +4,8 @@ import Wire
 /// One fault after another, each on the traces that the one before has left.
 @Suite struct RoundsTests {
     /// A node that has just begun, or is just back, comes forward as soon as any other, or is not waited for. After a
-    /// planned stop nothing is lost meanwhile: there the next in the order may have to take its turn.
+    /// planned stop nothing is lost meanwhile: there the next in the order may have to take its turn, which comes
+    /// after the time that the first has for fetching the connections.
     @Test(arguments: [3, 7]) func everyDeadOwnerIsReplacedInTime(nodes: Int) {
         let count = max(Sample.rounds.count / 25, 1)
         let seeds = Seeds.number("SIM_SEED").map { $0..<($0 + 1) } ?? 0..<count
@@ -13,7 +14,7 @@ import Wire
             #expect(rounds.problem == nil, "seed \(seed)")
             #expect(rounds.samples.count >= 140, "seed \(seed)")
             let late = rounds.samples.filter { sample in
-                sample.time > FailoverTests.aim + (sample.fault == .stopped ? .milliseconds(100) : .zero)
+                sample.time > FailoverTests.aim + (sample.fault == .stopped ? .milliseconds(500) : .zero)
             }
             #expect(late.isEmpty, "seed \(seed)")
         }

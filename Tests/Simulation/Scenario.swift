@@ -25,6 +25,10 @@ struct Scenario {
     var hasPods = false
     /// Whether the hosts of these pods lose power and reboot.
     var hasHostFaults = false
+    /// Whether the load balancers have few pods, which are replaced while nodes lose the API server.
+    var hasRollouts = false
+    /// Whether the first node in an address's order takes it back.
+    var failsBack = false
     /// Whether the nodes have an address of their own, with checks that fail and pass again.
     var hasHostAddress = false
     /// Whether the clients of each Service are shared out among the nodes.
@@ -47,6 +51,12 @@ struct Scenario {
     mutating func useDHCP() {
         hasDHCP = true
         peace = DHCPServer.leaseTime + .seconds(60)
+    }
+
+    /// Adds rollouts and outages of the API server to `base`, and waits until the last rollout has settled.
+    mutating func useRollouts(_ base: Weather?) {
+        (hasRollouts, weather, nodeCounts) = (true, base, 2...5)
+        (turmoil, peace) = (.seconds(150), .seconds(50))
     }
 
     /// Adds pods and faults of hosts, cables and daemons to `base`, for long enough that Kubernetes notices some.

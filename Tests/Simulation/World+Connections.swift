@@ -79,7 +79,8 @@ extension World {
 
     /// Tells all watches of a change.
     mutating func publish(_ event: Event) {
-        guard let kind = event.subject?.kind else { return }
+        guard let (kind, key, _) = event.subject else { return }
+        if kind == .service || kind == .endpointSlice { history.changedAt[key] = now }
         for daemon in daemons where daemon.openStreams.contains(kind) && reachesAPI(daemon.index) {
             tell(event, of: kind, to: daemon)
         }
@@ -109,7 +110,7 @@ extension World {
         let daemon = daemons[index]
         let isListening = daemon.process == process && daemon.connection == outgoing.connection
         if case .relist(let kind) = outgoing.write {
-            guard isListening, isAnswered else { return }
+            guard isListening, isAnswered, reachesAPI(index) else { return }
             list(kind, for: daemon)
             let at = daemon.lastTold[kind] ?? now
             schedule.add(.answer(index, process: process, outgoing.id, .done(nil)), at: at)

@@ -107,6 +107,8 @@ extension World {
     mutating func makePeace() {
         Log.line("peace", at: now)
         isPeaceful = true
+        history.disturbedAt = now
+        for index in daemons.indices { endOutage(of: index) }
         endMetalLB()
         if scenario.hasResources { publish(server.put(resources: allResources)) }
         settleKubeProxies()
@@ -182,8 +184,9 @@ extension World {
         lastService += 1
         // Names in no order, so that two leaders would go through them in different orders.
         let key = ObjectKey(namespace: "default", name: "s\(UInt8.random(in: 0...99, using: &rng))-\(lastService)")
+        let localPercent = scenario.hasRollouts ? 50 : weather.localTrafficPercent
         var service = Service(
-            metadata: ObjectMeta(key: key), isTrafficLocal: chance(weather.localTrafficPercent),
+            metadata: ObjectMeta(key: key), isTrafficLocal: chance(localPercent),
             ports: [Service.Port(.tcp, 80)])
         if scenario.hasShares { service.annotations[Service.shareAnnotation] = "clients" }
         if chance(30) {
@@ -194,10 +197,13 @@ extension World {
         putEndpoints(key)
     }
 
+    private mutating func newEndpoint(on daemon: Daemon) -> EndpointSlice.Endpoint {
+        let isServing = !weather.hasChurn || Bool.random(using: &rng)
+        return EndpointSlice.Endpoint(nodeName: daemon.name, isServing: isServing, address: newPodAddress())
+    }
+
     mutating func putEndpoints(_ key: ObjectKey) {
-        let endpoints = daemons.map { daemon in
-            EndpointSlice.Endpoint(nodeName: daemon.name, isServing: !weather.hasChurn || Bool.random(using: &rng))
-        }
+        let endpoints = scenario.hasRollouts ? newPods() : daemons.map { newEndpoint(on: $0) }
         publish(
             server.put(EndpointSlice(metadata: ObjectMeta(key: key), serviceName: key.name, endpoints: endpoints)))
     }

@@ -173,7 +173,7 @@ extension World {
             beat(.received(packet), by: daemon)
         } else if let message = try? ClientMessage(bytes, at: now) {
             take(message, from: source, by: daemon)
-        } else {
+        } else if !receiveHandover(bytes, by: daemon) {
             deliver(.posted(bytes), to: daemon)
         }
     }

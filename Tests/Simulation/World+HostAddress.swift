@@ -39,6 +39,7 @@ extension World {
         guard hostChecks[index] != passes else { return }
         Log.line("the check of \(daemons[index].name) \(passes ? "passes" : "fails")", at: now)
         hostChecks[index] = passes
+        history.disturbedAt = now
         tellHostCheck(of: daemons[index])
     }
 

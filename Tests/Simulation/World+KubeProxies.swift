@@ -36,6 +36,7 @@ extension World {
         guard kubeProxies[index] != isHealthy else { return }
         Log.line("kube-proxy of \(daemons[index].name) is \(isHealthy ? "healthy" : "dead")", at: now)
         kubeProxies[index] = isHealthy
+        history.disturbedAt = now
         tellKubeProxy(of: daemons[index])
     }
 

@@ -144,7 +144,9 @@ extension World {
     // MARK: Kubernetes
 
     /// Whether the way to the API server is open. A connection does not notice when it closes.
-    func reachesAPI(_ index: Int) -> Bool { machines.isEmpty || machines[index].reachesAPI }
+    func reachesAPI(_ index: Int) -> Bool {
+        apiOutages[index] == nil && (machines.isEmpty || machines[index].reachesAPI)
+    }
 
     private mutating func followKubelets() {
         let isUp = controlPlane.map(arePodsListening) ?? true

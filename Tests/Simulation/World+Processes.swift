@@ -14,6 +14,7 @@ extension World {
         guard !daemon.isAlive, mayStart(index) else { return }
         daemon.process += 1
         daemon.awakeSince = now
+        history.disturbedAt = now
         let instance = UInt64.random(in: 0...(.max), using: &rng)
         var settings = Settings(
             nodeName: daemon.name, installationID: "i\(index)", instance: instance,
@@ -21,12 +22,15 @@ extension World {
             hostAddresses: scenario.hasHostAddress ? [HostAddress([Self.hostAddress])] : [],
             hasCluster: scenario.hasCluster, probes: scenario.probes)
         settings.bypasses = scenario.hasCluster
+        settings.followsPods = scenario.hasCluster
+        settings.election.failsBack = scenario.failsBack
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
         // So do some with thousands of addresses.
         if instance.isMultiple(of: 2) { daemon.balancer?.announcer.backlog.limit = 1 }
         daemon.isAlive = true
         startBeats(of: daemon, instance: instance)
         startBypass(of: daemon)
+        startMover(of: daemon, instance: instance)
         daemon.rendezvous = Rendezvous(
             node: daemon.name, port: Daemon.port, families: [.ipv4], remembered: daemon.remembered, at: now)
         daemon.hasInherited = daemon.handover != nil
@@ -43,6 +47,7 @@ extension World {
 
     /// The process is gone, by its own will or not; what it had sent is still on its way.
     mutating func end(_ index: Int, startsAgainWithin pause: Duration) {
+        history.disturbedAt = now
         // What is under way in it comes to nothing.
         daemons[index].balancer = nil
         daemons[index].isAlive = false
@@ -51,7 +56,9 @@ extension World {
         endBypass(of: daemons[index])
         closeStreams(of: daemons[index])
         daemons[index].speaker = nil
-        daemons[index] = Daemon(after: daemons[index])
+        let old = daemons[index]
+        daemons[index] = Daemon(after: old)
+        for claim in old.claims.keys.sorted() { noteRelease(of: claim.address, by: old) }
         checker.noteClaims(of: daemons)
         plan(.start(index), within: pause)
     }
@@ -60,6 +67,7 @@ extension World {
         guard daemons[index].isAwake else { return }
         Log.line("\(daemons[index].name) is frozen for \(pause)", at: now)
         daemons[index].frozenUntil = now.advanced(by: pause)
+        history.disturbedAt = now
         noteAbsence(of: daemons[index])
         schedule.add(.thaw(index), at: now.advanced(by: pause))
     }
@@ -71,6 +79,7 @@ extension World {
         Log.line("\(daemon.name) goes on", at: now)
         daemon.frozenUntil = nil
         daemon.awakeSince = now
+        history.disturbedAt = now
         noteReturn(of: daemon)
         let (inbox, unflushed) = (daemon.inbox, daemon.unflushed)
         daemon.inbox = []
@@ -86,6 +95,7 @@ extension World {
             case .routing(let event): talk(event, by: daemon)
             case .dhcp(let event): lease(event, by: daemon)
             case .bypass(let completion): complete(completion, of: daemon)
+            case .mover(let event): move(event, by: daemon)
             }
         }
         readSocket(of: daemon)
@@ -99,6 +109,7 @@ extension World {
         if !isUp { noteLinkDown(of: daemon.index) }
         daemon.isLinkUp = isUp
         daemon.linkUpSince = now
+        history.disturbedAt = now
         if isUp { noteReturn(of: daemon) } else { noteAbsence(of: daemon) }
         if daemon.isAlive { deliver(.links(daemon.links), to: daemon) }
     }
@@ -141,6 +152,8 @@ extension World {
             resolveHosts(.timer, by: daemon)
         case .bypass:
             ringBypass(of: daemon)
+        case .mover:
+            ringMover(of: daemon)
         }
     }
 
@@ -209,7 +222,7 @@ extension World {
         case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
         // The file does not have the leased addresses.
         case .mirror: daemon.filePools = scenario.hasDHCP ? pools(rangeCount: 0) : daemon.balancer?.allocator.pools
-        case .fetchConnections: break
+        case .fetchConnections(let request): fetchConnections(request, by: daemon)
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):
             daemon.handover = handover
@@ -229,12 +242,14 @@ extension World {
         case .take(let claim):
             checker.require(daemon.claims[claim] == nil, "takes what it has", at: now)
             daemon.claims[claim] = now
+            checkMove(of: claim.address, to: daemon)
             checker.noteClaims(of: daemons)
             if case .v4(let address) = claim.address {
                 respond(to: .take(.v4(address), on: claim.interfaceIndex), by: daemon)
             }
         case .release(let claim):
             checker.require(daemon.claims.removeValue(forKey: claim) != nil, "releases what it has not", at: now)
+            noteRelease(of: claim.address, by: daemon)
             checker.noteClaims(of: daemons)
             if case .v4(let address) = claim.address {
                 respond(to: .release(.v4(address), on: claim.interfaceIndex), by: daemon)

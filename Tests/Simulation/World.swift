@@ -54,6 +54,9 @@ struct World {
         case hostCheck(Int, passes: Bool)
         case pods(PodStep)
         case bypass(Int, process: Int, BypassShell.Completion)
+        /// The kernel has done its part of a handover.
+        case mover(Int, process: Int, MoverShell.Event)
+        case rollout(RolloutStep)
     }
 
     /// More than any run takes: so many, and so many for each second.
@@ -101,6 +104,11 @@ struct World {
     /// The node that runs the API server; nil if that runs elsewhere.
     var controlPlane: Int?
     var requests = Requests()
+    /// The nodes that have lost the API server, and until when each Service's pods are being replaced.
+    var apiOutages: [Int: APIOutage] = [:]
+    var rolloutEnds: [ObjectKey: Instant] = [:]
+    var lastPod: UInt32 = 0
+    var history = History()
     var checker = Checker()
     var isPeaceful = false
     var lastService = 0
@@ -146,6 +154,7 @@ struct World {
         startKubeProxies()
         startHostChecks()
         startPods()
+        startRollouts()
     }
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
@@ -171,6 +180,7 @@ struct World {
         checkRoutes()
         checkLeases()
         checkTables()
+        checkFitness()
         if !scenario.hasShares { checker.checkBeliefs(of: client, about: daemons, at: now) }
     }
 
@@ -250,7 +260,9 @@ struct World {
             deliver(.wrote(id, outcome), to: daemons[index])
         case .timeOut(let index, let process, let outgoing):
             guard daemons[index].process == process, daemons[index].underWay.contains(outgoing.id) else { return }
-            dropConnection(of: daemons[index])
+            guard apiOutages[index]?.isSilent == true else { return dropConnection(of: daemons[index]) }
+            // The worst case: nothing shows that the watches are dead.
+            happen(.answer(index, process: process, outgoing.id, .unanswered(reason: "timed out")))
         case .timer(let index, let process, let clock, let generation):
             let daemon = daemons[index]
             guard daemon.process == process, daemon.wakeGenerations[clock.rawValue] == generation else { return }
@@ -277,6 +289,9 @@ struct World {
         case .pods(let step): take(step)
         case .bypass(let index, let process, let completion):
             if daemons[index].process == process { complete(completion, of: daemons[index]) }
+        case .mover(let index, let process, let event):
+            if daemons[index].process == process { move(event, by: daemons[index]) }
+        case .rollout(let step): take(step)
         case .start(let index): start(index)
         case .thaw(let index): thaw(daemons[index])
         case .link(let index, let isUp): setLink(isUp, of: daemons[index])

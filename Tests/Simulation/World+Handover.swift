@@ -1,0 +1,103 @@
+import KubeWatch
+import NetLink
+import Wire
+
+@testable import Balancer
+@testable import Connections
+
+/// What a daemon's `ConnectionMover` holds.
+final class MoverShell {
+    typealias Event = Connections.Instance.Event
+
+    var instance: Connections.Instance
+    var events = Mailbox<Event>()
+
+    init(nodeName: String, number: UInt32) {
+        instance = Connections.Instance(nodeName: nodeName, number: number)
+    }
+}
+
+/// The handover of connections, wired as `ConnectionMover` wires it. In place of conntrack, an owner has some
+/// connections to each serving endpoint, and every change of an entry succeeds.
+extension World {
+    /// Four endpoints fill more than one message.
+    private static let connectionsPerEndpoint: UInt16 = 8
+    private static let kernelTime = Duration.milliseconds(10)
+
+    mutating func startMover(of daemon: Daemon, instance: UInt64) {
+        guard scenario.hasCluster else { return }
+        daemon.mover = MoverShell(nodeName: daemon.name, number: UInt32(truncatingIfNeeded: instance))
+        plan(.tell(daemon.index, process: daemon.process, stream: nil, .handover(.supported)), within: Self.kernelTime)
+    }
+
+    mutating func ringMover(of daemon: Daemon) { move(.timer, by: daemon) }
+
+    mutating func fetchConnections(_ request: HandoverRequest, by daemon: Daemon) { move(.fetch(request), by: daemon) }
+
+    /// Handles a direct message. Returns false if it is not about a handover.
+    mutating func receiveHandover(_ bytes: [UInt8], by daemon: Daemon) -> Bool {
+        guard let message = try? Connections.Message(bytes) else { return false }
+        move(.received(message), by: daemon)
+        return true
+    }
+
+    mutating func move(_ event: MoverShell.Event, by daemon: Daemon) {
+        guard daemon.isAlive, let shell = daemon.mover else { return }
+        guard daemon.frozenUntil == nil else { return daemon.inbox.append(.mover(event)) }
+        shell.events.append(event)
+        while let event = shell.events.begin() {
+            let directives = shell.instance.handle(event, at: now)
+            trace.mix(UInt64(daemon.index) << 56 | UInt64(directives.count))
+            for directive in directives { perform(directive, of: daemon) }
+            shell.events.end()
+        }
+    }
+
+    private mutating func perform(_ directive: Connections.Instance.Directive, of daemon: Daemon) {
+        switch directive {
+        case .send(let message, to: let node):
+            if !scenario.mutations.losesHandovers { post(message.bytes, from: daemon, to: .member(node)) }
+        case .list(let addresses, for: let node):
+            finish(.listed(Connections.Listing(connections(to: addresses)), for: node), of: daemon)
+        case .install(let connections, let participants, let isOptional):
+            guard let slices = daemon.balancer.map(ClusterView.init)?.routing.slices else { return }
+            let plan = Connections.Plan(connections, slices: slices.values, participants: participants)
+            var result = Installation(strandedCount: plan.strandedCount)
+            for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
+            where !isOptional || plan.strandedCount == 0 {
+                result.moved += group.map {
+                    Installation.Moved(connection: $0, node: node, source: node == daemon.name ? nil : $0.peer)
+                }
+            }
+            finish(.installed(result), of: daemon)
+        case .redirect(_, for: let node), .expire(_, for: let node): finish(.changed(for: node), of: daemon)
+        case .release: break
+        case .report(let report): deliver(.handover(report), to: daemon)
+        case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
+        case .wake(at: let instant): wake(.mover, of: daemon, at: instant)
+        }
+    }
+
+    private mutating func finish(_ event: MoverShell.Event, of daemon: Daemon) {
+        plan(.mover(daemon.index, process: daemon.process, event), within: Self.kernelTime)
+    }
+
+    private func connections(to addresses: ClosedRange<IPAddress>) -> [TrackedConnection] {
+        let host = IPAddress.v4(Client.gateway)
+        var connections: [TrackedConnection] = []
+        for (key, service) in server.services.sorted(by: { $0.key < $1.key }) {
+            guard let address = service.ingressAddresses.first(where: addresses.contains) else { continue }
+            for endpoint in server.slices[key]?.endpoints ?? [] where endpoint.isServing {
+                guard let pod = endpoint.address.flatMap({ IPAddress($0) }) else { continue }
+                connections += (0..<Self.connectionsPerEndpoint).map { number in
+                    let client = SocketAddress(host, port: 40_000 + number)
+                    return TrackedConnection(
+                        transport: TrackedConnection.tcp, client: client, destination: SocketAddress(address, port: 80),
+                        server: SocketAddress(pod, port: 8_080), peer: client, state: TrackedConnection.established,
+                        isAssured: true, timeoutSeconds: 86_400)
+                }
+            }
+        }
+        return connections
+    }
+}
