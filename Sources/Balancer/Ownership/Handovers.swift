@@ -2,7 +2,7 @@ import Wire
 
 /// The addresses whose open connections this node fetches from their owner before it takes them.
 struct Handovers {
-    /// How long a necessary move waits for the connections. The owner keeps announcing for a second.
+    /// How long a necessary move waits for the connections. The owner keeps announcing meanwhile.
     static let patience = Duration.milliseconds(500)
     /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
     /// restart of the pod passes through such states.

@@ -317,7 +317,8 @@ struct Ownership {
             keptUntil[address] = nil
             return false
         }
-        let until = keptUntil[address] ?? now.advanced(by: Self.letGoLimit)
+        // The turns are twice as long if there are connections to fetch.
+        let until = keptUntil[address] ?? now.advanced(by: Self.letGoLimit * (handovers.isSupported ? 2 : 1))
         keptUntil[address] = until
         // The heir in a stale view may have lost its endpoint since.
         guard now < until else { return !circumstances.isFresh }

@@ -60,7 +60,9 @@ extension Rig {
         rig.pass(.milliseconds(1_100))
         #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover")
         #expect(rig.records.contains(.cannotDeliver) && ClusterView(rig.node).isRefused)
-        rig.pass(.seconds(2))
+        rig.pass(.seconds(3))
+        #expect(rig.answered.count == 1, "until another node has taken over")
+        rig.lose()
         #expect(rig.answered.isEmpty)
         rig.answersLeases = true
         rig.sync()
@@ -98,7 +100,7 @@ extension Rig {
     @Test func aNodeWhoseKubeletIsSilentGivesWay() {
         var rig = Rig.owner()
         rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi1"), isUnreachable: true)))))
-        rig.pass(.seconds(2))
+        rig.pass(.seconds(3))
         #expect(rig.answered.isEmpty && rig.status?.contains("kubelet does not report") == true)
     }
 
@@ -129,10 +131,10 @@ extension Rig {
     func aReadyEndpointComesBeforeATerminatingOneUnlessADaemonIsOlder(presence: String, count: Int) {
         var rig = Rig.owner(beside: presence, isLocal: true)
         rig.putPods([], terminating: ["pi1", "pi2"])
-        rig.pass(.seconds(2))
+        rig.pass(.seconds(3))
         #expect(rig.answered.count == 1)
         rig.putPods(["pi2"], terminating: ["pi1"])
-        rig.pass(.seconds(2))
+        rig.pass(.seconds(3))
         #expect(rig.answered.count == count)
     }
 
@@ -142,7 +144,7 @@ extension Rig {
         let endpoints = [EndpointSlice.Endpoint(nodeName: nil, address: address)]
         let slice = EndpointSlice(metadata: rig.meta("default", "web"), serviceName: "web", endpoints: endpoints)
         rig.send(.change(.upserted(.endpointSlice(slice))))
-        rig.pass(.seconds(2))
+        rig.pass(.seconds(3))
         #expect(rig.answered.count == count)
     }
 }
