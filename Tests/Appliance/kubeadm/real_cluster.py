@@ -9,6 +9,7 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,6 +24,8 @@ from rig.machine import Machine, base_root
 GREETING = "hello from"
 WEB_IMAGE = "lab.invalid/web:1"
 """Serves the greeting and the name of its Pod at port 80."""
+PYTHON_IMAGE = "lab.invalid/python:1"
+"""This Python without its standard library, which a Pod has to mount."""
 
 _HERE = Path(__file__).parent
 _KERNEL = (
@@ -100,6 +103,14 @@ class RealCluster(Scope):
         """What a command prints that has the admin's kubeconfig."""
         return self._run(NODES[0], f"KUBECONFIG=/etc/kubernetes/admin.conf KUBECACHEDIR=/run/kube {command}")
 
+    def end_pod(self, pod: str, node: str) -> None:
+        """Kills a terminating Pod's containers, as the end of its grace period would, and waits until it is gone. The
+        kubelet does not shorten a grace period that it is waiting for."""
+        labels = f'labels."io.kubernetes.pod.name"=={pod},labels."io.cri-containerd.kind"==container'
+        ctr = "ctr --namespace=k8s.io"
+        self._run(node, f"{ctr} containers list --quiet '{labels}' | xargs -n1 {ctr} tasks kill --signal=KILL")
+        eventually(f"{pod} is gone", lambda: not self.admin(f"kubectl get pod {pod} --ignore-not-found"), pause=1)
+
     def _wait_ready(self, name: str) -> None:
         eventually(f"the Node {name}", lambda: self.admin(f"kubectl wait --for=condition=Ready node/{name}"), 120, 1)
 
@@ -111,6 +122,7 @@ class RealCluster(Scope):
         pack(images / "pause", "lab.invalid/pause:1", busybox, "sleep", "86400")
         serve = f"echo {GREETING} $HOSTNAME >index.html; exec busybox httpd -f"
         pack(images / "web", WEB_IMAGE, busybox, "sh", "-c", serve)
+        pack(images / "python", PYTHON_IMAGE, Path(sys.executable).resolve())
         for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
             pack(images / name, f"lab.invalid/{name}:{version}", self._programs / name)
 

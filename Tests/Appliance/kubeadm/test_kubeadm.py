@@ -1,23 +1,29 @@
-"""docs/install.md on a cluster in which nothing is played; then each node's plug is pulled."""
+"""docs/install.md on a cluster in which nothing is played; then nodes fail, and a Pod moves."""
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
 import shlex
 import time
-from contextlib import ExitStack
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
+import single_pod
 from lab.dhcp import Dnsmasq
-from lab.lan import NODES, Lan
+from lab.lan import NODES, Host, Lan
 from lab.node import REPOSITORY
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
 from rig.machine import Machine
 from rig.repository import Repository
 from rig.visitor import Visitor, bypassed, has_table
+from single_pod import Clients
+
+_EXCLUSION = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 
 def _command(start: str) -> str:
@@ -36,63 +42,159 @@ def _owner(lan: Lan, address: str) -> str | None:
     return next((name for name, host in lan.nodes.items() if host.mac in entry), None)
 
 
-def test_one_command_for_each_node_then_pull_any_plug(
-    package: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+class Home:
+    """The control plane and one worker, with lbd installed and enrolled as the document says."""
+
+    def __init__(self, ends: ExitStack, package: Path, folder: Path) -> None:
+        self.lan = ends.enter_context(Lan())
+        repository = ends.enter_context(Repository(self.lan.control, folder / "repository"))
+        repository.publish(package)
+        self.router = ends.enter_context(Dnsmasq(self.lan, folder, "192.168.2.60", "192.168.2.99"))
+        self.cluster = ends.enter_context(RealCluster(self.lan, folder))
+        self.server, self.worker = self.cluster.machines["gooseberry"], self.cluster.join("blackberry")
+        self._install = _command("curl -fsSL https://SERVER/install").replace("https://SERVER/", repository.url)
+        for machine in (self.server, self.worker):
+            machine.shell(self._install, timeout=180)
+        self.server.shell(_command("sudo lbd enroll --dhcp"), timeout=180)
+        eventually("both have joined", lambda: _alive(self.server) == {"gooseberry", "blackberry"}, 90, 1)
+
+    def add_late_node(self) -> None:
+        """The third node, unless it is there."""
+        if "raspberry" not in self.cluster.machines:
+            self.cluster.join("raspberry").shell(self._install, timeout=180)
+        eventually("the late node has joined", lambda: "raspberry" in _alive(self.server), 90, 1)
+
+    def address(self, command: str) -> str:
+        """The address that a command shows for a Service, once it has one."""
+        (found,) = eventually("an address", lambda: re.findall(r"192\.168\.2\.\d+", self.cluster.admin(command)), 90, 1)
+        return str(found)
+
+
+@pytest.fixture(scope="module")
+def home(package: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
+    with ExitStack() as ends:
+        yield Home(ends, package, tmp_path_factory.mktemp("kubeadm"))
+
+
+def test_one_command_for_each_node_then_pull_any_plug(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """A node that comes later joins by its kubelet's own certificate, and takes over from one that stops. Then the
     Deployment gets a Pod on each node, and survives each of them."""
-    with ExitStack() as ends:
-        lan = ends.enter_context(Lan())
-        repository = ends.enter_context(Repository(lan.control, tmp_path / "repository"))
-        repository.publish(package)
-        router = ends.enter_context(Dnsmasq(lan, tmp_path, "192.168.2.60", "192.168.2.99"))
-        cluster = ends.enter_context(RealCluster(lan, tmp_path))
-        server, worker = cluster.machines["gooseberry"], cluster.join("blackberry")
+    lan, cluster, worker = home.lan, home.cluster, home.worker
+    cluster.admin(_command("kubectl create deployment").replace("nginx", WEB_IMAGE))
+    cluster.admin(_command("kubectl expose"))
+    address = home.address(_command("kubectl get service"))
+    assert home.router.resolve("web") == address
 
-        install = _command("curl -fsSL https://SERVER/install").replace("https://SERVER/", repository.url)
-        for machine in (server, worker):
-            machine.shell(install, timeout=180)
-        server.shell(_command("sudo lbd enroll --dhcp"), timeout=180)
-        eventually("both have joined", lambda: _alive(server) == {"gooseberry", "blackberry"}, 90, 1)
+    def is_served_by(name: str) -> bool:
+        page = lan.client.namespace.run("curl", "-s", "--max-time", "2", f"http://{address}/", check=False).stdout
+        return page.startswith(GREETING) and _owner(lan, address) == name
 
-        cluster.admin(_command("kubectl create deployment").replace("nginx", WEB_IMAGE))
-        cluster.admin(_command("kubectl expose"))
-        get = _command("kubectl get service")
-        (address,) = eventually("an address", lambda: re.findall(r"192\.168\.2\.\d+", cluster.admin(get)), 90, 1)
-        assert router.resolve("web") == address
+    eventually("the page", lambda: is_served_by("blackberry"), 90, 1)
+    home.add_late_node()
+    worker.run("systemctl", "stop", "lbd")
+    eventually("the page by the late node", lambda: is_served_by("raspberry"), 30, 1)
+    worker.run("systemctl", "start", "lbd")
 
-        def is_served_by(name: str) -> bool:
-            page = lan.client.namespace.run("curl", "-s", "--max-time", "2", f"http://{address}/", check=False).stdout
-            return page.startswith(GREETING) and _owner(lan, address) == name
-
-        eventually("the page", lambda: is_served_by("blackberry"), 90, 1)
-        cluster.join("raspberry").shell(install, timeout=180)
-        eventually("the late node has joined", lambda: "raspberry" in _alive(server), 90, 1)
-        worker.run("systemctl", "stop", "lbd")
-        eventually("the page by the late node", lambda: is_served_by("raspberry"), 30, 1)
-        worker.run("systemctl", "start", "lbd")
-
-        pages = _spread(cluster)
-        with Visitor(lan.client, address) as visitor:
+    pages = _spread(cluster)
+    with Visitor(lan.client, address) as visitor:
+        _wait_until_whole(cluster, visitor, set(pages.values()))
+        # The owner is the first.
+        for name in sorted(NODES, key=lambda name: name != _owner(lan, address)):
+            role = "the owner" if name == _owner(lan, address) else "not the owner"
+            cut = time.monotonic()
+            lan.isolate(name)
+            _wait_for_bypass(cluster, name)
+            eventually("a living owner", lambda name=name: _owner(lan, address) != name, 30)
+            since = time.monotonic()
+            assert visitor.next_pages(250) == set(pages.values()) - {pages[name]}
+            assert visitor.failed(since) == []
+            # A bypass ends when Kubernetes drops the Pod, so it has not noticed yet.
+            _wait_for_bypass(cluster, name)
+            failed = visitor.failed(cut)
+            last = f", the last began {max(failed) - cut:.2f} s after the cut" if failed else ""
+            with capsys.disabled():
+                print(f"\n{name} ({role}): {len(failed)} requests failed{last}")
+            lan.rejoin(name)
             _wait_until_whole(cluster, visitor, set(pages.values()))
-            # The owner is the first.
-            for name in sorted(NODES, key=lambda name: name != _owner(lan, address)):
-                role = "the owner" if name == _owner(lan, address) else "not the owner"
-                cut = time.monotonic()
-                lan.isolate(name)
-                _wait_for_bypass(cluster, name)
-                eventually("a living owner", lambda name=name: _owner(lan, address) != name, 30)
-                since = time.monotonic()
-                assert visitor.next_pages(250) == set(pages.values()) - {pages[name]}
-                assert visitor.failed(since) == []
-                # A bypass ends when Kubernetes drops the Pod, so it has not noticed yet.
-                _wait_for_bypass(cluster, name)
-                failed = visitor.failed(cut)
-                last = f", the last began {max(failed) - cut:.2f} s after the cut" if failed else ""
-                with capsys.disabled():
-                    print(f"\n{name} ({role}): {len(failed)} requests failed{last}")
-                lan.rejoin(name)
-                _wait_until_whole(cluster, visitor, set(pages.values()))
+
+
+def test_only_the_end_of_its_pod_breaks_a_connection(home: Home) -> None:
+    """A Service with one Pod, which is rolled from node to node. Then each other node is stopped, is rebooted and loses
+    power: both have announced the address, and the last connections were opened through one of them."""
+    lan, cluster = home.lan, home.cluster
+    home.add_late_node()
+    # kubeadm's label would keep the address from following the Pod to the control plane.
+    cluster.admin(f"kubectl label node gooseberry {_EXCLUSION}-")
+    pod = single_pod.roll(cluster, NODES[0])
+    address = home.address("kubectl get service single")
+    with ExitStack() as ends:
+        clients = ends.enter_context(Clients(lan.client, address, pod))
+        _assert_one_link(lan, address, NODES[0])
+        for before, name in itertools.pairwise(NODES):
+            old_pod, old_clients = pod, clients
+            # However slow the machine is, the label keeps the address away until the connections are open.
+            cluster.admin(f"kubectl label node {name} {_EXCLUSION}=")
+            pod = single_pod.roll(cluster, name)
+            clients = ends.enter_context(Clients(lan.client, address, pod))
+            assert _owner(lan, address) == before
+            cluster.admin(f"kubectl label node {name} {_EXCLUSION}-")
+            eventually("the address follows the Pod", lambda: _owner(lan, address) == name)
+            # The old Pod is terminating, and serves its connections until it ends.
+            old_clients.assert_unbroken()
+            old_clients.stop()
+            cluster.end_pod(old_pod, before)
+            clients.assert_unbroken()
+            _assert_one_link(lan, address, name)
+
+        for name, fault in itertools.product(NODES[:-1], (_stopped, _rebooted, _without_power)):
+            with fault(lan, cluster.machines[name]):
+                for other in cluster.machines.keys() - {name}:
+                    eventually(f"{other} misses {name}", lambda: name not in _alive(cluster.machines[other]))
+                # Longer than a bypass waits before it resets connections.
+                time.sleep(3)
+                clients.assert_unbroken()
+            for machine in cluster.machines.values():
+                eventually(f"{name} is back", lambda: _alive(machine) == set(NODES), pause=1)
+            clients.assert_unbroken()
+            assert _owner(lan, address) == NODES[-1]
+
+
+@contextmanager
+def _stopped(lan: Lan, machine: Machine) -> Iterator[None]:
+    machine.run("systemctl", "stop", "lbd")
+    yield
+    machine.run("systemctl", "start", "lbd")
+
+
+@contextmanager
+def _rebooted(lan: Lan, machine: Machine) -> Iterator[None]:
+    machine.halt("reboot")
+    with _without_power(lan, machine):
+        yield
+
+
+@contextmanager
+def _without_power(lan: Lan, machine: Machine) -> Iterator[None]:
+    """The node's network namespace outlasts this, so its conntrack table is emptied here."""
+    lan.isolate(machine.host.name)
+    machine.cut_power()
+    machine.host.namespace.run("conntrack", "--flush")
+    yield
+    lan.rejoin(machine.host.name)
+    machine.boot()
+
+
+def _assert_one_link(lan: Lan, address: str, node: str) -> None:
+    """A download leaves this node once, and passes no other. Traffic between the nodes' Pods would use `mgmt0`."""
+
+    def sent(host: Host) -> int:
+        links = json.loads(host.namespace.ip("-json", "-statistics", "link", "show"))
+        return sum(link["stats64"]["tx"]["bytes"] for link in links if link["ifname"] in ("eth0", "mgmt0"))
+
+    before = {name: sent(host) for name, host in lan.nodes.items()}
+    lan.client.namespace.run("curl", "-fsS", "--output", "/dev/null", f"http://{address}/film", timeout=HANG_SECONDS)
+    copies = {name: round((sent(host) - before[name]) / single_pod.FILM_BYTES) for name, host in lan.nodes.items()}
+    assert copies == dict.fromkeys(NODES, 0) | {node: 1}
 
 
 def _spread(cluster: RealCluster) -> dict[str, str]:
