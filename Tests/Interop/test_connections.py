@@ -209,10 +209,6 @@ def test_a_terminating_pod_keeps_its_connections_and_sees_the_clients_address(ho
     site = home.site("local", [old, home.pods[1]], externalTrafficPolicy="Local")
     site.connect([old])
     assert {reply.peer for reply in site.open.values()} == {"192.168.2.50", "fd00:2::50"}
-    # kube-proxy itself ends the UDP flows to a terminating pod.
-    for connection in [each for each in site.open if each.type == socket.SOCK_DGRAM]:
-        del site.open[connection]
-        connection.close()
     with site.in_use():
         home.cluster.terminate(old)
         site.wait_for_owner(lambda found: found == SECOND)

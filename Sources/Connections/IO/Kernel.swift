@@ -8,7 +8,7 @@ import Wire
 /// Reads and rewrites conntrack entries. That may take long, so it is not for the loop.
 final class Kernel: Sendable {
     private static let tableName = "lbd-handover"
-    /// How long the old path still works: until each client's ARP or NDP entry has expired, even without a notification.
+    /// How long the old path still works: until a client that missed the announcement has asked again.
     private static let overlapSeconds: UInt32 = 60
     /// How often an entry is created whose place a packet has taken meanwhile.
     private static let attemptLimit = 3
@@ -36,8 +36,8 @@ final class Kernel: Sendable {
         }
     }
 
-    /// The connections to `addresses` of clients behind the `uplinks`. Those of this node's own pods and programs do not
-    /// depend on who announces the address.
+    /// The connections to `addresses` of clients behind the `uplinks`. Those of this node's own pods and programs do
+    /// not depend on who announces the address.
     func list(_ addresses: ClosedRange<IPAddress>, uplinks: Set<UInt32>) -> Listing {
         do throws(Errno) {
             let flows = try Conntrack.flows { Listing.isWanted($0, to: addresses) }
@@ -133,10 +133,16 @@ final class Kernel: Sendable {
         }
         var entry = new.settled()
         entry.peer = previous.peer
-        try? socket.send(previous.deletion)
         // Packets that are still on the old way must reach the pod too, or it would reset the connection.
-        try? create(previous.settled(for: overlapSeconds), .oneWay, socket)
-        try create(entry, .exact, socket)
+        let overlap = previous.settled(for: overlapSeconds)
+        try? socket.send(entry.deletion)
+        do throws(Errno) {
+            // In one call, since packets are lost in between.
+            try socket.send(previous.deletion, overlap.creation(.oneWay), entry.creation(.exact))
+        } catch {
+            try? create(overlap, .oneWay, socket)
+            try create(entry, .exact, socket)
+        }
         return true
     }
 

@@ -7,21 +7,22 @@ public struct ConntrackSocket: ~Copyable {
 
     /// - Throws: `Errno` if the kernel gives no socket.
     public init() throws(Errno) {
-        socket = try NetlinkSocket(.netfilter, groups: 0, receiveBufferBytes: 8_192)
+        socket = try NetlinkSocket(.netfilter, groups: 0, receiveBufferBytes: 16_384)
     }
 
     /// The entry that packets from the connection's client to its destination match; nil if there is none.
     public func find(_ connection: TrackedConnection) throws(Errno) -> TrackedConnection? {
-        try socket.ask(connection.lookup).flatMap { try? Flow($0) }?.connection
+        try socket.ask([connection.lookup]).first.flatMap { try? Flow($0) }?.connection
     }
 
-    /// Carries out a request of `TrackedConnection`.
+    /// Carries out requests of `TrackedConnection`, in one system call. One that fails does not stop the others.
     ///
-    /// - Throws: `Errno` with the kernel's refusal.
-    public func send(_ request: Message) throws(Errno) {
-        guard let answer = try socket.ask(request), answer.type == Message.Kind.error else { return }
-        var reader = ByteReader(answer.payload)
-        let code = 0 &- Int32(bitPattern: (try? reader.readNative()) ?? 0)
-        guard code == 0 else { throw Errno(code, "change a conntrack entry") }
+    /// - Throws: `Errno` with the kernel's first refusal.
+    public func send(_ requests: Message...) throws(Errno) {
+        for answer in try socket.ask(requests) where answer.type == Message.Kind.error {
+            var reader = ByteReader(answer.payload)
+            let code = 0 &- Int32(bitPattern: (try? reader.readNative()) ?? 0)
+            guard code == 0 else { throw Errno(code, "change a conntrack entry") }
+        }
     }
 }

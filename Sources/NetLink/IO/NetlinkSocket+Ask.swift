@@ -2,16 +2,17 @@ internal import System
 internal import Wire
 
 extension NetlinkSocket {
-    /// Sends a request that has one short answer, and returns that. This does not wait: the kernel answers while the
-    /// request is being sent.
-    func ask(_ request: Message) throws(Errno) -> Message? {
-        try send(request.bytes)
+    /// Sends requests that each have one short answer, and returns the answers. This does not wait: the kernel answers
+    /// while the requests are being sent.
+    func ask(_ requests: [Message]) throws(Errno) -> [Message] {
+        try send(requests.flatMap(\.bytes))
         var buffer = [UInt8](repeating: 0, count: 1_024)
-        while let reception = try receive(into: &buffer) {
-            guard reception.senderPortID == 0 else { continue }
+        var answers: [Message] = []
+        for _ in requests {
+            guard let reception = try receive(into: &buffer), reception.senderPortID == 0 else { break }
             var reader = ByteReader(buffer.prefix(reception.count))
-            return try? Message.next(in: &reader)
+            if let answer = try? Message.next(in: &reader) { answers.append(answer) }
         }
-        return nil
+        return answers
     }
 }

@@ -35,7 +35,7 @@ public enum Routes {
         let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
         var hops: [IPAddress: NextHop] = [:]
         for destination in destinations {
-            let answer = try socket.ask(.routeRequest(to: destination, sequence: 0))
+            let answer = try socket.ask([.routeRequest(to: destination, sequence: 0)]).first
             if answer?.type == Message.Kind.newRoute { hops[destination] = try? NextHop(answer?.payload ?? []) }
         }
         return hops
