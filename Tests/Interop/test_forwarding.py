@@ -102,6 +102,8 @@ def shared_cluster(request: pytest.FixtureRequest, folder: Path) -> Iterator[Pod
             namespace = cluster.lan.nodes[node].namespace
             eventually(f"{node} has its new rules", lambda: address in namespace.run(program).stdout)
             _wait_for_delivery(cluster, node, flow, pods)
+        # lbd needs up to four readings to tell a change to iptables-legacy from a flush, and a Service that replies.
+        time.sleep(10)
         yield cluster
 
 
@@ -153,8 +155,7 @@ def _firewall(cluster: PodCluster, node: str, hook: str, rule: str) -> Iterator[
 
 
 def test_no_node_is_blamed_for_what_no_node_delivers(site: PodCluster) -> None:
-    """Source ranges, a port that the Service lacks, and a pod that has hung. Meanwhile the change of kube-proxy's mode
-    would show too."""
+    """Source ranges, a port that the Service lacks, and a pod that has hung."""
     marks, client = site.marks(), site.lan.client.namespace
     hung = site.add_pod("hung", NFTABLES)
     table = "table inet deaf {\nchain input {\ntype filter hook input priority 0\nth dport 8080 drop\n}\n}\n"

@@ -39,7 +39,8 @@ import Wire
         putNode(&rig, "192.168.1.11", named: "strawberry")
         #expect(
             rig.status?.hasPrefix(
-                "the node \"pi1\" is another host, at 192.168.1.13, so this one announces nothing: set `node` in lbd.yaml to "
+                "the node \"pi1\" is another host, at 192.168.1.13, so this one announces nothing: "
+                    + "set `node` in lbd.yaml to "
                     + "\"strawberry\", the Node with this host's address") == true)
         for number in 2...6 {
             rig.pass(.seconds(10))
