@@ -92,12 +92,15 @@ extension World {
     }
 
     mutating func complete(_ completion: BypassShell.Completion, of daemon: Daemon) {
+        // Judged when it is due: a process that is frozen while it applies a plan cannot take that back.
+        if case .planned(let plan) = completion {
+            checkResets(to: plan.overdue.subtracting(daemon.bypass?.overdue ?? []), by: daemon)
+            daemon.bypass?.overdue = plan.overdue
+        }
         guard daemon.frozenUntil == nil else { return daemon.inbox.append(.bypass(completion)) }
         switch completion {
         case .connected(let address, let result): bypass(.connected(address, result), by: daemon)
         case .planned(let plan):
-            checkResets(to: plan.overdue.subtracting(daemon.bypass?.overdue ?? []), by: daemon)
-            daemon.bypass?.overdue = plan.overdue
             let machine = machines[daemon.index]
             if machine.table.routes.isEmpty, !plan.table.routes.isEmpty { requests.bypassCount += 1 }
             if !scenario.mutations.installsNoTable { machine.table = plan.table }

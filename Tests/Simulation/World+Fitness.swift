@@ -130,7 +130,9 @@ extension World {
         }
         // The others wait for news from the API server before they hold their view against a new owner.
         let settledSince = max(unchangedSince, tenure.since.advanced(by: Self.newsPeriod))
-        for other in daemons where other.index != owner.index {
+        // No other node may announce an address that is configured on the owner's interface.
+        guard !owner.interfaceAddresses.contains(where: { $0.address == address }) else { return nil }
+        for other in daemons where other.index != owner.index && !other.isWithdrawn {
             guard let currentSince = currentSince(other), isOver(.zero, since: settledSince, currentSince) else {
                 continue
             }
