@@ -4,8 +4,8 @@ public import Wire
 public struct TrackedConnection: Hashable, Sendable {
     /// The IP protocols.
     public static let (tcp, udp): (UInt8, UInt8) = (6, 17)
-    /// TCP_CONNTRACK_ESTABLISHED.
-    public static let established: UInt8 = 3
+    /// TCP_CONNTRACK_ESTABLISHED and TCP_CONNTRACK_TIME_WAIT.
+    public static let (established, timeWait): (UInt8, UInt8) = (3, 7)
 
     /// The IP protocol.
     public var transport: UInt8
@@ -54,6 +54,8 @@ extension TrackedConnection {
     private static let (confirmed, fixedTimeout): (UInt32, UInt32) = (0x8, 0x400)
     /// IP_CT_TCP_FLAG_SACK_PERM and _BE_LIBERAL. The entry has missed the handshake, so it cannot check TCP's windows.
     private static let liberal: UInt8 = 0x0A
+    /// IP_CT_TCP_FLAG_CLOSE_INIT. Only with this does a SYN replace an entry that is in TIME_WAIT.
+    private static let closing: UInt8 = 0x04
     /// A zone for the replies of one-way entries. No packet is put into it; the value is arbitrary.
     private static let unusedZone: UInt16 = 0x6C62
 
@@ -110,11 +112,12 @@ extension TrackedConnection {
     private func writeState(to payload: inout ByteWriter) {
         payload.write(Flow.timeout, timeoutSeconds.networkBytes)
         guard transport == Self.tcp else { return }
+        let flags = Self.liberal | (state == Self.timeWait ? Self.closing : 0)
         payload.nest(Flow.protocolInfo) { info in
             info.nest(1) {
                 $0.write(1, [state])
-                $0.write(4, [Self.liberal, Self.liberal])
-                $0.write(5, [Self.liberal, Self.liberal])
+                $0.write(4, [flags, flags])
+                $0.write(5, [flags, flags])
             }
         }
     }

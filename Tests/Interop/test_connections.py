@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import json
-import signal
 import socket
+import struct
 import threading
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -80,7 +81,7 @@ class Site:
     def assert_alive(self) -> None:
         """Each connection still reaches its pod, from the same address."""
         for connection, reply in list(self.open.items()):
-            assert ask(connection) == reply, connection
+            assert (found := ask(connection)) == reply, f"{connection}: {found} after {reply}"
 
     @contextlib.contextmanager
     def in_use(self, opens_more: bool = True) -> Iterator[None]:
@@ -101,7 +102,7 @@ class Site:
 
         def talk() -> None:
             for connection, reply in busy.items():
-                assert ask(connection) == reply, connection
+                assert (found := ask(connection)) == reply, f"{connection}: {found} after {reply}"
 
         def open_more() -> None:
             for flow in self.tcp if opens_more and len(self.open) < 800 else []:
@@ -189,14 +190,41 @@ def test_connections_survive_the_exclusion_label_wherever_their_pod_is(home: Hom
     site.assert_alive()
 
 
-@pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGUSR2], ids=["stop", "shutdown"])
-def test_connections_survive_a_stop_and_no_longer_need_the_old_owner(home: Home, how: signal.Signals) -> None:
-    site = home.site(how.name.lower(), home.pods)
+@_only("iptables,vxlan")
+def test_a_client_can_use_its_port_again_when_the_address_has_returned(home: Home) -> None:
+    """The entries of the old path have not seen the end of their connections."""
+    site = home.site("returning", home.pods)
+    flow, first = site.tcp[0], home.cluster.nodes[FIRST]
+    connections = [flow.connect_to(pod.name) for pod in home.pods]
+    ports = [each.getsockname()[1] for each in connections]
+    first.exclude()
+    site.wait_for_owner(lambda found: found != FIRST)
+    home.wait_for_moves()
+    for connection in connections:
+        # A reset frees the port at once.
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        connection.close()
+    first.exclude(False)
+    home.wait_for_group()
+    for name in (SECOND, THIRD):
+        home.cluster.nodes[name].exclude()
+    site.wait_for_owner(lambda found: found == FIRST)
+    home.wait_for_moves()
+    # Until then conntrack keeps the new path's entries, which would still carry the replies.
+    time.sleep(11)
+    for port in ports:
+        with flow.client.entered():
+            again = socket.create_connection((flow.address, flow.port), 5, ("", port))
+        with again:
+            ask(again)
+
+
+def test_connections_survive_a_stop_and_no_longer_need_the_old_owner(home: Home) -> None:
+    site = home.site("stopped", home.pods)
     site.connect(home.pods)
     owner = home.cluster.nodes[FIRST]
     with site.in_use():
-        owner.process.signal(how)
-        assert owner.process.wait() == 0
+        assert owner.stop() == 0
     home.cluster.power_off(FIRST)
     site.close(lambda reply: reply.pod == home.pods[0].name)
     assert {reply.pod for reply in site.open.values()} == {pod.name for pod in home.pods[1:]}

@@ -8,8 +8,6 @@ import Wire
 /// Reads and rewrites conntrack entries. That may take long, so it is not for the loop.
 final class Kernel: Sendable {
     private static let tableName = "lbd-handover"
-    /// How long the old path still works: until a client that missed the announcement has asked again.
-    private static let overlapSeconds: UInt32 = 60
     /// How often an entry is created whose place a packet has taken meanwhile.
     private static let attemptLimit = 3
 
@@ -89,7 +87,7 @@ final class Kernel: Sendable {
     /// Carries out `Message.Body.expire`. Without it, these entries would stay for a day.
     func expire(_ connections: [TrackedConnection]) {
         guard let socket = try? ConntrackSocket() else { return }
-        for connection in connections { try? socket.send(connection.settled(for: Self.overlapSeconds).update) }
+        for connection in connections { try? socket.send(connection.retired.update) }
     }
 
     /// Removes the table of `Ruleset.hold`, by closing its socket.
@@ -114,7 +112,7 @@ final class Kernel: Sendable {
     private static func forward(_ connection: TrackedConnection, _ socket: borrowing ConntrackSocket) throws(Errno)
         -> SocketAddress
     {
-        var entry = connection.settled()
+        var entry = connection.settled
         entry.peer = SocketAddress(try SourceAddress.towards(connection.server.address), port: 0)
         try create(entry, .anyPeerPort, socket)
         guard let found = try socket.find(entry) else { throw Errno(ENOENT, "find a conntrack entry") }
@@ -131,10 +129,10 @@ final class Kernel: Sendable {
         guard let previous = try socket.find(old), previous.client == old.client, previous.server == old.server else {
             return false
         }
-        var entry = new.settled()
+        var entry = new.settled
         entry.peer = previous.peer
         // Packets that are still on the old way must reach the pod too, or it would reset the connection.
-        let overlap = previous.settled(for: overlapSeconds)
+        let overlap = previous.retired
         try? socket.send(entry.deletion)
         do throws(Errno) {
             // In one call, since packets are lost in between.
@@ -171,16 +169,27 @@ extension TrackedConnection {
     private static let idleSeconds: UInt32 = 86_400
     /// conntrack's timeout while data is unacknowledged. That of a handshake is shorter.
     private static let unacknowledgedSeconds: UInt32 = 300
+    /// How long the old path still works: until a client that missed the announcement has asked again.
+    private static let overlapSeconds: UInt32 = 60
 
     /// The same with a handshake or a transfer that is under way taken as complete, since its last packets may pass the
-    /// new entry by. `seconds` replaces the timeout.
-    fileprivate func settled(for seconds: UInt32? = nil) -> TrackedConnection {
+    /// new entry by.
+    fileprivate var settled: TrackedConnection {
         var entry = self
         if transport == Self.tcp, isOpen {
             (entry.state, entry.isAssured) = (Self.established, true)
             if timeoutSeconds <= Self.unacknowledgedSeconds { entry.timeoutSeconds = Self.idleSeconds }
         }
-        entry.timeoutSeconds = seconds ?? max(entry.timeoutSeconds, 1)
+        entry.timeoutSeconds = max(entry.timeoutSeconds, 1)
+        return entry
+    }
+
+    /// The same as an entry of the old path. In TIME_WAIT it still translates packets, but gives way to a new
+    /// connection from the same port, whose replies would otherwise take the new path and get lost.
+    fileprivate var retired: TrackedConnection {
+        var entry = self
+        if transport == Self.tcp { entry.state = Self.timeWait }
+        entry.timeoutSeconds = Self.overlapSeconds
         return entry
     }
 }
