@@ -16,6 +16,7 @@ package struct Ruleset: Hashable, Sendable {
         case random(count: Int), hash(count: Int)
     }
 
+    /// One step of a rule.
     package enum Statement: Hashable, Sendable {
         /// Continues if the field, reduced to `mask`, has these bytes.
         case match(Field, [UInt8], mask: [UInt8]? = nil)
@@ -35,6 +36,7 @@ package struct Ruleset: Hashable, Sendable {
         case accept, drop, reset, masquerade, notrack
     }
 
+    /// A named list of rules. Without a `base`, only other rules lead to it.
     package struct Chain: Hashable, Sendable {
         /// The raw values are those of NF_INET_….
         package enum Hook: UInt32, Sendable { case prerouting = 0, forward = 2, output = 3, postrouting = 4 }
@@ -68,6 +70,7 @@ package struct Ruleset: Hashable, Sendable {
             case expiringSet(Duration)
         }
 
+        /// A key, and in a map its value.
         package struct Element: Hashable, Sendable {
             /// The bytes of each field, padded to four.
             package var key: [UInt8]
