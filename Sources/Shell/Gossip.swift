@@ -67,8 +67,7 @@ final class Gossip {
     }
     /// Whether the port is to be opened anew, without any members.
     private var isPortOutdated = false
-    private var namesakes: Namesakes
-    private var namesakeTimer: EventLoop.Timer?
+    private let namesakes: NamesakeWatch
     private var unreadable = UnreadableGossip()
     /// Whether this node stays out of the group until it can answer. MetalLB's speakers give addresses up as soon as a
     /// new member appears, even one that does not answer yet.
@@ -121,11 +120,11 @@ final class Gossip {
             at: loop.now)
         outsiders = Outsiders(kept: hasCluster ? kept.outsiders : [:])
         heartbeat = Heartbeat.Instance(name: node, instance: number)
-        namesakes = Namesakes(name: node, instance: number)
+        namesakes = try NamesakeWatch(name: node, instance: number, loop: loop)
         rng = PRNG(seed: try Random.seed())
         waitsToAnswer = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
         timer = try loop.timer { [unowned self] in look() }
-        namesakeTimer = try loop.timer { [unowned self] in askNamesakes() }
+        namesakes.send = { [unowned self] bytes, address in transport?.sendDirectly(bytes, to: address) }
         // Runs before any request is answered: after a stop of this process it shows that other nodes may answer by
         // now.
         beatTimer = try loop.timer(priority: -50) { [unowned self] in
@@ -265,8 +264,7 @@ final class Gossip {
         }
         for member in members where member.node == node && !rendezvous.ownAddresses.contains(member.address.address) {
             guard let daemon = Balancer.Instance.daemon(inMetadata: member.metadata) else { continue }
-            namesakes.suspect(daemon, at: member.address, now: loop.now)
-            awaitNamesakes()
+            namesakes.suspect(daemon, at: member.address)
         }
         return !isWithdrawn && !outsiders.includes(peer.address, at: loop.now)
     }
@@ -277,33 +275,13 @@ final class Gossip {
         outsiders.hear(name, daemon: daemon, at: host, now: loop.now)
     }
 
-    // MARK: Other hosts with this node's name
-
     private func hearNamesake(_ packet: Heartbeat.Packet, from source: SocketAddress) {
         guard let address, !rendezvous.ownAddresses.contains(source.address) else { return }
         let own = SocketAddress(address, port: settings.port)
-        switch namesakes.hear(packet, from: source, own: own, at: loop.now) {
-        case .answer(let answer):
-            transport?.sendDirectly(answer.bytes, to: source)
-        case .alive(at: let other):
-            // Without a Node the lower address has the name, so both hosts have to compare the same two.
-            if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
-            deliver(.gossip(.nameTaken(by: other)))
-        case nil:
-            break
-        }
-        awaitNamesakes()
-    }
-
-    private func askNamesakes() {
-        for (packet, address) in namesakes.takeDue(at: loop.now, using: &rng) {
-            transport?.sendDirectly(packet.bytes, to: address)
-        }
-        awaitNamesakes()
-    }
-
-    private func awaitNamesakes() {
-        if let due = namesakes.nextDeadline { namesakeTimer?.arm(at: due) }
+        guard let other = namesakes.hear(packet, from: source, own: own) else { return }
+        // Without a Node the lower address has the name, so both hosts have to compare the same two.
+        if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
+        deliver(.gossip(.nameTaken(by: other)))
     }
 
     // MARK: Clients

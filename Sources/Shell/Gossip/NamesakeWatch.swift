@@ -1,0 +1,49 @@
+import EventLoop
+import Heartbeat
+import System
+import Wire
+
+/// Asks the hosts that may have this node's name, and answers them: the timer and the packets of `Namesakes`.
+final class NamesakeWatch {
+    /// Sends a direct message.
+    var send: ([UInt8], SocketAddress) -> Void = { _, _ in }
+
+    private let loop: Loop
+    private var namesakes: Namesakes
+    private var timer: EventLoop.Timer?
+    private var rng: PRNG
+
+    /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
+    init(name: String, instance: UInt64, loop: Loop) throws(Errno) {
+        self.loop = loop
+        namesakes = Namesakes(name: name, instance: instance)
+        rng = PRNG(seed: try Random.seed())
+        timer = try loop.timer { [unowned self] in ask() }
+    }
+
+    /// The gossip says that `daemon` has this node's name, at `address`.
+    func suspect(_ daemon: UInt64, at address: SocketAddress) {
+        namesakes.suspect(daemon, at: address, now: loop.now)
+        schedule()
+    }
+
+    /// Takes a packet with this node's name. Returns where the other daemon gossips, if the packet proves it alive.
+    func hear(_ packet: Heartbeat.Packet, from source: SocketAddress, own: SocketAddress) -> SocketAddress? {
+        defer { schedule() }
+        switch namesakes.hear(packet, from: source, own: own, at: loop.now) {
+        case .answer(let answer): send(answer.bytes, source)
+        case .alive(at: let other): return other
+        case nil: break
+        }
+        return nil
+    }
+
+    private func ask() {
+        for (packet, address) in namesakes.takeDue(at: loop.now, using: &rng) { send(packet.bytes, address) }
+        schedule()
+    }
+
+    private func schedule() {
+        if let due = namesakes.nextDeadline { timer?.arm(at: due) }
+    }
+}
