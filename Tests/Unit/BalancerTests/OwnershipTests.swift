@@ -447,6 +447,19 @@ import Wire
         #expect(ownership.firstDueAt == due.advanced(by: .milliseconds(100)))
     }
 
+    /// No other event need come that would let the address follow its pod or fail back.
+    @Test func anAddressThatWasGivenUpIsJudgedAgainAfterTheBackOff() {
+        var ownership = Ownership(nodeName: "pi1", question: 1, failsBack: false)
+        let voters = ["pi1", "pi2"].map {
+            Election.Voter(name: $0, presence: Presence("192.168.1.11/24"), knowsRegisters: true)
+        }
+        let candidates = Candidates(voters: voters, haveRegisters: true)
+        let end = Instant.zero.advanced(by: .seconds(60))
+        ownership.giveUp(Self.first[0], among: candidates, until: end)
+        let isOwn = ownership.decide(Self.first[0], in: .init(candidates: candidates, introducedAt: .zero), at: .zero)
+        #expect(!isOwn && ownership.firstDueAt == end)
+    }
+
     /// The end of what holds it back has all addresses judged.
     @Test func aNodeThatIsHeldBackDoesNotWakeForVacantAddresses() {
         var ownership = Ownership(nodeName: "pi1", question: 1, failsBack: false)
