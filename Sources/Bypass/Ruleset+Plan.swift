@@ -73,8 +73,9 @@ extension Ruleset {
             .match(.connectionState, newState.nativeBytes), isDead,
             .add([.originalSource] + originalFrontend, set: "moved"), .drop,
         ]
+        // Not a SYN: it is a new connection from the same port, and its retransmission will replace the entry.
         let reset: [Statement] = [
-            .match(.transport, [Destination.Transport.tcp.rawValue]),
+            .match(.transport, [Destination.Transport.tcp.rawValue]), .withoutSYN,
             .match(.connectionState, establishedState.nativeBytes),
             .lookup([.replySource], set: "overdue"), isDead, .reset,
         ]

@@ -8,9 +8,9 @@ extension Ruleset {
     /// During a handover their entries are on the way. Without this, conntrack would take such a segment for a new
     /// connection, and the pod that gets it would reset the real one. This way the sender repeats it.
     static func hold(_ family: AddressFamily) -> Ruleset {
-        let (syn, confirmed): (UInt8, UInt32) = (0x02, 0x08)
+        let confirmed: UInt32 = 0x08
         let rule: [Statement] = [
-            .match(.transport, [TrackedConnection.tcp]), .match(.tcpFlags, [0], mask: [syn]),
+            .match(.transport, [TrackedConnection.tcp]), .withoutSYN,
             .match(.connectionStatus, UInt32(0).nativeBytes, mask: confirmed.nativeBytes), .drop,
         ]
         // Between conntrack at -200 and NAT at -100.

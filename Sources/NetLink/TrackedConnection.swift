@@ -6,6 +6,8 @@ public struct TrackedConnection: Hashable, Sendable {
     public static let (tcp, udp): (UInt8, UInt8) = (6, 17)
     /// TCP_CONNTRACK_ESTABLISHED and TCP_CONNTRACK_TIME_WAIT.
     public static let (established, timeWait): (UInt8, UInt8) = (3, 7)
+    /// Long enough for a client that has missed an announcement to ask for the MAC address again.
+    private static let retiredSeconds: UInt32 = 60
 
     /// The IP protocol.
     public var transport: UInt8
@@ -32,6 +34,15 @@ public struct TrackedConnection: Hashable, Sendable {
         (self.transport, self.client, self.destination) = (transport, client, destination)
         (self.server, self.peer, self.state) = (server, peer, state)
         (self.isAssured, self.timeoutSeconds) = (isAssured, timeoutSeconds)
+    }
+
+    /// The same as an entry that is to end in a minute. In TIME_WAIT it still translates packets, but gives way to a
+    /// new connection from the same port, which would otherwise get this one's translation.
+    public var retired: TrackedConnection {
+        var entry = self
+        if transport == Self.tcp { entry.state = Self.timeWait }
+        entry.timeoutSeconds = Self.retiredSeconds
+        return entry
     }
 }
 

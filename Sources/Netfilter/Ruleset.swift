@@ -34,6 +34,9 @@ package struct Ruleset: Hashable, Sendable {
         case mark(UInt32, isSet: Bool)
         case goto(String)
         case accept, drop, reset, masquerade, notrack
+
+        /// Continues if a TCP segment lacks the flag SYN.
+        package static let withoutSYN = match(.tcpFlags, [0], mask: [0x02])
     }
 
     /// A named list of rules. Without a `base`, only other rules lead to it.

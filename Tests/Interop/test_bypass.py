@@ -177,6 +177,12 @@ class Outage:
         self.busy = hold(steady + balanced, "web-dead") | hold(self.to_backend, "site-dead")
         # Some of these retransmit between the failover and the bypass, when kube-proxy still chooses the dead pod.
         self.busy |= {f"number {n}": ends.enter_context(balanced[0].connect_to("web-dead")) for n in range(100)}
+        self.reconnecting = {
+            flow: ends.enter_context(flow.connect_to(pod, has_own_port=True))
+            for flows, pod in ((known, "web-dead"), (self.to_backend, "site-dead"))
+            for flow in flows
+            if flow.kind == socket.SOCK_STREAM
+        }
         self.healthy = hold(steady, "web-far")
         self.irreplaceable = hold(self.to_single, "single") | hold(self.to_headless, "web-dead")
         self.tables_before = {name: cluster.tables(name) for name in NODES}
@@ -215,6 +221,13 @@ def outage(request: pytest.FixtureRequest, shared_outage: Outage) -> Outage:
 def test_the_tables_exist_only_during_the_outage(outage: Outage) -> None:
     assert not any(outage.tables_before.values()), outage.tables_before
     assert outage.cluster.tables(NEAR) == outage.cluster.tables(FAR) == {"ip", "ip6"}
+
+
+def test_a_client_can_reconnect_from_the_port_of_a_reset_connection(outage: Outage) -> None:
+    """As an NFS client does. This comes early, since newer kernels drop the entry 10 s after the reset anyway."""
+    for flow, connection in outage.reconnecting.items():
+        eventually(f"the reset of {flow}", lambda: is_reset(connection))
+        assert flow.again(connection).ask().pod in LIVING | {"site-far"}, flow
 
 
 def test_new_connections_reach_the_living_pods(outage: Outage) -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import json
 import socket
-import struct
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -195,15 +194,11 @@ def test_a_client_can_use_its_port_again_when_the_address_has_returned(home: Hom
     """The entries of the old path have not seen the end of their connections."""
     site = home.site("returning", home.pods)
     flow, first = site.tcp[0], home.cluster.nodes[FIRST]
-    connections = [flow.connect_to(pod.name) for pod in home.pods]
-    ports = [each.getsockname()[1] for each in connections]
+    connections = [flow.connect_to(pod.name, has_own_port=True) for pod in home.pods]
     first.exclude()
     site.wait_for_owner(lambda found: found != FIRST)
     home.wait_for_moves()
-    for connection in connections:
-        # A reset frees the port at once.
-        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        connection.close()
+    repeated = [flow.again(connection) for connection in connections]
     first.exclude(False)
     home.wait_for_group()
     for name in (SECOND, THIRD):
@@ -212,11 +207,8 @@ def test_a_client_can_use_its_port_again_when_the_address_has_returned(home: Hom
     home.wait_for_moves()
     # Until then conntrack keeps the new path's entries, which would still carry the replies.
     time.sleep(11)
-    for port in ports:
-        with flow.client.entered():
-            again = socket.create_connection((flow.address, flow.port), 5, ("", port))
-        with again:
-            ask(again)
+    for each in repeated:
+        each.ask(may_retransmit=True, timeout=5)
 
 
 def test_connections_survive_a_stop_and_no_longer_need_the_old_owner(home: Home) -> None:

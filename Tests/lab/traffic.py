@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import select
 import socket
 import struct
 import threading
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from .namespace import Namespace
@@ -19,6 +20,8 @@ SAMPLE = 40
 """So many connections miss one of three pods with a probability of 1e-7."""
 
 _REPLY_SECONDS = 10
+_OWN_PORTS = itertools.count(20000)
+"""Below the node ports and the ephemeral ports, of which the kernel gives one to several sockets."""
 _TOTAL_RETRANS = struct.Struct("100xI")
 """`tcpi_total_retrans` in `struct tcp_info`."""
 
@@ -58,6 +61,7 @@ class Flow:
     port: int = 80
     kind: socket.SocketKind = socket.SOCK_STREAM
     source: str = ""
+    source_port: int = 0
 
     def __str__(self) -> str:
         return f"{self.kind.name} from {self.source or self.client.label} to {self.address} port {self.port}"
@@ -65,8 +69,8 @@ class Flow:
     def _socket(self) -> socket.socket:
         with self.client.entered():
             opened = socket.socket(socket.AF_INET6 if ":" in self.address else socket.AF_INET, self.kind)
-        if self.source:
-            opened.bind((self.source, 0))
+        if self.source or self.source_port:
+            opened.bind((self.source, self.source_port))
         return opened
 
     def connect(self, may_retransmit: bool = False, timeout: float = _REPLY_SECONDS) -> socket.socket:
@@ -98,10 +102,17 @@ class Flow:
         """The pods that sent these replies."""
         return {reply.pod for reply in self.replies(timeout)}
 
-    def connect_to(self, pod: str) -> socket.socket:
-        """An open connection, or a UDP socket with a fixed port, that leads to this pod."""
+    def again(self, connection: socket.socket) -> Flow:
+        """Closes a connection of `connect_to` by a reset, which frees its port. Returns the flow from that port."""
+        flow = replace(self, source_port=connection.getsockname()[1])
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        connection.close()
+        return flow
+
+    def connect_to(self, pod: str, has_own_port: bool = False) -> socket.socket:
+        """An open connection, or a UDP socket with a fixed port, that leads to this pod. `again` needs an own port."""
         for _ in range(2 * SAMPLE):
-            connection = self.connect()
+            connection = (replace(self, source_port=next(_OWN_PORTS)) if has_own_port else self).connect()
             if ask(connection).pod == pod:
                 return connection
             connection.close()

@@ -47,9 +47,8 @@ final class DataPlane: Sendable {
     func apply(_ plan: Plan) -> Outcome {
         state.withLock { state in
             var outcome = plan.outcome
-            let (overdue, earlier) = (plan.overdue, state.overdue)
             do throws(Errno) {
-                try Self.install(plan.table, overdue: overdue, &state)
+                try Self.install(plan.table, overdue: plan.overdue, &state)
             } catch {
                 outcome.problem = "\(error)"
                 // The old table would lead to endpoints that may be gone.
@@ -57,7 +56,7 @@ final class DataPlane: Sendable {
                 return outcome
             }
             // Without this, the flows only take longer to fail.
-            outcome.resetCounts = (try? Self.freeFlows(plan, resetting: overdue.subtracting(earlier))) ?? [:]
+            outcome.resetCounts = (try? Self.freeFlows(plan)) ?? [:]
             return outcome
         }
     }
@@ -95,8 +94,8 @@ final class DataPlane: Sendable {
         try state.tables?.send(batch)
     }
 
-    /// Deletes and resets flows as the plan says, but resets only those to `addresses`. Returns how many, by node.
-    private static func freeFlows(_ plan: Plan, resetting addresses: Set<IPAddress>) throws(Errno) -> [String: Int] {
+    /// Deletes and resets flows as the plan says. Returns how many it has reset, by node.
+    private static func freeFlows(_ plan: Plan) throws(Errno) -> [String: Int] {
         guard !plan.table.routes.isEmpty else { return [:] }
         func treatment(_ flow: Flow) -> Plan.Treatment {
             Destination.Transport(rawValue: flow.transport).map { transport in
@@ -107,11 +106,17 @@ final class DataPlane: Sendable {
         }
         let flows = try Conntrack.flows { treatment($0) != .keep }
         try Conntrack.delete(flows.filter { treatment($0) == .delete })
+        let established = flows.filter { treatment($0) != .delete }
         var counts: [String: Int] = [:]
-        for family in Set(addresses.map(\.family)) {
+        for (family, flows) in Dictionary(grouping: established, by: \.client.address.family) {
+            let conntrack = try ConntrackSocket()
             let socket = try RawSocket(family, priority: Ruleset.ticklePriority)
-            for flow in flows where flow.client.address.family == family && addresses.contains(flow.server.address) {
-                guard case .reset(let node) = treatment(flow) else { continue }
+            for flow in flows {
+                // The table's reset leaves the entry in place, where it would catch the client's next connection from
+                // that port.
+                guard case .reset(let node) = treatment(flow),
+                    (try? conntrack.send(flow.connection.retired.update)) != nil
+                else { continue }
                 // A client that this does not reach is reset when it next sends.
                 try? socket.send(Tickle.packet(from: flow.destination, to: flow.client), to: flow.client.address)
                 counts[node, default: 0] += 1

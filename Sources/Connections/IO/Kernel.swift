@@ -169,8 +169,6 @@ extension TrackedConnection {
     private static let idleSeconds: UInt32 = 86_400
     /// conntrack's timeout while data is unacknowledged. That of a handshake is shorter.
     private static let unacknowledgedSeconds: UInt32 = 300
-    /// How long the old path still works: until a client that missed the announcement has asked again.
-    private static let overlapSeconds: UInt32 = 60
 
     /// The same with a handshake or a transfer that is under way taken as complete, since its last packets may pass the
     /// new entry by.
@@ -181,15 +179,6 @@ extension TrackedConnection {
             if timeoutSeconds <= Self.unacknowledgedSeconds { entry.timeoutSeconds = Self.idleSeconds }
         }
         entry.timeoutSeconds = max(entry.timeoutSeconds, 1)
-        return entry
-    }
-
-    /// The same as an entry of the old path. In TIME_WAIT it still translates packets, but gives way to a new
-    /// connection from the same port, whose replies would otherwise take the new path and get lost.
-    fileprivate var retired: TrackedConnection {
-        var entry = self
-        if transport == Self.tcp { entry.state = Self.timeWait }
-        entry.timeoutSeconds = Self.overlapSeconds
         return entry
     }
 }
