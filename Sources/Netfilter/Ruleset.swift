@@ -46,19 +46,27 @@ package struct Ruleset: Hashable, Sendable {
 
         /// Where packets enter a chain.
         package struct Base: Hashable, Sendable {
+            /// Whether it is of the type nat; otherwise filter.
             package var isNAT: Bool
+            /// The point on a packet's path.
             package var hook: Hook
+            /// Chains with a lower one come first at that point.
             package var priority: Int32
 
+            /// A base with these properties.
             package init(isNAT: Bool = false, hook: Hook, priority: Int32) {
                 (self.isNAT, self.hook, self.priority) = (isNAT, hook, priority)
             }
         }
 
+        /// What `Statement.goto` and maps call it.
         package var name: String
+        /// nil for a regular chain.
         package var base: Base?
+        /// The statements of each rule, in order.
         package var rules: [[Statement]]
 
+        /// A chain with these rules.
         package init(name: String, base: Base? = nil, rules: [[Statement]]) {
             (self.name, self.base, self.rules) = (name, base, rules)
         }
@@ -77,28 +85,40 @@ package struct Ruleset: Hashable, Sendable {
         package struct Element: Hashable, Sendable {
             /// The bytes of each field, padded to four.
             package var key: [UInt8]
+            /// The value in a `chainMap`.
             package var chain: String?
+            /// The value in an `endpointMap`.
             package var endpoint: SocketAddress?
 
+            /// An element with this key, and at most one value.
             package init(key: [UInt8], chain: String? = nil, endpoint: SocketAddress? = nil) {
                 (self.key, self.chain, self.endpoint) = (key, chain, endpoint)
             }
         }
 
+        /// What statements call it.
         package var name: String
+        /// Whether it is a set or a map, and who may change it.
         package var kind: Kind
+        /// The fields that make up a key.
         package var key: [Field]
+        /// What it holds at first.
         package var elements: [Element]
 
+        /// A container with these elements.
         package init(name: String, kind: Kind = .set, key: [Field], elements: [Element] = []) {
             (self.name, self.kind, self.key, self.elements) = (name, kind, key, elements)
         }
     }
 
+    /// The table's family: ip or ip6.
     package var family: AddressFamily
+    /// Its sets and maps.
     package var containers: [Container]
+    /// Its base chains and regular chains.
     package var chains: [Chain]
 
+    /// A table with these contents.
     package init(family: AddressFamily, containers: [Container] = [], chains: [Chain]) {
         (self.family, self.containers, self.chains) = (family, containers, chains)
     }
