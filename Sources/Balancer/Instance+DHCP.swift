@@ -2,41 +2,10 @@ import DHCP
 import KubeWatch
 import Wire
 
-/// Which addresses are leased, and where the leader asks for them: see `DHCPLeases`.
+/// Where the leader asks for leases: see `DHCPLeases`.
 extension Instance {
     /// The Service that every cluster has from its first hour. Its uid tells one cluster from another.
     private static let first = ObjectKey(namespace: "default", name: "kubernetes")
-
-    /// The leased addresses by pool: those that Services have, and those that this node as the leader has just got for
-    /// them. `pool` is the one that gives them.
-    private func leasedAddresses(of pool: String) -> [String: LeasedAddresses] {
-        var held: [String: Set<IPAddress>] = [:]
-        for service in cluster.services.values where settings.serves(service) || !service.isLoadBalancer {
-            guard let pool = service.text(ofAnnotation: Service.poolAnnotation) else { continue }
-            let addresses = service.ingressAddresses.filter { $0.family == .ipv4 }
-            if !addresses.isEmpty { held[pool, default: []].formUnion(addresses) }
-        }
-        // What this node remembers has no pool. What another pool holds is not taken from it.
-        if !knowledge.isCurrent {
-            let remembered = announcer.saved.remembered.keys.filter { $0.family == .ipv4 }
-            held[pool, default: []].formUnion(remembered)
-        }
-        return allocator.dhcpLeases.completing(held)
-    }
-
-    /// Has pools hold the addresses that are leased now.
-    mutating func followLeases(in turn: inout Turn) {
-        guard let pool = pools.leasingPool else { return }
-        pools.leased = leasedAddresses(of: pool)
-        guard let new = pools.changed(from: allocator.pools) else { return }
-        allocator.followLeases(new)
-        announcePools(in: &turn)
-    }
-
-    /// Notes the leased addresses for pools that are about to come into force.
-    mutating func noteLeases() {
-        if let pool = pools.nextLeasingPool { pools.leased = leasedAddresses(of: pool) }
-    }
 
     /// Whether the API server, which this daemon knew, is away: then nobody leads for long.
     private var isDeserted: Bool { knowledge.isCurrent && cluster.isSilent }
