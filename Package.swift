@@ -86,6 +86,11 @@ let package = Package(
                 "Netfilter",
             ]),
         .target(
+            name: "Ping",
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "Balancer", "Reporting", "FeatureAPI",
+            ]),
+        .target(
             name: "Connections",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
@@ -118,7 +123,7 @@ let package = Package(
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
                 "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
-                "Netfilter", "Connections", "Forwarding",
+                "Netfilter", "Connections", "Forwarding", "Ping",
             ]),
         .executableTarget(
             name: "lbd",
@@ -161,6 +166,7 @@ let package = Package(
             ]),
         unitTests(
             "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Reporting", "Connections"]),
+        unitTests("PingTests", dependencies: ["Wire", "Netfilter", "Ping"]),
         unitTests("ForwardingTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Forwarding"]),
         unitTests(
             "WebTests",

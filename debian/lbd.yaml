@@ -65,7 +65,7 @@
 #  refreshSeconds: 60
 
 # Where the owner of an address configures it: none (kube-proxy handles the traffic), interface (on the announcing
-# interface) or dummy (on the interface lbd0). With the last two the address answers ping.
+# interface) or dummy (on the interface lbd0).
 #placement: none
 
 #addresses:

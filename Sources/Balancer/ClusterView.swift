@@ -8,7 +8,9 @@ import Wire
 /// class so that features need no code to copy an `Instance`, which takes 200 kB in each.
 package final class ClusterView {
     /// The parts that an event can change. One may be reported although it is the same as before.
-    package enum Part { case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks }
+    package enum Part {
+        case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks, announced
+    }
 
     /// A stage of the daemon's life cycle.
     package enum Phase {
@@ -63,6 +65,9 @@ package final class ClusterView {
     }
     /// Whether RBAC has refused that request.
     package var areIngressesForbidden: Bool { instance.cluster.forbiddenKinds.contains(.ingress) }
+    /// The addresses that any node announces, by ARP, NDP or BGP, at no cost. A failover does not change them. Of
+    /// `hostAddresses`, and until the lists are complete, it has only those that this node serves.
+    package var announced: Set<IPAddress> { instance.announcer.byAnyNode }
     /// The internal addresses of each Node object, by its name.
     package var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
     /// The nodes on which lbd is alive. A dead one leaves this set with the event that starts the failover.

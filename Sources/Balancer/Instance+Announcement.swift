@@ -46,6 +46,10 @@ extension Instance {
                 }
             announce(new, sharing: address, in: &turn)
             advertise(address, in: &turn)
+            let isServed =
+                claimants?.isAnnounced
+                ?? (speaker.table.shares[address] != nil || announcer.shares.current[address] != nil)
+            announcer.note(address, isAnnounced: new != nil || isServed && !ownership.isWithdrawn(address), in: &turn)
             announcer.unserved.note(claimants?.unserved ?? [], at: address, now: turn.now)
         }
     }
@@ -101,6 +105,8 @@ extension Instance {
         var unserved: [ObjectKey]
         /// The owner, if this node can fetch the open connections from it.
         var donor: String?
+        /// Whether a node announces it, and it is no node's or gateway's own address.
+        var isAnnounced: Bool
     }
 
     /// Reads for all `addresses` at once, since each read between two decisions would copy the whole Instance.
@@ -119,7 +125,8 @@ extension Instance {
         return Claimants(
             services: services, remembered: isToRemember(holders, at: address, advertisedBy: nodes) ? services : [],
             interfaces: interfaces(for: address, of: services), candidates: candidates,
-            unserved: occupants(of: address, besides: isAnnounced ? services : []), donor: donor(of: address))
+            unserved: occupants(of: address, besides: isAnnounced ? services : []), donor: donor(of: address),
+            isAnnounced: isAnnounced && bearers(of: address) == .everywhere)
     }
 
     /// lbd's Services that have `address`, except the `served` ones, ascending.

@@ -12,6 +12,8 @@ package struct Ruleset: Hashable, Sendable {
         /// `ct direction`: 0 for the client's packets, 1 for replies.
         case direction
         case inputInterface, inputName, inputKind, priority, mark, connectionState, connectionStatus, tcpFlags
+        /// The type of an ICMP or ICMPv6 message.
+        case icmpType
         /// A number below `count`, at random or by the source address.
         case random(count: Int), hash(count: Int)
     }
@@ -30,6 +32,10 @@ package struct Ruleset: Hashable, Sendable {
         case dispatch([Field], map: String)
         /// DNAT to the address and port that the map has for it.
         case translate([Field], map: String)
+        /// DNAT to this address; if nil, to the first one of the interface on which the packet came in.
+        case redirect(to: IPAddress?)
+        /// Has conntrack look the packet up in this zone. Replies stay in the default zone.
+        case originalZone(UInt16)
         /// Sets or clears these bits of the packet's mark.
         case mark(UInt32, isSet: Bool)
         case goto(String)

@@ -57,4 +57,6 @@ package enum MessageID: String, CaseIterable {
     case connectionsMoved = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca8"
     /// Open connections cannot go along with an address.
     case cannotMoveConnections = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca9"
+    /// The kernel refuses the rules that make addresses answer ping.
+    case cannotAnswerPing = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4cb0"
 }

@@ -7,6 +7,7 @@ import FeatureAPI
 import KubeWatch
 import MDNS
 import Netfilter
+import Ping
 import Reporting
 import System
 import Web
@@ -110,6 +111,8 @@ package final class Daemon: FeatureHost {
             if balancer.settings.bypasses { features.append(try Bypasser(host: self, inherited: tables)) }
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
+            features.append(
+                try PingResponder(host: self, hostAddresses: configuration.hostAddresses.flatMap(\.addresses)))
             openStatus()
             if let metrics = configuration.metrics { try startWeb(metrics) }
             try supervision.startWatchdog()

@@ -18,6 +18,8 @@ struct Announcer {
     var backlog = Backlog()
     var shares = Shares()
     var unserved = Unserved()
+    /// See `ClusterView.announced`.
+    private(set) var byAnyNode: Set<IPAddress> = []
     /// How many addresses this node answers for, and for how many it carries clients.
     var servedCount: Int { current.count + shares.carrying.count }
     private var tally = ServiceTally()
@@ -57,6 +59,13 @@ struct Announcer {
         }
         for index in taken { countByInterface[index, default: 0] += 1 }
         return (released, taken)
+    }
+
+    /// Notes whether any node announces `address`.
+    mutating func note(_ address: IPAddress, isAnnounced: Bool, in turn: inout Turn) {
+        guard isAnnounced != byAnyNode.contains(address) else { return }
+        if isAnnounced { byAnyNode.insert(address) } else { byAnyNode.remove(address) }
+        turn.changes.insert(.announced)
     }
 
     /// Sends beats on the interfaces on which addresses are answered for. After the last address is released they go on

@@ -1,7 +1,7 @@
 public import Wire
 
-/// Puts the addresses that this node answers for on its own interfaces, so that its kernel accepts packets to them:
-/// without kube-proxy, and for `ping`.
+/// Puts the addresses that this node answers for on its own interfaces, so that its kernel accepts packets to them
+/// without kube-proxy.
 ///
 /// Each address is valid for a few seconds, and is renewed while the daemon lives: the addresses of a dead daemon go
 /// away by themselves. The kernel answers ARP for every address that it has, so an address is removed once the node

@@ -34,6 +34,7 @@ extension Ruleset.Field {
             family == .ipv4 ? (4, 7) : (16, 8)
         case .transport: (4, 12)
         case .port, .originalPort: (4, 13)
+        case .icmpType: (4, family == .ipv4 ? 14 : 29)
         case .inputInterface: (4, 20)
         case .inputName, .inputKind: (16, 41)
         case .priority, .mark, .connectionState, .connectionStatus, .direction, .tcpFlags, .random, .hash: (4, 19)
@@ -70,6 +71,7 @@ extension Ruleset.Field {
         case .destination: return payload(NFT_PAYLOAD_NETWORK_HEADER, isIPv4 ? 16 : 24, addressLength)
         case .port: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2)
         case .tcpFlags: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 13, 1)
+        case .icmpType: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1)
         case .transport: return meta(NFT_META_L4PROTO)
         case .inputInterface: return meta(NFT_META_IIF)
         case .inputName: return meta(NFT_META_IIFNAME)
@@ -146,6 +148,19 @@ extension Ruleset.Statement {
                     NFTNL_EXPR_NAT_REG_PROTO_MIN: scratch + UInt32(family.bitWidth / 32),
                 ])
             return fields.load(family) + [Self.read(map, into: scratch), translate]
+        case .redirect(to: nil): return [Expression("redir")]
+        case .redirect(to: let address?):
+            let translate = Expression(
+                "nat",
+                [
+                    NFTNL_EXPR_NAT_TYPE: NFT_NAT_DNAT.rawValue, NFTNL_EXPR_NAT_FAMILY: family.netfilterProtocol,
+                    NFTNL_EXPR_NAT_REG_ADDR_MIN: scratch,
+                ])
+            return [Self.load(address.bytes), translate]
+        case .originalZone(let zone):
+            let set = Expression(
+                "ct", [NFTNL_EXPR_CT_SREG: scratch, NFTNL_EXPR_CT_KEY: NFT_CT_ZONE.rawValue], [NFTNL_EXPR_CT_DIR: [0]])
+            return [Self.load(zone.nativeBytes), set]
         case .mark(let bits, let isSet):
             return Ruleset.Field.mark.load(into: scratch, family) + [
                 Self.bitwise(and: (~bits).nativeBytes, xor: (isSet ? bits : 0).nativeBytes),
@@ -158,6 +173,10 @@ extension Ruleset.Statement {
         case .masquerade: return [Expression("masq", [NFTNL_EXPR_MASQ_FLAGS: UInt32(NF_NAT_RANGE_PROTO_RANDOM_FULLY)])]
         case .notrack: return [Expression("notrack")]
         }
+    }
+
+    private static func load(_ value: [UInt8]) -> Expression {
+        Expression("immediate", [NFTNL_EXPR_IMM_DREG: scratch], [NFTNL_EXPR_IMM_DATA: value])
     }
 
     private static func read(_ map: String, into register: UInt32) -> Expression {

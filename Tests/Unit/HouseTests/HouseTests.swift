@@ -31,6 +31,7 @@ import Testing
             "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
             "Netfilter",
         ],
+        "Ping": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Balancer", "Reporting", "FeatureAPI"],
         "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
         "Forwarding": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
         "Web": [
@@ -44,7 +45,7 @@ import Testing
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
             "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web", "Netfilter",
-            "Connections", "Forwarding",
+            "Connections", "Forwarding", "Ping",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -57,6 +58,7 @@ import Testing
         ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
         ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true), ("Forwarding", true),
+        ("Ping", true),
     ]
 
     /// The C libraries.

@@ -1,0 +1,105 @@
+import Balancer
+import EventLoop
+import FeatureAPI
+import NetLink
+import Reporting
+import System
+import Wire
+
+/// The feature that makes announced addresses answer ping: it keeps the `Table` up to date. The kernel answers, so no
+/// request reaches the daemon.
+package final class PingResponder: Feature {
+    /// How often it checks that the table is still there.
+    private static let checkPeriod = Duration.seconds(5)
+    /// How long the previous daemon's addresses stay, so that this one has time to list the Services.
+    private static let inheritedLifetime = Duration.seconds(10)
+    /// The longest pause between two tables.
+    private static let pauseLimit = Duration.seconds(2)
+
+    private unowned let host: any FeatureHost
+    private let worker: Worker
+    private let kernel = Kernel()
+    /// These answer already. Without them a plain host needs no table, and so no conntrack.
+    private let placed: Set<IPAddress>
+    private var inherited: Set<IPAddress> = []
+    private var targets: Targets
+    private var isOutdated = true
+    /// Whether the worker is at work, or the pause after that lasts.
+    private var isBusy = true
+    private var hasComplained = false
+    private var pause: Timer?
+    private var check: Timer?
+    private var expiry: Timer?
+
+    /// Takes over the previous daemon's table. `hostAddresses` are those of lbd.yaml.
+    package init(host: any FeatureHost, hostAddresses: [IPAddress]) throws(Errno) {
+        self.host = host
+        placed = PlacementTransport.isSupported ? Set(hostAddresses) : []
+        targets = Targets(among: host.view.networks)
+        worker = try Worker(loop: host.loop)
+        pause = try host.loop.timer { [unowned self] in resume() }
+        check = try host.loop.timer(slack: .seconds(1)) { [unowned self] in look() }
+        expiry = try host.loop.timer { [unowned self] in
+            (inherited, isOutdated) = ([], true)
+            install()
+        }
+        worker.run { [kernel] in
+            kernel.readInherited()
+        } completion: { [unowned self] in
+            inherited = $0
+            if !inherited.isEmpty { expiry?.arm(at: self.host.loop.now.advanced(by: Self.inheritedLifetime)) }
+            resume()
+        }
+    }
+
+    /// Follows the announced addresses, and this node's own.
+    package func update(_ changes: Set<ClusterView.Part>) {
+        if changes.contains(.announced) { isOutdated = true }
+        if changes.contains(.networks), case let fresh = Targets(among: host.view.networks), fresh != targets {
+            (targets, isOutdated) = (fresh, true)
+        }
+        install()
+    }
+
+    /// Adds nothing.
+    package var statusPart: @Sendable (inout NodeStatus) -> Void { { _ in } }
+
+    /// Removes the table, unless the next daemon takes it over.
+    package func stop(isRestart: Bool) {
+        if !isRestart { kernel.stop() }
+    }
+
+    private func resume() {
+        isBusy = false
+        install()
+    }
+
+    private func look() {
+        // Otherwise the worker arms the timer when it is done.
+        guard !isBusy else { return }
+        check?.arm(at: host.loop.now.advanced(by: Self.checkPeriod))
+        if kernel.isFlushed { isOutdated = true }
+        install()
+    }
+
+    private func install() {
+        // A node that leaves goes on answering the clients that have not heard of the new owner yet.
+        guard isOutdated, !isBusy, case let view = host.view, view.phase != .leaving else { return }
+        (isOutdated, isBusy) = (false, true)
+        let (began, serial) = (host.loop.now, host.loop.monotonicMicroseconds)
+        worker.run { [kernel, announced = view.announced, inherited, placed, targets] in
+            let table = Table(
+                addresses: announced.union(inherited).subtracting(placed), targets: targets, serial: serial)
+            return (problem: kernel.install(table), isEmpty: table.addresses.isEmpty)
+        } completion: { [unowned self] result in
+            if let problem = result.problem, !hasComplained {
+                hasComplained = true
+                host.report.notify(problem, .cannotAnswerPing)
+            }
+            let now = host.loop.now
+            // While thousands of Services arrive, nftables is left to other programs most of the time.
+            pause?.arm(at: now.advanced(by: min(began.duration(to: now) * 4, Self.pauseLimit)))
+            if result.isEmpty { check?.disarm() } else { check?.arm(at: now.advanced(by: Self.checkPeriod)) }
+        }
+    }
+}
