@@ -53,9 +53,9 @@ package struct Diagnosis: Codable, Hashable {
             case .warning: "!    "
             case .error: "!!   "
             }
-        let what = TextTable.wrapped(printable(finding.what), firstIndent: 5, otherIndent: 5)
+        let what = TextTable.wrapped(finding.what, firstIndent: 5, otherIndent: 5)
         let first = mark + (what.first?.dropFirst(mark.count) ?? "")
-        let parts = (finding.advice ?? "").split(separator: "\n").map { printable(String($0)) }
+        let parts = finding.adviceLines
         let advice = parts.prefix(1).flatMap { TextTable.wrapped($0, firstIndent: 9, otherIndent: 9) }
         let commands = parts.dropFirst().map { String(repeating: " ", count: 11) + $0 }
         return [first] + what.dropFirst() + advice + commands

@@ -1,3 +1,5 @@
+import Wire
+
 /// A result of `lbd doctor`. One that reports a problem must have advice; the initializer is private to ensure that.
 package struct Finding: Codable, Hashable {
     /// How serious a finding is.
@@ -63,30 +65,36 @@ package struct Finding: Codable, Hashable {
     package let level: Level
     /// What was found, a sentence without a full stop.
     package let what: String
-    /// What to do; nil only for `fine`. Lines after the first are commands, which are printed without wrapping.
+    /// What to do; nil only for `fine`. A second line is a command, which is printed without wrapping. Both lines are
+    /// `printable`, so that a line break in a name cannot pass for a command.
     package let advice: String?
 
-    private init(_ topic: Topic, _ level: Level, _ what: String, _ advice: String?) {
+    /// The lines of `advice`.
+    package var adviceLines: [String] { (advice ?? "").split(separator: "\n").map(String.init) }
+
+    private init(_ topic: Topic, _ level: Level, _ what: String, _ advice: String?, _ command: String? = nil) {
         self.topic = topic
         self.level = level
-        self.what = what
-        self.advice = advice
+        self.what = shortened(what)
+        self.advice = advice.map { printable($0) + (command.map { "\n" + printable($0) } ?? "") }
     }
 
     static func fine(_ topic: Topic, _ what: String) -> Finding { Finding(topic, .fine, what, nil) }
 
-    static func hint(_ topic: Topic, _ what: String, advice: String) -> Finding { Finding(topic, .hint, what, advice) }
+    static func hint(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
+        Finding(topic, .hint, what, advice, command)
+    }
 
     /// For a check that was not possible; `advice` says how to make it possible.
-    static func unknown(_ topic: Topic, _ what: String, advice: String) -> Finding {
-        Finding(topic, .unknown, what, advice)
+    static func unknown(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
+        Finding(topic, .unknown, what, advice, command)
     }
 
-    static func warning(_ topic: Topic, _ what: String, advice: String) -> Finding {
-        Finding(topic, .warning, what, advice)
+    static func warning(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
+        Finding(topic, .warning, what, advice, command)
     }
 
-    static func error(_ topic: Topic, _ what: String, advice: String) -> Finding {
-        Finding(topic, .error, what, advice)
+    static func error(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
+        Finding(topic, .error, what, advice, command)
     }
 }

@@ -3,7 +3,7 @@ internal import Wire
 
 /// Where the daemon's lines go. If standard error is the journal, they go to journald with their fields (its native
 /// protocol, systemd.journal-fields(7)), else to standard error as plain lines. Never waits: if the receiver is full, a
-/// line is dropped.
+/// line is dropped. Every text is made `printable` here.
 public final class Journal {
     private let socket: JournalSocket?
 
@@ -18,33 +18,26 @@ public final class Journal {
             writeToStandardError(message)
             return
         }
-        var datagram = ByteWriter(capacity: 512)
-        Self.append("PRIORITY", "\(priority)", to: &datagram)
-        Self.append("SYSLOG_IDENTIFIER", "lbd", to: &datagram)
-        Self.append("MESSAGE", message, to: &datagram)
-        if let messageID { Self.append("MESSAGE_ID", messageID, to: &datagram) }
-        for field in fields { Self.append(field.name, field.value, to: &datagram) }
-        _ = socket.send(datagram.bytes)
+        _ = socket.send(Self.datagram(priority: priority, message: message, messageID: messageID, fields: fields))
     }
 
-    /// Appends a field of the native protocol: `NAME=value`. If the value contains a line break, the field is the name
-    /// on a line of its own, a 64-bit little-endian length and the value.
-    private static func append(_ name: String, _ value: String, to datagram: inout ByteWriter) {
-        datagram.write(name.utf8)
-        if value.utf8.contains(UInt8(ascii: "\n")) {
-            datagram.write(CollectionOfOne(UInt8(ascii: "\n")))
-            datagram.write(UInt64(value.utf8.count).byteSwapped)
-        } else {
-            datagram.write(CollectionOfOne(UInt8(ascii: "=")))
-        }
-        datagram.write(value.utf8)
-        datagram.write(CollectionOfOne(UInt8(ascii: "\n")))
+    /// An entry in the native protocol. No value has a line break, so each field is `NAME=value`.
+    static func datagram(
+        priority: Int, message: String, messageID: String?, fields: [(name: String, value: String)]
+    ) -> [UInt8] {
+        let own: [(name: String, value: String)] =
+            [("PRIORITY", "\(priority)"), ("SYSLOG_IDENTIFIER", "lbd"), ("MESSAGE", message)]
+            + (messageID.map { [("MESSAGE_ID", $0)] } ?? [])
+        return (own + fields).flatMap { Array("\($0.name)=".utf8) + line($0.value) }
     }
+
+    /// `text` as one line, with its end.
+    static func line(_ text: String) -> [UInt8] { Array((printable(text) + "\n").utf8) }
 
     private func writeToStandardError(_ message: String) {
         var standardError = pollfd(fd: STDERR_FILENO, events: Int16(POLLOUT), revents: 0)
         guard poll(&standardError, 1, 0) == 1, standardError.revents & Int16(POLLOUT) != 0 else { return }
-        let line = Array((message + "\n").utf8)
+        let line = Self.line(message)
         _ = write(STDERR_FILENO, line, line.count)
     }
 

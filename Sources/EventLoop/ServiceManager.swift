@@ -12,13 +12,16 @@ public enum ServiceManager {
 
     /// STATUS=: one line for `systemctl status`.
     public static func status(_ text: String) {
-        sd_notify(0, "STATUS=\(text)")
+        sd_notify(0, statusField(text))
     }
 
     /// STATUS= and ERRNO=: why the daemon cannot start.
     public static func failed(_ text: String, errno: Int32) {
-        sd_notify(0, "STATUS=\(text)\nERRNO=\(errno)")
+        sd_notify(0, "\(statusField(text))\nERRNO=\(errno)")
     }
+
+    /// A line break would begin another assignment, and systemd ignores a message of more than 4,096 bytes.
+    static func statusField(_ text: String) -> String { "STATUS=" + printable(text, limit: 4_000) }
 
     /// The longest time that the manager allows between two WATCHDOG=1 (sd_watchdog_enabled(3)); nil if it expects
     /// none.

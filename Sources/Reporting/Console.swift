@@ -1,17 +1,24 @@
 import FoundationEssentials
 internal import Glibc
+import Wire
 
 /// Output to the terminal.
 package enum Console {
-    /// Writes to standard output. Returns whether all of it could be written.
-    @discardableResult
-    package static func print(_ text: String) -> Bool {
-        write(text, to: STDOUT_FILENO)
+    /// Writes one line to standard output, made `printable`.
+    package static func print(_ line: String) {
+        write(printable(line), to: STDOUT_FILENO)
     }
 
-    /// Writes to standard error.
-    package static func error(_ text: String) {
-        write(text, to: STDERR_FILENO)
+    /// Writes a text of several lines to standard output as it is: whoever lays it out must escape what it quotes.
+    /// Returns whether all of it could be written.
+    @discardableResult
+    package static func print(document: String) -> Bool {
+        write(document, to: STDOUT_FILENO)
+    }
+
+    /// Writes one line to standard error, made `printable`.
+    package static func error(_ line: String) {
+        write(printable(line), to: STDERR_FILENO)
     }
 
     /// `value` as JSON for programs, with its keys in order.
@@ -19,7 +26,7 @@ package enum Console {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes, .prettyPrinted]
         // Strings, numbers and booleans always have a JSON form.
-        return (try? encoder.encode(value)).map { String(decoding: $0, as: UTF8.self) } ?? "{}"
+        return (try? encoder.encode(value)).map { String(decoding: printable(json: Array($0)), as: UTF8.self) } ?? "{}"
     }
 
     @discardableResult

@@ -6,7 +6,7 @@ import Wire
 package final class Reporter {
     private let loop: Loop
     private let journal = Journal()
-    /// The status line that the service manager has.
+    /// The status line that the service manager was given.
     private(set) var shown = ""
     private var balancerStatus = "starting"
     /// The present problems, in words.
@@ -80,7 +80,7 @@ package final class Reporter {
             fields: fields.compactMap { name, value in value.map { (name, $0) } })
         if record.priority.rawValue <= Record.Priority.warning.rawValue {
             lastRecord = record
-        } else if let lastRecord, lastRecord.message == last?.message, record.resolves(lastRecord) {
+        } else if let lastRecord, shortened(lastRecord.message) == last?.message, record.resolves(lastRecord) {
             last = nil
         }
     }
@@ -93,7 +93,8 @@ package final class Reporter {
 
     /// Reports a problem once, and keeps it in the status line; nil if it is solved.
     package func problem(_ part: Problem, _ text: String?) {
-        let old = problems[part]
+        // Each by itself, so that each keeps its cure in the status line.
+        let (old, text) = (problems[part], text.map { shortened($0) })
         guard old != text else { return }
         problems[part] = text
         if let text {
@@ -139,17 +140,15 @@ package final class Reporter {
     private func send(
         _ priority: Record.Priority, _ message: String, _ id: String?, fields: [(name: String, value: String)] = []
     ) {
-        if priority.rawValue <= Record.Priority.warning.rawValue { last = (message, loop.now) }
+        if priority.rawValue <= Record.Priority.warning.rawValue { last = (shortened(message), loop.now) }
         journal.send(priority: priority.rawValue, message: message, messageID: id, fields: fields)
     }
 
     private func show() {
-        // A line break would begin another assignment in the message to the service manager.
-        let text = printable(
-            (problemTexts + [balancerStatus] + (page.map { ["see \($0)"] } ?? [])).joined(separator: "; "))
+        let text = (problemTexts + [balancerStatus] + (page.map { ["see \($0)"] } ?? [])).joined(separator: "; ")
         guard text != shown else { return }
         // An error that has left the status line is solved.
-        if let message = last.map({ printable($0.message) }), shown.contains(message), !text.contains(message) {
+        if let message = last?.message, shown.contains(message), !text.contains(message) {
             last = nil
         }
         shown = text

@@ -1,4 +1,5 @@
 internal import FoundationEssentials
+internal import Wire
 
 /// A server's reply to a call.
 public enum Reply: Hashable, Sendable {
@@ -60,6 +61,6 @@ public enum Reply: Hashable, Sendable {
     private static func json(_ value: some Encodable) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return (try? encoder.encode(value)).map { [UInt8]($0) } ?? Array("{}".utf8)
+        return (try? encoder.encode(value)).map { printable(json: [UInt8]($0)) } ?? Array("{}".utf8)
     }
 }

@@ -11,7 +11,7 @@ enum Main {
     private static func status(of words: [String]) -> Int32 {
         do {
             switch try Arguments.parse(words) {
-            case .help(let command): Console.print(Help.text(of: command))
+            case .help(let command): Console.print(document: Help.text(of: command))
             case .version: Console.print("lbd \(version)")
             case .check(let configuration, let pools): return Check.run(configuration: configuration, pools: pools)
             case .status(let configuration, let isJSON, let isHistory):
@@ -38,7 +38,7 @@ enum Main {
 
     private static func withSettings(at path: String?, _ command: (Configuration) -> Int32) -> Int32 {
         do { return command(try Configuration.load(path)) } catch {
-            Console.error(error.description)
+            Console.error(error)
             return ExitStatus.badConfiguration
         }
     }

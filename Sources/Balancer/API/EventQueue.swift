@@ -7,6 +7,8 @@ struct EventQueue {
     private static let waitingLimit = 1_024
     private static let burst = 500
     private static let interval = Duration.milliseconds(20)
+    /// The most bytes of a message that every version of the Events API accepts.
+    private static let messageLimit = 1_024
 
     private struct Waiting {
         var event: EventRecord
@@ -28,7 +30,10 @@ struct EventQueue {
 
     /// Takes the Events of this turn, and sends what may leave now.
     mutating func flush(through outbox: inout Outbox, in turn: inout Turn) {
-        for event in turn.takeEvents() { append(Waiting(event: event, isRepeated: false)) }
+        for var event in turn.takeEvents() {
+            event.message = printable(event.message, limit: Self.messageLimit)
+            append(Waiting(event: event, isRepeated: false))
+        }
         guard head < waiting.count, !isHeld(at: turn.now) else { return }
         pausedUntil = nil
         let floor = turn.now.advanced(by: Self.interval * -Self.burst)

@@ -1,3 +1,5 @@
+import Wire
+
 /// The line of `systemctl status`: what is missing and what to do about it, then what is there.
 struct StatusLine: Hashable {
     /// How many pools are named: there may be hundreds, and the line is made for every event.
@@ -51,13 +53,15 @@ struct StatusLine: Hashable {
 
     /// `announcing 2 of 3 services on eth0; pool address-pool-1 3/128 used; 3 nodes alive`.
     var text: String {
-        var parts = problems
+        // Each part is shortened by itself, so that a long one does not push the others out of the line.
+        var parts = problems.map { shortened($0) }
         let place = interfaces.isEmpty ? "" : " on \(interfaces.joined(separator: ", "))"
         if hasCluster { parts.append(services + place) }
         parts += hostAddresses.map { "\($0.address) on \($0.owner ?? "no node")" }
         if hasCluster {
             let named = pools.map { pool in
-                "pool \(pool.name) " + (pool.total.map { "\(pool.used)/\($0) used" } ?? "\(pool.used) leased")
+                "pool \(shortened(pool.name, limit: TextLimit.name)) "
+                    + (pool.total.map { "\(pool.used)/\($0) used" } ?? "\(pool.used) leased")
             }
             let others = otherPoolCount
             let rest = others > 0 ? " and \(others) more pool\(others == 1 ? "" : "s")" : ""

@@ -8,7 +8,7 @@ enum ClockCheck {
 
     /// `differenceSeconds` is how far this node's clock is ahead of the API server's; nil if that did not answer.
     static func findings(isSynchronized: Bool?, differenceSeconds: Int?) -> [Finding] {
-        let advice = "Turn on time synchronization:\nsudo timedatectl set-ntp true"
+        let (advice, command) = ("Turn on time synchronization:", "sudo timedatectl set-ntp true")
         let synchronized: Finding =
             switch isSynchronized {
             case true?: .fine(.clock, "the clock is synchronized")
@@ -16,7 +16,7 @@ enum ClockCheck {
                 .hint(
                     .clock,
                     "the clock is not synchronized: certificates and tokens may appear expired or not yet valid",
-                    advice: advice)
+                    advice: advice, command: command)
             case nil:
                 .unknown(
                     .clock, "the kernel does not report whether the clock is synchronized",
@@ -41,7 +41,7 @@ enum ClockCheck {
                 .clock,
                 "the clock is \(StatusTable.age(size)) \(side) the API server's: timestamps in Leases are wrong, and "
                     + "certificates may appear expired or not yet valid",
-                advice: advice),
+                advice: advice, command: command),
         ]
     }
 }

@@ -20,7 +20,8 @@ enum DaemonCheck {
                     .daemon,
                     "lbd is not running on this node, so it announces no address: "
                         + "nothing listens at \(socket)",
-                    advice: "Start it. If it stops again, systemctl status lbd shows why.\nsudo systemctl start lbd")
+                    advice: "Start it. If it stops again, systemctl status lbd shows why.",
+                    command: "sudo systemctl start lbd")
             ]
         case .silent(let reason):
             [
@@ -46,11 +47,12 @@ enum DaemonCheck {
             findings.append(
                 .hint(
                     .daemon, "the daemon is lbd \(status.version), but this program is lbd \(version)",
-                    advice: "Restart the daemon, which causes no failover:\nsudo systemctl restart lbd"))
+                    advice: "Restart the daemon, which causes no failover:", command: "sudo systemctl restart lbd"))
         }
         return findings
             + status.problems.map {
-                .warning(.daemon, $0, advice: "The journal has details and explanations:\njournalctl -x -u lbd")
+                .warning(
+                    .daemon, $0, advice: "The journal has details and explanations:", command: "journalctl -x -u lbd")
             }
     }
 }

@@ -19,31 +19,40 @@ enum FirewallCheck {
             let what =
                 "the firewall blocks port \(gossipPort) (\(names.joined(separator: " and ").uppercased())), which the "
                 + "nodes need for gossip and heartbeats"
-            let advice = "Open it to the other nodes" + opening(gossipPort, names, in: blocker)
+            let (end, command) = opening(gossipPort, names, in: blocker)
+            let advice = "Open it to the other nodes" + end
             findings.append(
-                isAlone ? .hint(.firewall, what, advice: advice) : .warning(.firewall, what, advice: advice))
+                isAlone
+                    ? .hint(.firewall, what, advice: advice, command: command)
+                    : .warning(.firewall, what, advice: advice, command: command))
         }
         if let webPort, let blocker = firewall.blocker(of: "tcp", webPort) {
+            let (end, command) = opening(webPort, ["tcp"], in: blocker)
             findings.append(
                 .hint(
                     .firewall,
                     "the firewall blocks port \(webPort) (TCP): other hosts cannot open the status page or the metrics",
-                    advice: "Services are not affected. To open it" + opening(webPort, ["tcp"], in: blocker)))
+                    advice: "Services are not affected. To open it" + end, command: command))
         }
         return findings.isEmpty ? [.fine(.firewall, "found no rule that blocks \(ports)")] : findings
     }
 
     /// The end of a sentence, and the command that opens `port`.
-    private static func opening(_ port: UInt16, _ protocols: [String], in blocker: Firewall.Blocker) -> String {
-        let save = ", run this and add the rule to the firewall's saved configuration:\n"
+    private static func opening(
+        _ port: UInt16, _ protocols: [String], in blocker: Firewall.Blocker
+    ) -> (end: String, command: String) {
+        let save = ", run this and add the rule to the firewall's saved configuration:"
         func each(_ command: (String) -> String) -> String { protocols.map(command).joined(separator: "; ") }
         return switch blocker {
-        case .ufw: ":\n" + each { "sudo ufw allow \(port)/\($0)" }
+        case .ufw: (":", each { "sudo ufw allow \(port)/\($0)" })
         case .firewalld:
-            ":\nsudo firewall-cmd --permanent" + protocols.map { " --add-port=\(port)/\($0)" }.joined()
-                + "; sudo firewall-cmd --reload"
-        case .iptables: save + each { "sudo iptables -I INPUT -p \($0) --dport \(port) -j ACCEPT" }
-        case .nftables(let chain): save + each { "sudo nft insert rule \(chain) \($0) dport \(port) accept" }
+            (
+                ":",
+                "sudo firewall-cmd --permanent" + protocols.map { " --add-port=\(port)/\($0)" }.joined()
+                    + "; sudo firewall-cmd --reload"
+            )
+        case .iptables: (save, each { "sudo iptables -I INPUT -p \($0) --dport \(port) -j ACCEPT" })
+        case .nftables(let chain): (save, each { "sudo nft insert rule \(chain) \($0) dport \(port) accept" })
         }
     }
 }

@@ -111,8 +111,8 @@ enum KernelCheck {
                 "the iptables FORWARD chain has policy DROP and no rule for pods: clients cannot "
                     + "reach Services with externalTrafficPolicy: Local on this node",
                 advice: "Docker sets this policy if it finds forwarding disabled: set net.ipv4.ip_forward=1 in "
-                    + "/etc/sysctl.d. With ufw, run ufw default allow routed. Until the next reboot:\n"
-                    + "sudo iptables -P FORWARD ACCEPT")
+                    + "/etc/sysctl.d. With ufw, run ufw default allow routed. Until the next reboot:",
+                command: "sudo iptables -P FORWARD ACCEPT")
         ]
     }
 

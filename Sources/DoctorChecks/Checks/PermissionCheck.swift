@@ -29,8 +29,8 @@ enum PermissionCheck {
             findings.append(
                 .unknown(
                     .permissions, "not all permissions were checked: \(reason)",
-                    advice: "See the API server section. A cluster admin can list them:\n"
-                        + "kubectl auth can-i --list --as system:serviceaccount:lbd-system:lbd"))
+                    advice: "See the API server section. A cluster admin can list them:",
+                    command: "kubectl auth can-i --list --as system:serviceaccount:lbd-system:lbd"))
         }
         return findings
     }

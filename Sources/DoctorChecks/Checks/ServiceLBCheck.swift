@@ -25,7 +25,8 @@ package enum ServiceLBCheck {
             let what =
                 "the status of \(quotedList(services)) has node addresses, as k3s's ServiceLB writes them: lbd leaves "
                 + "such a Service alone" + (cause(evidence).map { "; \($0)" } ?? "")
-            return [.error(.serviceLB, what, advice: advice(evidence.role))] + leftovers
+            let (advice, command) = cure(evidence.role)
+            return [.error(.serviceLB, what, advice: advice, command: command)] + leftovers
         }
         if let warning = warning(role: evidence.role, cluster: evidence.cluster) { return [warning] }
         return leftovers.isEmpty ? [otherwise(evidence)] : leftovers
@@ -33,8 +34,9 @@ package enum ServiceLBCheck {
 
     /// The warning that ServiceLB is enabled, on this node or another; nil if nothing shows that.
     package static func warning(role: K3s.Role, cluster: K3sCluster?) -> Finding? {
-        cause(Evidence(role: role, cluster: cluster)).map {
-            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice(role))
+        let (advice, command) = cure(role)
+        return cause(Evidence(role: role, cluster: cluster)).map {
+            .warning(.serviceLB, "\($0); it competes with lbd for every Service", advice: advice, command: command)
         }
     }
 
@@ -50,14 +52,14 @@ package enum ServiceLBCheck {
         }
     }
 
-    private static func advice(_ role: K3s.Role) -> String {
+    private static func cure(_ role: K3s.Role) -> (advice: String, command: String?) {
         switch role {
         case .server(.overridden(_, let file)) where !isBeforeDropIn(file):
-            "Change `disable:` to `disable+:` in \(file) and restart k3s. Then \(afterwards)."
+            ("Change `disable:` to `disable+:` in \(file) and restart k3s. Then \(afterwards).", nil)
         case .server(.enabled(let file)) where !isBeforeDropIn(file):
-            "Add servicelb to `disable` in \(file) on every server and restart k3s. Then \(afterwards)."
+            ("Add servicelb to `disable` in \(file) on every server and restart k3s. Then \(afterwards).", nil)
         default:
-            "Disable it on every k3s server with this command. Then \(afterwards).\n\(ServiceLB.disableCommand)"
+            ("Disable it on every k3s server with this command. Then \(afterwards).", ServiceLB.disableCommand)
         }
     }
 

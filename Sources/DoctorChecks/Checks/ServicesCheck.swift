@@ -47,7 +47,7 @@ enum ServicesCheck {
                 announced += 1
             }
             guard let problem = service.problem else { continue }
-            findings.append(.hint(.services, "\(key): \(problem)", advice: describe(service.namespace, service.name)))
+            findings.append(hint(service.namespace, service.name, problem))
         }
         for other in status.others ?? [] {
             let key = "\(other.namespace)/\(other.name)"
@@ -55,7 +55,7 @@ enum ServicesCheck {
             findings.append(
                 other.outage.flatMap { finding(key, $0, seen) }
                     ?? (isUnserved
-                        ? .hint(.services, "\(key): \(other.reason)", advice: describe(other.namespace, other.name))
+                        ? hint(other.namespace, other.name, other.reason)
                         : .fine(.services, "\(key) is left to another load balancer: \(other.reason)")))
         }
         guard status.servicesCurrent != false else {
@@ -89,20 +89,21 @@ enum ServicesCheck {
         }
         let findings = listed.compactMap { service -> Finding? in
             let key = "\(service.namespace)/\(service.name)"
-            let events = describe(service.namespace, service.name)
             if service.ingress.isEmpty {
                 guard !service.isNew else { return pending(key, "it is only seconds old") }
                 let hint = service.loadBalancerClass.map { " (its loadBalancerClass is \($0))" } ?? ""
-                return down(key, "it has no address\(hint)", "Check that lbd runs on at least one node. \(events)")
+                return down(
+                    key, "it has no address\(hint)", "Check that lbd runs on at least one node. \(seeEvents)",
+                    describe(service.namespace, service.name))
             }
             if service.lacksEndpoints {
-                let pods = "Check that its pods exist and are ready:\nkubectl -n \(service.namespace) get pods"
-                return down(key, "it has no ready endpoint", pods)
+                let pods = "kubectl -n \(service.namespace) get pods"
+                return down(key, "it has no ready endpoint", "Check that its pods exist and are ready:", pods)
             }
             guard let address = service.ingress.first(where: seen.unanswered.contains) else { return nil }
             return down(
                 key, "no node answers ARP or NDP for \(address)",
-                "Start lbd on this node, or run lbd doctor on a node where it runs:\nsudo systemctl start lbd")
+                "Start lbd on this node, or run lbd doctor on a node where it runs:", "sudo systemctl start lbd")
         }
         let limited =
             "only basic checks, of at most \(ClusterVisit.serviceLimit) Services: the daemon did not list them"
@@ -110,12 +111,12 @@ enum ServicesCheck {
     }
 
     private static func finding(_ key: String, _ outage: Overview.Outage, _ seen: Observations) -> Finding? {
-        let advice = outage.advice + (outage.command.map { "\n\($0)" } ?? "")
+        let (advice, command) = (outage.advice, outage.command)
         let kind = Overview.Outage.Kind(rawValue: outage.kind)
         let reachable = outage.nodes?.first(where: seen.reachableNodes.contains)
         switch Overview.Outage.State(rawValue: outage.state) {
         case .pending where kind == .noLease && seen.lacksDHCPServer:
-            return down(key, "it needs a DHCP lease, and no DHCP server answers", advice)
+            return down(key, "it needs a DHCP lease, and no DHCP server answers", advice, command)
         case .pending:
             return pending(key, outage.cause)
         case .suspected where reachable != nil:
@@ -127,13 +128,14 @@ enum ServicesCheck {
             return down(
                 key,
                 "its endpoints are on node \"\(reachable)\", which is up, but lbd or the kubelet has stopped there",
-                "Check both on that node:\nsystemctl status lbd")
+                "Check both on that node:", "systemctl status lbd")
         }
         // The other controller may be serving it.
         guard kind != .foreignStatus else {
-            return .error(.services, "\(key) is not announced by lbd: \(outage.cause)", advice: advice)
+            return .error(
+                .services, "\(key) is not announced by lbd: \(outage.cause)", advice: advice, command: command)
         }
-        return down(key, outage.cause, advice)
+        return down(key, outage.cause, advice, command)
     }
 
     /// The finding about a Service whose owner should announce it and does not.
@@ -158,16 +160,22 @@ enum ServicesCheck {
         service.addresses.contains { $0.owner != nil || !$0.advertisers.isEmpty }
     }
 
-    private static func down(_ key: String, _ cause: String, _ advice: String) -> Finding {
-        .error(.services, "\(key) is unreachable: \(cause)", advice: advice)
+    private static func down(_ key: String, _ cause: String, _ advice: String, _ command: String? = nil) -> Finding {
+        .error(.services, "\(key) is unreachable: \(cause)", advice: advice, command: command)
     }
 
     private static func pending(_ key: String, _ cause: String) -> Finding {
         .hint(.services, "\(key) is waiting for its address: \(cause)", advice: "Run lbd doctor again in 20 seconds.")
     }
 
+    private static func hint(_ namespace: String, _ name: String, _ problem: String) -> Finding {
+        .hint(.services, "\(namespace)/\(name): \(problem)", advice: seeEvents, command: describe(namespace, name))
+    }
+
+    private static let seeEvents = "See the Service's Events:"
+
     private static func describe(_ namespace: String, _ name: String) -> String {
-        "See the Service's Events:\nkubectl -n \(namespace) describe service \(name)"
+        "kubectl -n \(namespace) describe service \(name)"
     }
 
     /// The errors first, and at most `listLimit` findings of each level.

@@ -25,22 +25,21 @@ enum WirelessCheck {
 
     private static func power(_ radio: Radio) -> [Finding] {
         let name = radio.name
-        let advice =
-            "To turn it off permanently, set wifi.powersave = 2 in NetworkManager. Until the next reboot:\n"
-            + "sudo iw dev \(name) set power_save off"
+        let advice = "To turn it off permanently, set wifi.powersave = 2 in NetworkManager. Until the next reboot:"
+        let command = "sudo iw dev \(name) set power_save off"
         switch radio.savesPower {
         case true?:
             return [
                 .hint(
                     .wireless, "power saving is on for \(name), so it answers ARP late or not at all",
-                    advice: advice)
+                    advice: advice, command: command)
             ]
         case false?: return [.fine(.wireless, "power saving is off for \(name)")]
         case nil:
             return [
                 .unknown(
                     .wireless, "the driver of \(name) does not report whether power saving is on",
-                    advice: "Check it with:\niw dev \(name) get power_save")
+                    advice: "Check it with:", command: "iw dev \(name) get power_save")
             ]
         }
     }

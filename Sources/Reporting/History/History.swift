@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Wire
 
 /// What happened last, the oldest first. It is kept in a few small files, so that one more entry costs one small write.
 struct History {
@@ -66,7 +67,7 @@ struct History {
                 first: range.lowerBound, entries: Array(entries[range.lowerBound - first..<range.upperBound - first]))
             let encoder = JSONEncoder()
             encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-            return (number % Self.fileCount, (try? encoder.encode(file)).map { Array($0) } ?? [])
+            return (number % Self.fileCount, (try? encoder.encode(file)).map { printable(json: Array($0)) } ?? [])
         }
     }
 }

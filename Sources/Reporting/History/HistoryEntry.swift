@@ -1,4 +1,5 @@
 import Balancer
+import Wire
 
 /// Something that happened, for people to read later.
 package struct HistoryEntry: Codable, Hashable {
@@ -31,13 +32,13 @@ package struct HistoryEntry: Codable, Hashable {
     init(_ move: Move, time: Int) {
         self.time = time
         kind = .move
-        text = move.description
+        text = shortened(move.description)
         (from, to, reason) = (move.from, move.to, move.reason.rawValue)
     }
 
     /// Something else.
     init(_ kind: Kind, _ text: String, time: Int) {
-        (self.time, self.kind, self.text) = (time, kind, text)
+        (self.time, self.kind, self.text) = (time, kind, shortened(text))
     }
 
     /// Whether `other` says the same of a later time.

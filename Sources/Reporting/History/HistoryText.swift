@@ -1,5 +1,4 @@
 import System
-import Wire
 
 /// What `lbd status --history` prints for people.
 package enum HistoryText {
@@ -9,7 +8,7 @@ package enum HistoryText {
         return entries.flatMap { entry in
             let times = entry.times.map { " (\($0) times)" } ?? ""
             let mark = entry.kind == .error || entry.kind == .warning ? "! " : ""
-            let line = "\(WallClock.text(entry.time)) \(mark)\(printable(entry.text))\(times)"
+            let line = "\(WallClock.text(entry.time)) \(mark)\(entry.text)\(times)"
             return TextTable.wrapped(line, otherIndent: 20)
         }.joined(separator: "\n")
     }

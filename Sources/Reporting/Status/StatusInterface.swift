@@ -25,7 +25,7 @@ package enum StatusInterface {
     static func reply(to call: Call, status: () -> NodeStatus, history: () -> [HistoryEntry]) -> Reply {
         guard [getStatus, getHistory].contains(call.method) else { return .failure(.methodNotImplemented(call.method)) }
         if let unknown = call.unknownParameter() { return .failure(.invalidParameter(unknown)) }
-        return call.method == getStatus ? Reply(status()) : Reply(HistoryReply(entries: history()))
+        return call.method == getStatus ? Reply(status().withShortMessages) : Reply(HistoryReply(entries: history()))
     }
 
     /// Describes the same fields as `NodeStatus`.

@@ -5,8 +5,10 @@ import Wire
 package enum StatusTable {
     /// The whole text. `describing` describes the station that has an Ethernet address.
     package static func text(of status: NodeStatus, describing: (MACAddress) -> String = { $0.description }) -> String {
+        // All other lines come from `TextTable`, which makes them printable.
+        let top = head(status) + (status.page.map { ["Status page: \($0)"] } ?? [])
         let parts = [
-            head(status) + (status.page.map { ["Status page: \(printable($0))"] } ?? []), problems(status),
+            top.map { printable($0) }, problems(status),
             hostAddresses(status), services(status), bypasses(status), shares(status), names(status), others(status),
             pools(status, describing),
             members(status), peers(status),
@@ -17,12 +19,12 @@ package enum StatusTable {
 
     private static func head(_ status: NodeStatus) -> [String] {
         guard status.cluster ?? true else {
-            return ["lbd \(printable(status.version)) on \(printable(status.node)); without Kubernetes"]
+            return ["lbd \(status.version) on \(status.node); without Kubernetes"]
         }
         let alive = status.members.count { $0.isAlive }
-        let leader = status.leader.map { "leader \(printable($0))" } ?? "no leader"
+        let leader = status.leader.map { "leader \($0)" } ?? "no leader"
         return [
-            "lbd \(printable(status.version)) on \(printable(status.node)); \(leader); "
+            "lbd \(status.version) on \(status.node); \(leader); "
                 + "\(alive) of \(count(status.members.count, "node")) alive" + placement(status.placement)
         ]
     }
@@ -30,11 +32,11 @@ package enum StatusTable {
     private static func placement(_ placement: NodeStatus.Placement?) -> String {
         guard let placement else { return "" }
         let many = placement.addresses.count
-        return "; \(many) address\(many == 1 ? "" : "es") placed (\(printable(placement.mode)))"
+        return "; \(many) address\(many == 1 ? "" : "es") placed (\(placement.mode))"
     }
 
     private static func problems(_ status: NodeStatus) -> [String] {
-        status.problems.flatMap { TextTable.wrapped("Problem: \(printable($0))") }
+        status.problems.flatMap { TextTable.wrapped("Problem: \($0)") }
     }
 
     private static func hostAddresses(_ status: NodeStatus) -> [String] {
@@ -45,13 +47,13 @@ package enum StatusTable {
         ])
         for host in hosts {
             let cells = [
-                [printable(host.address.address)], [owner(of: host.address)],
-                [printable(host.address.interfaces.joined(separator: ","))],
+                [host.address.address], [owner(of: host.address)],
+                [host.address.interfaces.joined(separator: ",")],
                 [host.address.announcedSeconds.map(age) ?? ""],
-                host.checks.map { printable("\($0.node): \($0.result)") },
+                host.checks.map { "\($0.node): \($0.result)" },
             ]
             let reason = host.checks.lazy.compactMap { check in check.reason.map { "\(check.node): \($0)" } }.first
-            table.rows.append(.init(cells: cells, remark: reason.map(printable)))
+            table.rows.append(.init(cells: cells, remark: reason))
         }
         return table.lines
     }
@@ -71,14 +73,14 @@ package enum StatusTable {
         for service in status.services {
             let addresses = service.addresses
             let cells = [
-                [printable("\(service.namespace)/\(service.name)")],
-                addresses.isEmpty ? ["none"] : addresses.map { printable($0.address) },
+                ["\(service.namespace)/\(service.name)"],
+                addresses.isEmpty ? ["none"] : addresses.map(\.address),
                 addresses.map(owner),
-                addresses.map { printable($0.interfaces.joined(separator: ",")) },
+                addresses.map { $0.interfaces.joined(separator: ",") },
                 addresses.map { $0.announcedSeconds.map(age) ?? "" },
                 ["\(service.readyEndpoints)"],
             ]
-            table.rows.append(.init(cells: cells, remark: service.problem.map(printable)))
+            table.rows.append(.init(cells: cells, remark: service.problem))
         }
         return table.lines
     }
@@ -89,7 +91,7 @@ package enum StatusTable {
         var table = TextTable(columns: titles.map { .init(title: $0) } + [.init(title: "AGE", isRightAligned: true)])
         for entry in bypasses {
             let cells = [entry.service, entry.node, entry.cause, entry.state, age(entry.seconds)]
-            table.rows.append(.init(cells: cells.map { [printable($0)] }, remark: entry.reason.map(printable)))
+            table.rows.append(.init(cells: cells.map { [$0] }, remark: entry.reason))
         }
         return table.lines
     }
@@ -101,8 +103,8 @@ package enum StatusTable {
         var listed: Set<String> = []
         for address in status.services.lazy.flatMap(\.addresses) {
             guard let carriers = address.carriers, listed.insert(address.address).inserted else { continue }
-            let (nodes, counts) = (carriers.map { printable($0.node) }, carriers.map { "\($0.clients)" })
-            table.rows.append(.init(cells: [[printable(address.address)], nodes, counts]))
+            let (nodes, counts) = (carriers.map(\.node), carriers.map { "\($0.clients)" })
+            table.rows.append(.init(cells: [[address.address], nodes, counts]))
         }
         return table.rows.isEmpty ? [] : table.lines
     }
@@ -110,10 +112,10 @@ package enum StatusTable {
     private static func names(_ status: NodeStatus) -> [String] {
         var table = TextTable(columns: [.init(title: "NAME"), .init(title: "SERVICE")])
         for service in status.services {
-            let key = printable("\(service.namespace)/\(service.name)")
-            table.rows += (service.names ?? []).map { .init(cells: [[printable($0)], [key]]) }
+            let key = "\(service.namespace)/\(service.name)"
+            table.rows += (service.names ?? []).map { .init(cells: [[$0], [key]]) }
         }
-        let notes = (status.notes ?? []).flatMap { TextTable.wrapped("Note: \(printable($0))") }
+        let notes = (status.notes ?? []).flatMap { TextTable.wrapped("Note: \($0)") }
         return (table.rows.isEmpty ? [] : table.lines) + notes
     }
 
@@ -122,10 +124,10 @@ package enum StatusTable {
         var table = TextTable(columns: [.init(title: "NOT SERVED BY LBD"), .init(title: "ADDRESS")])
         for service in others {
             let cells = [
-                [printable("\(service.namespace)/\(service.name)")],
-                service.addresses.isEmpty ? ["none"] : service.addresses.map(printable),
+                ["\(service.namespace)/\(service.name)"],
+                service.addresses.isEmpty ? ["none"] : service.addresses,
             ]
-            table.rows.append(.init(cells: cells, remark: printable(service.reason)))
+            table.rows.append(.init(cells: cells, remark: service.reason))
         }
         return table.lines
     }
@@ -133,7 +135,7 @@ package enum StatusTable {
     /// The node that serves an address, or how many do.
     private static func owner(of address: Overview.Address) -> String {
         let nodes = address.owner.map { [$0] } ?? address.advertisers
-        return nodes.count > 1 ? "\(nodes.count) nodes" : printable(nodes.first ?? "none")
+        return nodes.count > 1 ? "\(nodes.count) nodes" : nodes.first ?? "none"
     }
 
     private static func pools(_ status: NodeStatus, _ describing: (MACAddress) -> String) -> [String] {
@@ -145,7 +147,7 @@ package enum StatusTable {
         for pool in status.pools {
             let conflicts = pool.conflicts.map { conflict in
                 let station = MACAddress(conflict.station).map(describing) ?? conflict.station
-                return "\(printable(conflict.address)) (\(printable(station)))"
+                return "\(conflict.address) (\(station))"
             }
             let remarks =
                 (pool.autoAssign ? [] : ["only for Services that request it"])
@@ -155,8 +157,7 @@ package enum StatusTable {
             let isLeased = pool.addresses.first == "dhcp"
             let addresses = isLeased ? pool.addresses.filter { $0 == "dhcp" || $0.contains(":") } : pool.addresses
             let cells = [
-                [printable(pool.name)], [printable(pool.protocol)], ["\(pool.used)"], [isLeased ? "" : many(pool.free)],
-                addresses.map(printable),
+                [pool.name], [pool.protocol], ["\(pool.used)"], [isLeased ? "" : many(pool.free)], addresses,
             ]
             table.rows.append(.init(cells: cells, remark: remark))
         }
@@ -171,9 +172,9 @@ package enum StatusTable {
         var table = TextTable(columns: titles.map { .init(title: $0) })
         for member in status.members {
             let cells: [[String]] =
-                [[printable(member.name)], [member.isAlive ? "alive" : "dead"]]
-                + (hasKubeProxy ? [[printable(member.kubeProxy ?? "")]] : []) + [member.addresses.map(printable)]
-            table.rows.append(.init(cells: cells, remark: member.problem.map(printable)))
+                [[member.name], [member.isAlive ? "alive" : "dead"]]
+                + (hasKubeProxy ? [[member.kubeProxy ?? ""]] : []) + [member.addresses]
+            table.rows.append(.init(cells: cells, remark: member.problem))
         }
         return table.lines
     }
@@ -188,11 +189,11 @@ package enum StatusTable {
             // Without capabilities there is no session, and the last error says why.
             let remark = peer.capabilities.isEmpty ? peer.lastError : peer.capabilities.joined(separator: ", ")
             let cells = [
-                [printable(peer.address)], ["\(peer.asn)"], [printable(peer.state)], [printable(peer.bfd ?? "")],
+                [peer.address], ["\(peer.asn)"], [peer.state], [peer.bfd ?? ""],
                 [age(peer.seconds)],
                 ["\(peer.announced)/\(peer.wanted)"],
             ]
-            table.rows.append(.init(cells: cells, remark: remark.map(printable)))
+            table.rows.append(.init(cells: cells, remark: remark))
         }
         return table.lines
     }
@@ -211,7 +212,7 @@ package enum StatusTable {
                 isUnreached ? "this node's multicast does not reach it: see lbd doctor" : nil,
             ].compactMap { $0 }
             let remark = remarks.isEmpty ? nil : remarks.joined(separator: "; ")
-            table.rows.append(.init(cells: cells.map { [printable($0)] }, remark: remark))
+            table.rows.append(.init(cells: cells.map { [$0] }, remark: remark))
         }
         return table.lines
     }
@@ -219,7 +220,7 @@ package enum StatusTable {
     private static func lastError(_ status: NodeStatus) -> [String] {
         // An error that is still a problem is in the list above.
         guard let error = status.lastError, !status.problems.contains(error.message) else { return [] }
-        let text = "Last error, \(age(error.secondsAgo)) ago: \(printable(error.message))"
+        let text = "Last error, \(age(error.secondsAgo)) ago: \(error.message)"
         return TextTable.wrapped(text)
     }
 

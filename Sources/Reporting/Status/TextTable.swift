@@ -1,5 +1,7 @@
+import Wire
+
 /// A table of text for a terminal: columns as wide as their widest cell, two spaces between them. If that is too wide,
-/// the longest cells have lines of their own, and their rows go on below.
+/// the longest cells have lines of their own, and their rows go on below. Every text is made `printable` here.
 package struct TextTable {
     /// A column.
     struct Column {
@@ -12,9 +14,14 @@ package struct TextTable {
     /// A row.
     struct Row {
         /// A cell for each column, with its lines.
-        var cells: [[String]]
+        let cells: [[String]]
         /// A sentence about the row, below it.
-        var remark: String?
+        let remark: String?
+
+        init(cells: [[String]], remark: String? = nil) {
+            self.cells = cells.map { $0.map { printable($0, limit: TextLimit.name) } }
+            self.remark = remark
+        }
     }
 
     /// The columns, left to right.
@@ -67,8 +74,8 @@ package struct TextTable {
         return lines
     }
 
-    /// `text` in lines of at most `width` characters, where its words allow: the first indented by `firstIndent`
-    /// spaces, all others by `otherIndent`.
+    /// `text`, made `printable`, in lines of at most `width` characters, where its words allow: the first indented by
+    /// `firstIndent` spaces, all others by `otherIndent`.
     package static func wrapped(_ text: String, firstIndent: Int = 0, otherIndent: Int = 2, width: Int = 100)
         -> [String]
     {
@@ -76,7 +83,7 @@ package struct TextTable {
         var lines: [String] = []
         var line = String(repeating: " ", count: firstIndent)
         var isEmpty = true
-        for word in text.split(separator: " ") {
+        for word in printable(text).split(separator: " ") {
             if !isEmpty, line.count + 1 + word.count > width {
                 lines.append(line)
                 line = margin

@@ -1,3 +1,6 @@
+import Crypto
+import Wire
+
 /// Figures in the text format of Prometheus, version 0.0.4.
 struct MetricsText {
     /// The type of a metric.
@@ -52,13 +55,23 @@ struct MetricsText {
         Int64(exactly: value).map(String.init) ?? "\(value)"
     }
 
+    /// A value that had to be changed ends with a digest of the original: Prometheus drops samples whose labels are
+    /// equal. So does one that has the digest's mark already, and could be taken for a changed one.
+    private static func distinct(_ value: String) -> String {
+        let (shown, mark) = (printable(value, limit: TextLimit.name), " sha256:")
+        guard shown != value || shown.utf8.dropLast(16).reversed().starts(with: mark.utf8.reversed()) else {
+            return value
+        }
+        let digits = SHA256.digest(value.utf8).prefix(8).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }
+        return shown + mark + digits.joined()
+    }
+
     private static func escaped(_ text: String) -> String {
         var result = ""
-        for scalar in text.unicodeScalars {
+        for scalar in distinct(text).unicodeScalars {
             switch scalar {
             case "\\": result += "\\\\"
             case "\"": result += "\\\""
-            case "\n": result += "\\n"
             default: result.unicodeScalars.append(scalar)
             }
         }

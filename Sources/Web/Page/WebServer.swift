@@ -163,7 +163,7 @@ package final class WebServer {
         let figures = figures()
         switch verdict {
         case .metrics: return { Contents("text/plain; version=0.0.4; charset=utf-8", figures().text) }
-        case .status: return { Contents("application/json", Console.json(figures().status) + "\n") }
+        case .status: return { Contents("application/json", Console.json(figures().status.withShortMessages) + "\n") }
         case .page, .refused:
             let (history, port, now) = (history(), settings.address.port, WallClock.now)
             return {

@@ -19,7 +19,7 @@ enum Check {
             configuration = try Configuration.load(path)
             Console.print("\(path ?? Configuration.defaultPath): ok: node \(configuration.node)")
         } catch {
-            Console.error(error.description)
+            Console.error(error)
             return ExitStatus.failed
         }
         warn(path ?? Configuration.defaultPath, configuration.objections(resolving: resolved))
@@ -84,7 +84,7 @@ enum Check {
             if let line = try check() { Console.print(line) }
             return true
         } catch {
-            Console.error(error.description)
+            Console.error(error)
             return false
         }
     }

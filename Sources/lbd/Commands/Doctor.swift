@@ -9,7 +9,7 @@ enum Doctor {
     static func run(_ configuration: Configuration, isJSON: Bool) -> Int32 {
         do throws(Errno) {
             let diagnosis = try Examination(configuration).run()
-            Console.print(isJSON ? Console.json(diagnosis) : diagnosis.text)
+            Console.print(document: isJSON ? Console.json(diagnosis) : diagnosis.text)
             return diagnosis.isWrong ? ExitStatus.failed : ExitStatus.done
         } catch {
             Console.error("lbd: \(error)")

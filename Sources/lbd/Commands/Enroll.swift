@@ -56,15 +56,25 @@ enum Enroll {
                 return ExitStatus.done
             }
             let text = try enrollment.kubeconfig(server: url, for: settings).text
-            guard Console.print(text) else {
+            guard Console.print(document: text) else {
                 Console.error("lbd: cannot write the kubeconfig to standard output")
                 return ExitStatus.failed
             }
             try enrollment.tellNextStep(programs, settings)
             return ExitStatus.done
         } catch {
-            Console.error("lbd: \(error)")
+            for (index, line) in lines(of: error).enumerated() { Console.error(index == 0 ? "lbd: \(line)" : line) }
             return ExitStatus.failed
+        }
+    }
+
+    /// Two errors have several lines. A line break in what they quote does not make another.
+    static func lines(of error: EnrollmentError) -> [String] {
+        switch error {
+        case .file(let mistakes): mistakes.diagnostics.map(\.description)
+        case .noKubeconfig(let problems):
+            "\(EnrollmentError.noKubeconfig(problems.map { printable($0) }))".split(separator: "\n").map(String.init)
+        default: [error.description]
         }
     }
 
@@ -84,7 +94,7 @@ enum Enroll {
     }
 
     private static func warn(_ finding: Finding) {
-        let advice = (finding.advice ?? "").split(separator: "\n").map { "  " + printable(String($0)) }
-        Console.error((["\(finding.level.rawValue): \(printable(finding.what))"] + advice).joined(separator: "\n"))
+        Console.error("\(finding.level.rawValue): \(finding.what)")
+        for line in finding.adviceLines { Console.error("  " + line) }
     }
 }

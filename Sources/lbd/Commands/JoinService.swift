@@ -36,7 +36,7 @@ enum JoinService {
     /// Writes the kubeconfig if it is to be replaced. Returns why not, if there is something to say.
     private static func join() throws(JoiningError) -> String? {
         let path: String
-        do { path = try Configuration.load(nil).kubernetes.kubeconfig } catch { throw .file(error.description) }
+        do { path = try Configuration.load(nil).kubernetes.kubeconfig } catch { throw .file(line(error)) }
         let present = try read(path)
         let fetched: Result<String, JoiningError>
         do throws(JoiningError) {
@@ -55,6 +55,11 @@ enum JoinService {
         }
     }
 
+    /// The daemon shows the answer in its status line.
+    private static func line(_ mistakes: ConfigurationError) -> String {
+        mistakes.diagnostics.map(\.description).joined(separator: "; ")
+    }
+
     private static func read(_ path: String) throws(JoiningError) -> [UInt8]? {
         do throws(Errno) { return try File.read(path, limit: YAML.maximumLength + 1) } catch {
             guard error.code == ENOENT else { throw .file("\(error)") }
@@ -66,7 +71,7 @@ enum JoinService {
     private static func fetch(_ file: String) throws(JoiningError) -> String {
         let kubelet: Credentials
         do { kubelet = try Kubeconfig.load(file) } catch {
-            throw .unusable(file: file, reason: error.description)
+            throw .unusable(file: file, reason: line(error))
         }
         let reply: Reply
         do { reply = try ask(kubelet, AccountSecret.path) } catch { throw .unusable(file: file, reason: "\(error)") }

@@ -24,6 +24,9 @@ enum MirrorService {
             try DelegatedFile.serve(
                 path: path, mode: PoolsFile.mode, limit: maximumLength, input: FileDescriptor(owning: STDIN_FILENO))
             return ExitStatus.done
+        } catch let mistakes as ConfigurationError {
+            Console.error(mistakes)
+            return ExitStatus.failed
         } catch {
             Console.error("\(error)")
             return ExitStatus.failed

@@ -4,7 +4,6 @@ import EventLoop
 internal import Glibc
 import Reporting
 import Shell
-import Wire
 
 /// `lbd run`: the daemon.
 enum Run {
@@ -31,7 +30,7 @@ enum Run {
         for line in lines {
             journal.send(priority: Record.Priority.error.rawValue, message: line, messageID: id.rawValue)
         }
-        ServiceManager.failed(printable(lines.first ?? ""), errno: errno)
+        ServiceManager.failed(lines.first ?? "", errno: errno)
         // The service manager ignores messages from a process that has ended by the time it reads them.
         ServiceManager.synchronize(within: .seconds(1))
     }

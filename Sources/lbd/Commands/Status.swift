@@ -11,11 +11,12 @@ enum Status {
         do throws(StatusClient.Failure) {
             if isHistory {
                 let entries = try StatusClient.history(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
-                Console.print(isJSON ? Console.json(entries) : HistoryText.text(of: entries))
+                Console.print(document: isJSON ? Console.json(entries) : HistoryText.text(of: entries))
                 return ExitStatus.done
             }
             let status = try StatusClient.ask(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
-            Console.print(isJSON ? Console.json(status) : StatusTable.text(of: status, describing: Vendors().describe))
+            Console.print(
+                document: isJSON ? Console.json(status) : StatusTable.text(of: status, describing: Vendors().describe))
             return ExitStatus.done
         } catch {
             Console.error("lbd: \(error.message)")

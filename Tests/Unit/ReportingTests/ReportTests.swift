@@ -17,11 +17,15 @@ import Testing
         #expect(report.shown == "announcing 1 of 1 service")
     }
 
-    /// What an API server says may hold anything, also what would read as another assignment of sd_notify(3).
-    @Test func theStatusIsOneLine() throws {
+    @Test func longProblemsKeepTheirCuresInTheStatusLine() throws {
         let report = Reporter(loop: try Loop())
-        report.status("a\nMAINPID=1")
-        #expect(report.shown == #"a\u{a}MAINPID=1"#)
+        let long = String(repeating: "x", count: 400_000)
+        report.problem(.kubeconfig, "\(long): first cure")
+        report.problem(.pools, "\(long): second cure")
+        #expect(report.shown.utf8.count < 4_200 && report.shown.contains("first cure; "))
+        #expect(report.lastError?.message == report.problemTexts.last)
+        report.problem(.pools, nil)
+        #expect(report.lastError == nil)
     }
 
     @Test func theLastWarningOrErrorIsKept() throws {
