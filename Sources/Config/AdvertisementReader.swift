@@ -5,6 +5,20 @@ import YAMLParser
 
 /// Reads `bgp-advertisements` and `bgp-communities`: how pools are announced to routers.
 extension PoolsReader {
+    /// The most advertisements of one pool: they are gone through for each of its addresses.
+    static let maximumAdvertisements = 256
+    /// Among more names of communities than this, none is suggested for a misspelt one.
+    private static let maximumSuggestions = 100
+
+    /// For each family, the range of a pool that limits its aggregation length, and that limit.
+    typealias Blocks = [AddressFamily: (range: AddressRange, length: Int)]
+
+    /// The blocks of a pool with these `ranges`. Only the largest block of a range counts, as in MetalLB: an
+    /// announcement may reach beyond the ends of the range.
+    static func blocks(of ranges: [AddressRange]) -> Blocks {
+        Blocks(ranges.map { ($0.family, (range: $0, length: $0.shortestPrefix)) }) { $0.length < $1.length ? $1 : $0 }
+    }
+
     mutating func advertisements(
         _ section: Section, _ announcement: Pool.AnnouncementProtocol?, _ ranges: [AddressRange]
     ) -> [Advertisement] {
@@ -16,18 +30,25 @@ extension PoolsReader {
                 at: section.location(of: key))
             return []
         }
-        return items.compactMap { advertisement($0, ranges) }
+        guard items.count <= Self.maximumAdvertisements else {
+            diagnostics.error(
+                "\(key) has \(items.count) items, but the limit is \(Self.maximumAdvertisements): remove some",
+                at: section.location(of: key))
+            return []
+        }
+        let blocks = items.isEmpty ? [:] : Self.blocks(of: ranges)
+        return items.compactMap { advertisement($0, blocks) }
     }
 
-    mutating func advertisement(_ node: YAML.Node, _ ranges: [AddressRange]) -> Advertisement? {
+    mutating func advertisement(_ node: YAML.Node, _ blocks: Blocks) -> Advertisement? {
         guard !node.isNull else { return Advertisement() }
         let keys = ["aggregation-length", "aggregation-length-v6", "localpref", "communities"]
         guard let section = Section(node, "the advertisement", keys: keys, &diagnostics) else { return nil }
         var advertisement = Advertisement()
-        if let length = aggregationLength("aggregation-length", .ipv4, section, ranges) {
+        if let length = aggregationLength("aggregation-length", .ipv4, section, blocks) {
             advertisement.aggregationLength = length
         }
-        if let length = aggregationLength("aggregation-length-v6", .ipv6, section, ranges) {
+        if let length = aggregationLength("aggregation-length-v6", .ipv6, section, blocks) {
             advertisement.aggregationLengthIPv6 = length
         }
         if let preference = section.integer("localpref", in: 0...Int(UInt32.max), &diagnostics) {
@@ -38,13 +59,10 @@ extension PoolsReader {
     }
 
     private mutating func aggregationLength(
-        _ key: String, _ family: AddressFamily, _ section: Section, _ ranges: [AddressRange]
+        _ key: String, _ family: AddressFamily, _ section: Section, _ blocks: Blocks
     ) -> Int? {
         guard let length = section.integer(key, in: 0...family.bitWidth, &diagnostics) else { return nil }
-        // Only the largest block of a range counts, as in MetalLB: an announcement may reach beyond the ends of the
-        // range.
-        let blocks = ranges.filter { $0.family == family }.map { (range: $0, length: $0.shortestPrefix) }
-        if let longest = blocks.max(by: { $0.length < $1.length }), length < longest.length {
+        if let longest = blocks[family], length < longest.length {
             diagnostics.error(
                 "\(key) \(length) would announce more than \(longest.range), whose largest block has the prefix length "
                     + "\(longest.length): use \(longest.length) to \(family.bitWidth)",
@@ -61,7 +79,7 @@ extension PoolsReader {
             if let community = LargeCommunity(text) ?? largeCommunities[text] {
                 large.insert(community)
             } else if let community = communities[text] ?? Community.wellKnown[text]
-                ?? community(text, orOneOf: communities.keys.sorted(), at: item.location)
+                ?? community(text, mayBeName: true, at: item.location)
             {
                 standard.insert(community)
             }
@@ -82,7 +100,7 @@ extension PoolsReader {
         }
         for entry in entries {
             guard has(Part(location: entry.keyLocation, kind: "community", name: entry.key)),
-                let text = entry.value.text("the community \(entry.key)", &diagnostics)
+                let text = entry.value.text("the community \(quoted(entry.key))", &diagnostics)
             else { continue }
             communities[entry.key] = community(text, at: entry.value.location)
         }
@@ -90,7 +108,7 @@ extension PoolsReader {
 
     /// Takes a name for a community, which may be a large one here.
     mutating func name(_ name: String, _ value: YAML.Node) {
-        guard let text = value.text("the community \(name)", &diagnostics) else { return }
+        guard let text = value.text("the community \(quoted(name))", &diagnostics) else { return }
         if let large = LargeCommunity(text) {
             largeCommunities[name] = large
         } else {
@@ -99,15 +117,17 @@ extension PoolsReader {
     }
 
     private mutating func community(
-        _ text: String, orOneOf names: [String]? = nil, at location: YAML.Location
+        _ text: String, mayBeName: Bool = false, at location: YAML.Location
     ) -> Community? {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false)
         if parts.count == 2, let high = UInt16(parts[0]), let low = UInt16(parts[1]) {
             return Community(high: high, low: low)
         }
-        let known = names ?? []
-        let aliases = known.isEmpty ? "" : ", or one of bgp-communities: \(known.joined(separator: ", "))"
-        let nearest = names.flatMap { Spelling.nearest(to: text, among: $0 + Community.wellKnown.keys.sorted()) }
+        let isHinted = mayBeName && !diagnostics.isFull
+        let known = isHinted && communities.count <= Self.maximumSuggestions ? communities.keys.sorted() : []
+        let aliases = known.isEmpty ? "" : ", or one of bgp-communities: \(quotedList(known))"
+        let names = known.filter { $0.utf8.count <= 64 } + Community.wellKnown.keys.sorted()
+        let nearest = isHinted ? Spelling.nearest(to: text, among: names) : nil
         let hint = nearest.map { "did you mean \(quoted($0))? " } ?? ""
         diagnostics.error(
             "\(quoted(text)) is not a community: \(hint)write two numbers from 0 to 65535, such as 64512:100\(aliases)",

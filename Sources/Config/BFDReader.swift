@@ -71,8 +71,8 @@ extension PoolsReader {
             return nil
         }
         guard let profile = profiles[name] else {
-            let known =
-                profiles.isEmpty ? "there are none" : "use one of \(profiles.keys.sorted().joined(separator: ", "))"
+            let names = diagnostics.isFull ? [] : profiles.keys.sorted()
+            let known = profiles.isEmpty ? "there are none" : "use one of \(quotedList(names))"
             diagnostics.error(
                 "bfd-profile must be the name of one of bfd-profiles, not \(quoted(name)): \(known)", at: node.location)
             return nil

@@ -77,13 +77,6 @@ extension PoolsReader {
 
     // MARK: BGPAdvertisement
 
-    /// A BGPAdvertisement that was not read in full yet: what it may say depends on the pool.
-    struct BGPAdvertisement {
-        /// The pools that it is for.
-        var choice: PoolChoice
-        fileprivate var object: YAML.Node
-    }
-
     private static let advertisementNames = [
         "aggregationLength": "aggregation-length", "aggregationLengthV6": "aggregation-length-v6",
         "localPref": "localpref", "communities": "communities",
@@ -93,25 +86,30 @@ extension PoolsReader {
     ]
 
     /// The BGPAdvertisement `object`. Its own mistakes are told even if it is for no pool.
-    mutating func bgpAdvertisement(_ object: YAML.Node) -> BGPAdvertisement? {
+    mutating func bgpAdvertisement(_ object: YAML.Node) -> Chooser<Advertisement>? {
         translate(object, Self.advertisementNames, others: Self.advertisementKeys) { reader, item, spec in
-            guard reader.advertisement(item, []) != nil else { return nil }
-            for name in reader.texts("peers", of: spec).subtracting(reader.peerNames).sorted() {
+            guard var advertisement = reader.advertisement(item, [:]) else { return nil }
+            let peers = reader.texts("peers", of: spec)
+            for name in peers.subtracting(reader.peerNames).sorted() {
                 reader.diagnostics.warn("there is no BGPPeer \(quoted(name))", at: spec.location(of: "peers"))
             }
-            return BGPAdvertisement(choice: reader.choice(of: spec), object: object)
+            advertisement.nodeSelectors = reader.selectors("nodeSelectors", of: spec, .resource)
+            advertisement.serviceSelectors = reader.selectors("serviceSelectors", of: spec, .resource)
+            advertisement.peers = Set(peers.map { reader.twins[$0] ?? $0 })
+            return Chooser(advertisement, object, reader.choice(of: spec))
         }
     }
 
-    /// How `advertisement` announces a pool with these `ranges`.
-    mutating func advertisement(_ advertisement: BGPAdvertisement, _ ranges: [AddressRange]) -> Advertisement? {
-        let (names, keys) = (Self.advertisementNames, Self.advertisementKeys)
-        return translate(advertisement.object, names, others: keys) { reader, item, spec in
-            var advertisement = reader.advertisement(item, ranges)
-            advertisement?.nodeSelectors = reader.selectors("nodeSelectors", of: spec, .resource)
-            advertisement?.serviceSelectors = reader.selectors("serviceSelectors", of: spec, .resource)
-            advertisement?.peers = Set(reader.texts("peers", of: spec).map { reader.twins[$0] ?? $0 })
-            return advertisement
+    /// Reports if a BGPAdvertisement would announce more than a pool with these `blocks` has.
+    mutating func check(_ chooser: Chooser<Advertisement>, against blocks: Blocks) {
+        let advertisement = chooser.advertisement
+        guard
+            advertisement.aggregationLength < blocks[.ipv4]?.length ?? 0
+                || advertisement.aggregationLengthIPv6 < blocks[.ipv6]?.length ?? 0, !diagnostics.isFull
+        else { return }
+        // Read once more, for the message and its place.
+        _ = translate(chooser.object, Self.advertisementNames, others: Self.advertisementKeys) { reader, item, _ in
+            reader.advertisement(item, blocks)
         }
     }
 

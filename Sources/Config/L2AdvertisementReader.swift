@@ -4,7 +4,7 @@ import YAMLParser
 /// Reads L2Advertisements: how nodes answer for pools by ARP and neighbour discovery.
 extension PoolsReader {
     /// The L2Advertisement `object`, and the pools that it is for.
-    mutating func l2Advertisement(_ object: YAML.Node) -> (choice: PoolChoice, advertisement: L2Advertisement)? {
+    mutating func l2Advertisement(_ object: YAML.Node) -> Chooser<L2Advertisement>? {
         let keys = [
             "ipAddressPools", "ipAddressPoolSelectors", "nodeSelectors", "interfaces", "serviceSelectors",
             "preferredNodeSelectors",
@@ -15,12 +15,12 @@ extension PoolsReader {
                 interfaces: reader.texts("interfaces", of: spec),
                 nodeSelectors: reader.selectors("nodeSelectors", of: spec, .resource),
                 serviceSelectors: reader.selectors("serviceSelectors", of: spec, .resource),
-                preferences: preferences.compactMap { reader.preference($0) })
-            return (reader.choice(of: spec), advertisement)
+                preferences: preferences.compactMap { reader.preference($0, of: spec) })
+            return Chooser(advertisement, object, reader.choice(of: spec))
         }
     }
 
-    private mutating func preference(_ node: YAML.Node) -> L2Advertisement.Preference? {
+    private mutating func preference(_ node: YAML.Node, of spec: Section) -> L2Advertisement.Preference? {
         let keys = ["weight", "preference"]
         guard let section = Section(node, "the item of preferredNodeSelectors", keys: keys, &diagnostics) else {
             return nil
@@ -30,7 +30,7 @@ extension PoolsReader {
             return nil
         }
         guard let weight = section.integer("weight", in: 1...100, &diagnostics) else { return nil }
-        let nodes = section["preference"].flatMap { selector($0, "preferredNodeSelectors", .resource) }
+        let nodes = section["preference"].flatMap { selector($0, "preferredNodeSelectors", of: spec, .resource) }
         return L2Advertisement.Preference(weight: weight, selector: nodes ?? LabelSelector(requirements: []))
     }
 }

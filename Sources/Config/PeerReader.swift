@@ -11,6 +11,9 @@ extension PoolsReader {
         "graceful-restart", "bfd",
     ]
 
+    /// The most routers: each may need a socket and timers.
+    private static let maximumPeers = 1_000
+
     /// The routers. Two identical ones are a mistake, as in MetalLB.
     mutating func peers(_ root: Section) -> [Peer] {
         let items = root.items("peers", &diagnostics)
@@ -19,6 +22,9 @@ extension PoolsReader {
 
     /// The routers that `read` finds in `nodes`.
     mutating func peers(_ nodes: [YAML.Node], _ read: (inout PoolsReader, YAML.Node) -> Peer?) -> [Peer] {
+        for node in nodes.dropFirst(Self.maximumPeers) {
+            diagnostics.error("there are more than \(Self.maximumPeers) peers: remove some", at: node.location)
+        }
         var lines: [Peer: Int] = [:]
         var resources: [Peer: String] = [:]
         return nodes.compactMap { node in

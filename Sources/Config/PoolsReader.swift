@@ -11,6 +11,13 @@ package struct PoolsReader {
         "name", "protocol", "addresses", "auto-assign", "avoid-buggy-ips", "bgp-advertisements",
     ]
 
+    /// The longest name of a pool, as for an IPAddressPool: it is in annotations, messages and metrics.
+    private static let maximumNameLength = 253
+    /// The most addresses that follow an interface: each is compared with all others when a network changes.
+    private static let maximumHostRanges = 256
+    /// The most parts that are left out for their mistakes, and how often the text is read to find them.
+    private static let (maximumMistakes, maximumRounds) = (100, 10)
+
     /// A range of a pool and its location in the text, to report overlaps.
     struct Placed {
         var range: AddressRange
@@ -42,6 +49,8 @@ package struct PoolsReader {
     var twins: [String: String] = [:]
     /// The names of the IPAddressPools.
     var poolNames: Set<String> = []
+    /// How many labels and values the selectors have, by the location of the mapping that has them.
+    var selectorTerms: [YAML.Location: Int] = [:]
     private var placed: [Placed] = []
     private var placedHosts: [Placed] = []
     private var names: [String: YAML.Location] = [:]
@@ -53,10 +62,13 @@ package struct PoolsReader {
     package static func read(
         _ bytes: [UInt8], file: String, isStored: Bool = false, warn: (Diagnostic) -> Void = { _ in }
     ) throws(ConfigurationError) -> Pools {
-        if let mirrored = Mirror.manifests(in: bytes),
-            let pools = try? read(Array(mirrored.text.utf8), file: file), pools.configuration == mirrored.rest
-        {
-            return pools
+        if let (message, location) = YAML.excess(in: bytes) {
+            throw ConfigurationError(file: file, message: message, at: location)
+        }
+        if let mirrored = Mirror.manifests(in: bytes) {
+            var reader = PoolsReader(diagnostics: Diagnostics(file: file))
+            let pools = reader.pools(Array(mirrored.text.utf8))
+            if reader.diagnostics.found.isEmpty, pools.configuration == mirrored.rest { return pools }
         }
         var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: isStored))
         let pools = reader.pools(bytes)
@@ -89,7 +101,8 @@ package struct PoolsReader {
     /// The same for a text that is to be in force: a mistake leaves out the part that has it, and not the rest. Returns
     /// the first mistake of each such part, in the order in which they were found.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes if one of them is in no part, or if they leave no pool.
+    /// - Throws: `ConfigurationError` with all mistakes if one of them is in no part, if they are too many, or if they
+    ///   leave no pool.
     package static func readRight(
         _ bytes: [UInt8], file: String, warn: (Diagnostic) -> Void = { _ in }
     ) throws(ConfigurationError) -> (pools: Pools, mistakes: [(part: Part, diagnostic: Diagnostic)]) {
@@ -101,7 +114,8 @@ package struct PoolsReader {
         }
         var mistakes: [(part: Part, diagnostic: Diagnostic)] = []
         // Each round leaves out a part more. A mistake may follow from what the last one left out.
-        while true {
+        for _ in 0..<maximumRounds {
+            let count = mistakes.count
             var reader = PoolsReader(
                 diagnostics: Diagnostics(file: file), leavingOut: Set(mistakes.map(\.part.location)))
             let pools = reader.pools(bytes)
@@ -109,17 +123,22 @@ package struct PoolsReader {
                 guard let part = reader.part(with: diagnostic) else { throw all }
                 if !mistakes.contains(where: { $0.part == part }) { mistakes.append((part, diagnostic)) }
             }
-            guard reader.diagnostics.found.isEmpty else { continue }
+            guard reader.diagnostics.found.isEmpty else {
+                // A mistake of the YAML itself, such as a repeated key, remains when its part is left out.
+                guard mistakes.count > count, mistakes.count <= maximumMistakes else { break }
+                continue
+            }
             guard !pools.pools.isEmpty else { throw all }
             reader.diagnostics.warnings.forEach(warn)
             return (pools, mistakes)
         }
+        throw all
     }
 
     /// The part that has a mistake; nil if that is in none, or in a text whose places are not known.
     private func part(with diagnostic: Diagnostic) -> Part? {
         guard let location = diagnostic.location,
-            let part = parts.filter({ $0.location <= location }).max(by: { $0.location < $1.location }),
+            let part = parts.lazy.filter({ $0.location <= location }).max(by: { $0.location < $1.location }),
             !part.kind.isEmpty, parts.count(where: { $0.location == part.location }) == 1
         else { return nil }
         return part
@@ -160,6 +179,7 @@ package struct PoolsReader {
         }
         checkOverlaps(of: placed)
         checkOverlaps(of: placedHosts)
+        checkSelectorTerms()
         return pools
     }
 
@@ -230,6 +250,12 @@ extension PoolsReader {
         }
         guard let name = section.text("name", &diagnostics) else { return nil }
         let location = section["name"]?.location ?? section.location
+        guard name.utf8.count <= Self.maximumNameLength else {
+            diagnostics.error(
+                "the name has \(name.utf8.count) bytes, but the limit is \(Self.maximumNameLength): shorten it",
+                at: location)
+            return nil
+        }
         if let first = names[name] {
             diagnostics.error(
                 "the pool at line \(first.line) is already named \(quoted(name)): names must be unique",
@@ -337,6 +363,12 @@ extension PoolsReader {
                 at: place.location)
             return nil
         }
+        guard placedHosts.count < Self.maximumHostRanges else {
+            diagnostics.error(
+                "more than \(Self.maximumHostRanges) ranges follow the network of an interface: merge them",
+                at: place.location)
+            return nil
+        }
         return host
     }
 
@@ -373,7 +405,8 @@ extension PoolsReader {
             switch (text.contains("/"), IPAddress(text)) {
             case (false, .some(let address)): "for a single address write \(address)/\(address.family.bitWidth)"
             case (true, _): "write an IP address, a slash, and a prefix length from 0 to 32 (to 128 for IPv6)"
-            case (false, nil) where Spelling.nearest(to: text, among: ["dhcp"]) != nil: "did you mean dhcp?"
+            case (false, nil) where !diagnostics.isFull && Spelling.nearest(to: text, among: ["dhcp"]) != nil:
+                "did you mean dhcp?"
             case (false, nil): "write a CIDR such as 192.168.2.128/25, or a range such as 192.168.2.128-192.168.2.254"
             }
         diagnostics.error("\(quoted(text)) is not a CIDR or range: \(hint)", at: location)

@@ -15,11 +15,28 @@ struct PoolChoice {
     }
 }
 
+/// An L2Advertisement or BGPAdvertisement, and the pools that it is for.
+struct Chooser<Advertisement> {
+    let advertisement: Advertisement
+    let object: YAML.Node
+    let choice: PoolChoice
+    /// How many values it adds to each of those pools: ten, and those of its `spec` that do not choose pools.
+    let size: Int
+
+    init(_ advertisement: Advertisement, _ object: YAML.Node, _ choice: PoolChoice) {
+        (self.advertisement, self.object, self.choice) = (advertisement, object, choice)
+        let choosing = ["ipAddressPools", "ipAddressPoolSelectors"].compactMap { object["spec"]?[$0]?.size }
+        size = 10 + (object["spec"]?.size ?? 0) - choosing.reduce(0, +)
+    }
+}
+
 /// Reads MetalLB's custom resources. Each is turned into the equivalent part of the ConfigMap, as far as that has words
 /// for it.
 extension PoolsReader {
     /// The kinds that only show how things stand, and the one that has MetalLB's operator install it.
     private static let ignored = ["ServiceL2Status", "ServiceBGPStatus", "ConfigurationState", "MetalLB"]
+    /// The most values of all advertisements together. Like an alias, each counts again for each pool that it selects.
+    private static let maximumAdvertisedValues = 500_000
 
     /// The configuration that `objects` are together.
     mutating func pools(ofResources objects: [YAML.Node]) -> Pools {
@@ -27,7 +44,7 @@ extension PoolsReader {
         let ours = objects.filter(\.isMetalLBs)
         let others = objects.filter { !$0.isMetalLBs }
         if let first = others.first {
-            let kinds = Set(others.map(\.objectKind)).sorted().joined(separator: ", ")
+            let kinds = quotedList(Set(others.map(\.objectKind)).sorted())
             let subject = others.count == 1 ? "an object" : "\(others.count) objects"
             diagnostics.warn("ignoring \(subject) that lbd does not need: \(kinds)", at: first.location)
         }
@@ -42,13 +59,15 @@ extension PoolsReader {
         let peers = peers(bgpPeers) { $0.peer(ofResource: $1) }
         let l2Advertisements = take("L2Advertisement").compactMap { l2Advertisement($0) }
         let bgpAdvertisements = take("BGPAdvertisement").compactMap { bgpAdvertisement($0) }
+        var room = Self.maximumAdvertisedValues
         let pools = take("IPAddressPool").compactMap { object -> Pool? in
-            guard var pool = pool(ofResource: object) else { return nil }
+            guard room >= 0, var pool = pool(ofResource: object) else { return nil }
             let labels = object["metadata"]?["labels"].flatMap { self.labels($0, "labels") } ?? [:]
-            pool.l2Advertisements = l2Advertisements.filter { $0.choice.includes(pool.name, labels) }
-                .map(\.advertisement)
-            pool.advertisements = bgpAdvertisements.filter { $0.choice.includes(pool.name, labels) }
-                .compactMap { advertisement($0, pool.ranges) }
+            pool.l2Advertisements = choosers(of: pool.name, labels, among: l2Advertisements, &room).map(\.advertisement)
+            let routed = choosers(of: pool.name, labels, among: bgpAdvertisements, &room)
+            let blocks = routed.isEmpty ? [:] : Self.blocks(of: pool.ranges)
+            for chooser in routed { check(chooser, against: blocks) }
+            pool.advertisements = routed.map(\.advertisement)
             if pool.l2Advertisements.isEmpty, !pool.advertisements.isEmpty { pool.announcementProtocol = .bgp }
             if !pool.isAnnounced { warnOfSilence(pool, at: object.location) }
             return pool
@@ -60,6 +79,28 @@ extension PoolsReader {
             diagnostics.error("lbd does not know the kind \(quoted(object.objectKind))\(hint)", at: object.location)
         }
         return Pools(pools: pools, peers: peers, communities: communities)
+    }
+
+    /// Those of `all` that are for the pool `name`. Their values are taken from `room`.
+    private mutating func choosers<Advertisement>(
+        of name: String, _ labels: [String: String], among all: [Chooser<Advertisement>], _ room: inout Int
+    ) -> [Chooser<Advertisement>] {
+        guard room >= 0 else { return [] }
+        let chosen = all.filter { $0.choice.includes(name, labels) }
+        let advice = "merge advertisements, or narrow them with ipAddressPools"
+        for chooser in chosen.dropFirst(Self.maximumAdvertisements) {
+            diagnostics.error(
+                "more than \(Self.maximumAdvertisements) advertisements select the same pool: \(advice)",
+                at: chooser.object.location)
+        }
+        room -= chosen.reduce(0) { $0 + $1.size }
+        // Of equals the last, which is the newest: without an older one, addresses would fall silent.
+        if room < 0, let largest = chosen.reversed().max(by: { $0.size < $1.size }) {
+            diagnostics.error(
+                "the advertisements have more than \(Self.maximumAdvertisedValues) values, counted for each pool that "
+                    + "they select: \(advice)", at: largest.object.location)
+        }
+        return chosen
     }
 
     private mutating func warnOfSilence(_ pool: Pool, at location: YAML.Location) {
@@ -86,7 +127,7 @@ extension PoolsReader {
         else { return nil }
         var entries = written.compactMap { entry in
             // A misspelt key has just been reported. It is not to be reported as missing too.
-            let meant = diagnostics.ignoresUnknownKeys ? nil : Spelling.nearest(to: entry.key, among: known)
+            let meant = known.contains(entry.key) ? nil : diagnostics.key(meantBy: entry.key, among: known)
             let key = names[entry.key] ?? meant.flatMap { names[$0] }
             return key.map { YAML.Entry(key: $0, keyLocation: entry.keyLocation, value: entry.value) }
         }

@@ -29,8 +29,8 @@ struct Section {
                 diagnostics.error(message, at: entry.keyLocation)
                 continue
             }
-            let nearest = Spelling.nearest(to: entry.key, among: known)
-            if let nearest, !diagnostics.ignoresUnknownKeys { misspelled.insert(nearest) }
+            let nearest = diagnostics.key(meantBy: entry.key, among: known)
+            if let nearest { misspelled.insert(nearest) }
             let hint = nearest.map { "did you mean \(quoted($0))? " } ?? ""
             diagnostics.unknownKey(
                 "unknown key \(quoted(entry.key)) in \(name)",
@@ -80,6 +80,13 @@ struct Section {
     /// The mapping under `key`, as a section called `name`.
     func section(_ key: String, keys known: [String], _ diagnostics: inout Diagnostics) -> Section? {
         self[key].flatMap { Section($0, key, keys: known, &diagnostics) }
+    }
+}
+
+extension Diagnostics {
+    /// The one of `known` that the unknown `key` is a misspelling of; nil also if no message would say so.
+    func key(meantBy key: String, among known: [String]) -> String? {
+        ignoresUnknownKeys || isFull ? nil : Spelling.nearest(to: key, among: known)
     }
 }
 

@@ -3,6 +3,9 @@ import YAMLParser
 
 /// Reads selectors (metav1.LabelSelector).
 extension PoolsReader {
+    /// The most labels and values in all selectors together: they are compared for each Service and node.
+    private static let maximumSelectorTerms = 10_000
+
     /// How the keys of a selector are written.
     enum SelectorStyle {
         /// `match-labels`, as in the ConfigMap.
@@ -16,12 +19,33 @@ extension PoolsReader {
 
     /// The list of selectors under `key`. An empty one chooses everything.
     mutating func selectors(_ key: String, of section: Section, _ style: SelectorStyle) -> [LabelSelector] {
-        section.items(key, &diagnostics).compactMap { selector($0, key, style) }
+        section.items(key, &diagnostics).compactMap { selector($0, key, of: section, style) }
     }
 
-    /// The selector `node` of the list `key`.
-    mutating func selector(_ node: YAML.Node, _ key: String, _ style: SelectorStyle) -> LabelSelector? {
-        guard !node.isNull else { return LabelSelector(requirements: []) }
+    /// The selector `node` of the list `key` in `owner`.
+    mutating func selector(
+        _ node: YAML.Node, _ key: String, of owner: Section, _ style: SelectorStyle
+    ) -> LabelSelector? {
+        let selector = node.isNull ? LabelSelector(requirements: []) : written(node, key, style)
+        let terms = selector?.requirements.reduce(0) { $0 + max(1, $1.values.count) } ?? 0
+        selectorTerms[owner.location, default: 0] += max(1, terms)
+        return selector
+    }
+
+    /// Reports the largest selectors while all together exceed their limit.
+    mutating func checkSelectorTerms() {
+        var total = selectorTerms.values.reduce(0, +)
+        for (location, terms) in selectorTerms.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) {
+            guard total > Self.maximumSelectorTerms else { return }
+            total -= terms
+            diagnostics.error(
+                "all selectors together have more than \(Self.maximumSelectorTerms) labels and values, "
+                    + "\(terms) of them here: give the objects a common label, and select by that",
+                at: location)
+        }
+    }
+
+    private mutating func written(_ node: YAML.Node, _ key: String, _ style: SelectorStyle) -> LabelSelector? {
         let name = style == .configMap ? "the node selector" : "the selector in \(key)"
         let keys = [style.labels, style.expressions]
         guard let section = Section(node, name, keys: keys, &diagnostics) else { return nil }
@@ -44,7 +68,8 @@ extension PoolsReader {
         }
         return Dictionary(
             entries.map { entry in
-                let value = entry.value.isNull ? "" : entry.value.text("the label \(entry.key)", &diagnostics) ?? ""
+                let name = "the label \(quoted(entry.key))"
+                let value = entry.value.isNull ? "" : entry.value.text(name, &diagnostics) ?? ""
                 return (entry.key, value)
             }
         ) { first, _ in first }

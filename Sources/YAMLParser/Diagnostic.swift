@@ -18,35 +18,39 @@ package struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
 
 /// All mistakes of a file, ascending by place.
 package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The most mistakes that are shown.
+    /// The most mistakes that are kept, and the most warnings.
     static let maximumDiagnostics = 100
 
     /// The mistakes; never empty.
-    package let diagnostics: [Diagnostic]
+    package private(set) var diagnostics: [Diagnostic]
 
     /// The single mistake `message` of the whole `file`.
     package init(file: String, message: String) {
         diagnostics = [Diagnostic(file: file, location: nil, message: message)]
     }
 
-    fileprivate init(_ found: [Diagnostic]) {
+    /// The single mistake `message` at `location` of `file`.
+    package init(file: String, message: String, at location: YAML.Location) {
+        diagnostics = [Diagnostic(file: file, location: location, message: message)]
+    }
+
+    fileprivate init(_ found: [Diagnostic], omitted: Int) {
         // Stable, so that mistakes at one place stay in the order in which they were found.
         let sorted = found.enumerated().sorted {
             ($0.element.location ?? .start, $0.offset) < ($1.element.location ?? .start, $1.offset)
         }.map(\.element)
-        guard sorted.count > Self.maximumDiagnostics, let file = sorted.first?.file else {
+        guard omitted > 0, let file = sorted.first?.file else {
             diagnostics = sorted
             return
         }
-        let omitted = sorted.count - Self.maximumDiagnostics
-        diagnostics =
-            sorted.prefix(Self.maximumDiagnostics)
-            + [Diagnostic(file: file, location: nil, message: "\(omitted) more errors are not shown")]
+        diagnostics = sorted + [Diagnostic(file: file, location: nil, message: "\(omitted) more errors are not shown")]
     }
 
     /// The same mistakes, each as `place` gives it.
     package func map(_ place: (Diagnostic) -> Diagnostic) -> ConfigurationError {
-        ConfigurationError(diagnostics.map(place))
+        var placed = self
+        placed.diagnostics = diagnostics.map(place)
+        return placed
     }
 
     /// The mistakes, one a line.
@@ -60,8 +64,10 @@ package struct Diagnostics {
     package let file: String
     /// The warnings about ignored parts, in the order in which they were found.
     package private(set) var warnings: [Diagnostic] = []
-    /// The mistakes, in the order in which they were found.
+    /// The first mistakes, in the order in which they were found.
     package private(set) var found: [Diagnostic] = []
+    /// How many more there are.
+    private var omitted = 0
     /// Whether unknown keys are ignored, with a warning: the API server has checked the text, and may know more.
     package let ignoresUnknownKeys: Bool
 
@@ -82,10 +88,14 @@ package struct Diagnostics {
     /// Notes a mistake. One that is found twice, since several pools refer to the same text, is told once.
     package mutating func error(_ message: String, at location: YAML.Location) {
         let new = Diagnostic(file: file, location: location, message: message)
-        if !found.suffix(ConfigurationError.maximumDiagnostics).contains(new) { found.append(new) }
+        guard !found.contains(new) else { return }
+        if isFull { omitted += 1 } else { found.append(new) }
     }
 
-    /// How many mistakes there are.
+    /// Whether further mistakes are only counted, so that a hint is not worth its cost.
+    package var isFull: Bool { found.count >= ConfigurationError.maximumDiagnostics }
+
+    /// How many mistakes are kept.
     package var count: Int { found.count }
 
     /// Renames keys in the mistakes after the first `count`: `names` has the name in the text for each key as it was
@@ -96,13 +106,16 @@ package struct Diagnostics {
         for diagnostic in new { error(diagnostic.message.replacingKeys(by: names), at: diagnostic.location ?? .start) }
     }
 
+    /// Notes a part that is ignored.
     package mutating func warn(_ message: String, at location: YAML.Location) {
+        guard warnings.count <= ConfigurationError.maximumDiagnostics else { return }
+        let message = warnings.count < ConfigurationError.maximumDiagnostics ? message : "more warnings are not shown"
         warnings.append(Diagnostic(file: file, location: location, message: message, isWarning: true))
     }
 
     /// Throws the mistakes that were found, if any.
     package func check() throws(ConfigurationError) {
-        guard found.isEmpty else { throw ConfigurationError(found) }
+        guard found.isEmpty else { throw ConfigurationError(found, omitted: omitted) }
     }
 }
 
@@ -127,7 +140,7 @@ extension String {
 /// `text` in quotes for a message: on one line, without control characters, and cut where it is long.
 package func quoted(_ text: String) -> String {
     let shown = printable(String(String.UnicodeScalarView(text.unicodeScalars.prefix(80))))
-    return text.unicodeScalars.count > 80 ? "\"\(shown)…\"" : "\"\(shown)\""
+    return text.unicodeScalars.dropFirst(80).isEmpty ? "\"\(shown)\"" : "\"\(shown)…\""
 }
 
 /// `"a", "b" and 7 more`.

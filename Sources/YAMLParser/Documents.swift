@@ -10,10 +10,11 @@ extension YAML {
     /// The documents of a text, one after the other: trees that are built from the parser's events. Aliases become
     /// copies, and merge keys (`<<`) are resolved.
     package struct Documents {
-        /// A node that an alias can refer to, with the number of its nodes and levels.
+        /// A node that an alias can refer to, with the number of its nodes, bytes and levels.
         private struct Anchored {
             var node: Node
             var count: Int
+            var length: Int
             var depth: Int
         }
 
@@ -21,17 +22,22 @@ extension YAML {
         package private(set) var start = Location.start
         /// Whether a syntax error has ended the text.
         package private(set) var isBroken = false
-        private let length: Int
+        /// The limit that the text exceeds, if it is not parsed at all.
+        private let refusal: SyntaxError?
         private let text: [UInt8]
         private let parser: EventParser
         private var problems: [SyntaxError] = []
         private var anchors: [String: Anchored] = [:]
+        /// The nodes so far and the bytes of their texts, with aliases expanded.
         private var count = 0
+        private var length = 0
 
         /// The documents in `bytes`; `origin` converts their locations.
         package init(_ bytes: [UInt8], at origin: Origin = .text(from: .start)) {
-            length = bytes.count
-            text = length > maximumLength ? [] : legible(bytes)
+            text = bytes.count > maximumLength ? bytes : legible(bytes)
+            refusal = excess(in: text).map {
+                SyntaxError(location: origin.location(of: $0.location), message: $0.message)
+            }
             parser = EventParser(text, at: origin)
         }
 
@@ -74,11 +80,7 @@ extension YAML {
         }
 
         private mutating func document() throws(SyntaxError) -> Node? {
-            guard length <= maximumLength else {
-                throw SyntaxError(
-                    location: .start,
-                    message: "the text has \(length) bytes, but the limit is \(maximumLength)")
-            }
+            if let refusal { throw refusal }
             while true {
                 let event = try parser.next()
                 switch event.kind {
@@ -96,12 +98,12 @@ extension YAML {
 
         /// The node that begins with `event`, at `level`. `depth` is raised to the greatest level within the node.
         private mutating func node(_ event: Event, level: Int, _ depth: inout Int) throws(SyntaxError) -> Node {
-            try account(for: 1, at: event.location)
+            let (countBefore, lengthBefore) = (count, length)
+            try account(for: 1, bytes: event.length, at: event.location)
             depth = max(depth, level)
             if let tag = event.unknownTag {
                 problems.append(SyntaxError(location: event.location, message: "unknown tag \(quoted(tag)): remove it"))
             }
-            let countBefore = count - 1
             var innerDepth = level
             var node = Node(location: event.location, content: .null)
             switch event.kind {
@@ -113,7 +115,8 @@ extension YAML {
             }
             depth = max(depth, innerDepth)
             if let anchor = event.anchor {
-                anchors[anchor] = Anchored(node: node, count: count - countBefore, depth: innerDepth - level)
+                anchors[anchor] = Anchored(
+                    node: node, count: count - countBefore, length: length - lengthBefore, depth: innerDepth - level)
             }
             return node
         }
@@ -189,21 +192,23 @@ extension YAML {
             of name: String, at location: Location, level: Int, _ depth: inout Int
         ) throws(SyntaxError) -> Node {
             guard let anchored = anchors[name] else {
+                let advice = "write \(quoted("&" + name)) before what it repeats"
                 throw SyntaxError(
-                    location: location,
-                    message: "alias \(quoted(name)) has no anchor before it: write \"&\(name)\" before what it repeats")
+                    location: location, message: "alias \(quoted(name)) has no anchor before it: \(advice)")
             }
-            try account(for: anchored.count, at: location)
+            try account(for: anchored.count, bytes: anchored.length, at: location)
             try checkLevel(level + anchored.depth, at: location)
             depth = max(depth, level + anchored.depth)
             return Node(location: location, content: anchored.node.content)
         }
 
-        private mutating func account(for nodes: Int, at location: Location) throws(SyntaxError) {
+        private mutating func account(for nodes: Int, bytes: Int, at location: Location) throws(SyntaxError) {
             count += nodes
-            guard count <= maximumNodes else {
-                throw SyntaxError(location: location, message: "the text has more than \(maximumNodes) values")
-            }
+            length += bytes
+            guard count > maximumNodes || length > maximumExpandedLength else { return }
+            let limit = count > maximumNodes ? "\(maximumNodes) values" : "\(maximumExpandedLength) bytes"
+            let advice = anchors.isEmpty ? ": shorten it" : " once its aliases are expanded: repeat less, or shorten it"
+            throw SyntaxError(location: location, message: "the text has more than \(limit)\(advice)")
         }
 
         private func checkLevel(_ level: Int, at location: Location) throws(SyntaxError) {

@@ -23,6 +23,13 @@ extension YAML {
         var anchor: String?
         /// A tag that this reader does not know.
         var unknownTag: String?
+
+        /// The bytes of its text. A tag counts too, since a `%TAG` directive expands it.
+        var length: Int {
+            let tagLength = unknownTag?.utf8.count ?? 0
+            if case .scalar(let scalar) = kind { return tagLength + scalar.text.utf8.count }
+            return tagLength
+        }
     }
 
     /// A text that is not YAML: where and why.
@@ -59,7 +66,15 @@ extension YAML {
             var event = yaml_event_t()
             guard yaml_parser_parse(parser, &event) == 1 else { throw syntaxError }
             defer { yaml_event_delete(&event) }
-            return Self.event(event, at: origin.location(of: Location(event.start_mark)))
+            let location = origin.location(of: Location(event.start_mark))
+            // Escapes may stand for combining marks.
+            if event.type == YAML_SCALAR_EVENT,
+                let message = excess(
+                    ofMarksIn: UnsafeBufferPointer(start: event.data.scalar.value, count: event.data.scalar.length))
+            {
+                throw SyntaxError(location: location, message: message)
+            }
+            return Self.event(event, at: location)
         }
 
         private static func event(_ event: yaml_event_t, at location: Location) -> Event {
@@ -104,8 +119,8 @@ extension YAML {
         /// The text between typographic quotes; nil if `text` has none. Word processors and blogs make them from plain
         /// quotes, and they are not part of a name or a password.
         private static func typographicallyQuoted(_ text: String) -> String? {
-            guard text.count >= 2, let first = text.first, let last = text.last, "“”„‟«»‘’‚‛".contains(first),
-                "“”«»‘’".contains(last)
+            guard text.utf8.first ?? 0 >= 0x80, let first = text.first, "“”„‟«»‘’‚‛".contains(first),
+                let last = text.dropFirst().last, "“”«»‘’".contains(last)
             else { return nil }
             return String(text.dropFirst().dropLast())
         }

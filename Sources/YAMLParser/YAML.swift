@@ -6,6 +6,8 @@ package enum YAML {
     static let maximumDepth = 32
     /// The most nodes that a text may have. A node that an alias repeats counts again.
     static let maximumNodes = 100_000
+    /// The most bytes in all keys and values of a text. What an alias or a merge key repeats counts again.
+    static let maximumExpandedLength = 2 << 20
 
     /// A place in a text; lines and columns (characters) count from 1.
     package struct Location: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -82,6 +84,15 @@ extension YAML.Node {
     /// The items of a list; empty for anything else.
     package var elements: [YAML.Node] {
         if case .sequence(let items) = content { items } else { [] }
+    }
+
+    /// How many keys and values the node has, itself included.
+    package var size: Int {
+        switch content {
+        case .scalar: 1
+        case .sequence(let items): items.reduce(1) { $0 + $1.size }
+        case .mapping(let entries): entries.reduce(1) { $0 + 1 + $1.value.size }
+        }
     }
 
     /// Whether the node is an empty value, `~` or `null`.

@@ -100,12 +100,35 @@ import Testing
         let bomb = (1..<9).map {
             "- &a\($0) [" + Array(repeating: "*a\($0 - 1)", count: 10).joined(separator: ",") + "]\n"
         }
-        #expect(Self.shape("- &a0 1\n" + bomb.joined()).hasSuffix("error: the text has more than 100000 values"))
+        #expect(Self.shape("- &a0 1\n" + bomb.joined()).contains("error: the text has more than 100000 values once"))
+    }
+
+    @Test(arguments: ["- *a\n", "- {<<: *a}\n", "- [*a]\n"])
+    func aliasesCountForTheLength(line: String) {
+        let anchor = "- &a {key: \(String(repeating: "x", count: 400_000))}\n"
+        let shape = Self.shape(anchor + String(repeating: line, count: 9_000))
+        #expect(shape.hasPrefix("F:6:"))
+        #expect(shape.hasSuffix("more than 2097152 bytes once its aliases are expanded: repeat less, or shorten it"))
+    }
+
+    @Test func tagDirectivesAreBounded() {
+        let many = (0...100).map { "%TAG !t\($0)! a\n" }.joined() + "--- 1"
+        #expect(Self.shape(many) == "F:101:1: error: the text has more than 100 %TAG directives: remove them")
+        let long = "%TAG !t! \(String(repeating: "x", count: 400_000))\n---\n"
+        #expect(Self.shape(long + String(repeating: "- !t!a b\n", count: 9_000)).contains("more than 2097152 bytes"))
+    }
+
+    @Test(arguments: ["\u{301}", "\\u0301"])
+    func combiningMarksAreBounded(mark: String) {
+        #expect(!Self.shape("\"a\(String(repeating: mark, count: 30))\"").contains("error"))
+        #expect(
+            Self.shape("\"a\(String(repeating: mark, count: 31))\"")
+                == "F:1:1: error: a letter has more than 30 combining marks: remove them")
     }
 
     @Test func lengthIsBounded() {
         let shape = Self.shape([UInt8](repeating: UInt8(ascii: " "), count: YAML.maximumLength + 1))
-        #expect(shape == "F:1:1: error: the text has 1048577 bytes, but the limit is 1048576")
+        #expect(shape == "F:1:1: error: the text has 1048577 bytes, but the limit is 1048576: shorten it")
     }
 
     @Test func noMoreThanAHundredMistakesAreTold() throws {
