@@ -9,6 +9,8 @@ import Wire
 struct NameTable {
     /// The most names: Avahi lets one program have 1,024 objects.
     static let limit = 1_000
+    /// The most names in one Service's annotations, or in one Ingress.
+    static let objectLimit = 200
 
     /// A name of a Service.
     struct Entry {
@@ -23,6 +25,10 @@ struct NameTable {
     private(set) var entries: [ObjectKey: [Entry]] = [:]
     /// The addresses of each name; none while its Service waits for one.
     private(set) var addresses: [String: [IPAddress]] = [:]
+    /// The objects that do not get all their names for want of room, as messages name them.
+    private(set) var cut: [String] = []
+    /// The namespaces whose Services get no names, because they are too many.
+    private(set) var crowded: [String] = []
     private var reserved: Set<String> = []
 
     init() {}
@@ -31,36 +37,39 @@ struct NameTable {
     /// Service whose name is `taken` by another host gets its long name besides.
     init(services: [Service], ingresses: [Ingress], nodes: [String], taken: Set<String>) {
         reserved = Set(nodes.map { "\($0.prefix { $0 != "." }).local" })
-        let all = services.sorted { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }
+        let all = uncrowded(services).sorted { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }
         let named = all.filter { Self.wantsNames($0.annotations) }
-        for service in named {
-            let texts = Service.hostNameAnnotations.compactMap { service.annotations[$0] }
-            for text in texts.flatMap({ $0.split(separator: ",") }) { insert(String(text), for: service) }
+        let hosts = Wish.of(ingresses.filter { Self.wantsNames($0.annotations) }, controllers: all)
+        // Own names first: they get what room there is in a namespace with more objects than names.
+        let wishes =
+            named.map { Wish(ownNameOf: $0, taken: taken) } + named.compactMap { Wish(annotationsOf: $0) } + hosts
+        let granted = Array(zip(wishes, Wish.grants(wishes)))
+        var told: Set<String> = []
+        cut = granted.filter { $0.1 < $0.0.names.count || $0.0.isCut }.map(\.0.title).filter {
+            told.insert($0).inserted
         }
-        insert(ingresses.filter { Self.wantsNames($0.annotations) }, controllers: all)
-        let others = named.filter { service in
-            let name = "\(service.metadata.key.name).local"
-            return !insert(name, for: service) || taken.contains(name)
+        for (wish, count) in granted.dropFirst(named.count) {
+            for name in wish.names.prefix(count) { insert(name, for: wish.service, ingressURL: wish.ingressURL(name)) }
         }
-        for service in others {
-            insert("\(service.metadata.key.name)-\(service.metadata.key.namespace).local", for: service)
+        let others = granted.prefix(named.count).filter { wish, count in
+            count > 0 && (!insert(Wish.shortName(of: wish.service), for: wish.service) || count > 1)
         }
+        for (wish, _) in others { insert(Wish.longName(of: wish.service), for: wish.service) }
     }
 
-    private mutating func insert(_ ingresses: [Ingress], controllers: [Service]) {
-        guard !ingresses.isEmpty else { return }
-        // Of Services that share an address, the controller is the one that speaks HTTP.
-        let byAddress = Dictionary(controllers.flatMap { service in service.ingressAddresses.map { ($0, service) } }) {
-            $0.webPort == nil ? $1 : $0
+    /// At most `limit` of the `services`, since going through more at each change would delay the beats. The
+    /// namespaces with the most are left out.
+    private mutating func uncrowded(_ services: [Service]) -> [Service] {
+        guard services.count > Self.limit else { return services }
+        let counts = Dictionary(services.lazy.map { ($0.metadata.key.namespace, 1) }, uniquingKeysWith: +)
+        var left = services.count
+        for (namespace, count) in counts.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) where left > Self.limit
+        {
+            crowded.append(namespace)
+            left -= count
         }
-        for ingress in ingresses.sorted(by: { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }) {
-            let found = ingress.addresses.compactMap { text in IPAddress(text).flatMap { byAddress[$0] } }
-            guard let controller = found.first else { continue }
-            for host in ingress.hosts {
-                let plain = controller.webPort?.url(at: host) ?? "http://\(host)/"
-                insert(host, for: controller, ingressURL: ingress.tlsHosts.contains(host) ? "https://\(host)/" : plain)
-            }
-        }
+        let without = Set(crowded)
+        return services.filter { !without.contains($0.metadata.key.namespace) }
     }
 
     /// Gives `service` the name in `text`, if that is one and it is free. Returns whether the Service has it now.
@@ -79,12 +88,13 @@ struct NameTable {
     }
 
     private static func wantsNames(_ annotations: [String: String]) -> Bool {
-        annotations[Service.namesAnnotation]?.lowercased() != "false"
+        guard let text = annotations[Service.namesAnnotation], text.utf8.count == 5 else { return true }
+        return text.lowercased() != "false"
     }
 
     /// `text` in small letters and without a last dot; nil unless it is a host's name (RFC 1123) in `.local`.
     static func localName(_ text: String) -> String? {
-        guard var name = Service.trimmed(text)?.lowercased() else { return nil }
+        guard text.utf8.count <= 512, var name = Service.trimmed(text)?.lowercased() else { return nil }
         if name.hasSuffix(".") { name.removeLast() }
         let areLabels = name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
             (1...63).contains(label.count)

@@ -43,7 +43,6 @@ struct Names {
     private var records: [String: NameRecord] = [:]
     private var published: Set<String> = []
     private var taken: Set<String> = []
-    private var hasTooManyServices = false
     private var watchesIngresses = false
     private var areIngressesForbidden = false
     private var isReviewDue = false
@@ -90,11 +89,9 @@ struct Names {
             defer { watchesIngresses = true }
             return watchesIngresses ? [] : [.watchIngresses]
         }
-        // Going through more at each change would delay the beats.
-        hasTooManyServices = view.serviceCount > NameTable.limit
         areIngressesForbidden = view.areIngressesForbidden
         table = NameTable(
-            services: hasTooManyServices ? [] : view.services, ingresses: ingresses, nodes: Array(view.nodes.keys),
+            services: view.services, ingresses: ingresses, nodes: Array(view.nodes.keys),
             taken: taken)
         let new = table.addresses.filter { !$0.value.isEmpty }
         guard new != addresses else { return [] }
@@ -136,9 +133,18 @@ struct Names {
     /// Why names are missing. These are no problems: the Services work without.
     var notes: [String] {
         if case .unavailable(let reason) = responder { return ["this node publishes no .local names: \(reason)"] }
-        if hasTooManyServices { return ["no .local names: there are more than \(NameTable.limit) Services"] }
         var notes = taken.isEmpty ? [] : [Self.text(taken: taken.sorted())]
-        if table.addresses.count == NameTable.limit { notes.append("only \(NameTable.limit) names are published") }
+        if !table.crowded.isEmpty {
+            notes.append(
+                "no .local names in the namespace \(Self.list(table.crowded)): there are more than "
+                    + "\(NameTable.limit) Services")
+        }
+        if !table.cut.isEmpty {
+            notes.append(
+                "not all .local names of \(Self.list(table.cut)) are published: the limit is "
+                    + "\(NameTable.objectLimit) for a Service or an Ingress, and \(NameTable.limit) in all; remove some"
+            )
+        }
         if areIngressesForbidden {
             notes.append(
                 "Ingresses have no .local names, because lbd has no permission to read them: run `sudo lbd enroll`")
@@ -147,7 +153,10 @@ struct Names {
     }
 
     private static func text(taken names: [String]) -> String {
-        let rest = names.count > 3 ? " and \(names.count - 3) more" : ""
-        return "not published, since another host has the name: \(names.prefix(3).joined(separator: ", "))\(rest)"
+        "not published, since another host has the name: \(list(names))"
+    }
+
+    private static func list(_ names: [String]) -> String {
+        names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
     }
 }
