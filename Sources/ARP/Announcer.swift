@@ -56,7 +56,7 @@ public struct Announcer: Sendable {
     private let refreshInterval: Duration
     private var hardwareAddresses: [UInt32: MACAddress] = [:]
     private var announcements: [UInt32: Announcements] = [:]
-    private var clients = Clients()
+    private(set) var clients = Clients()
     private var telling = Telling()
     private var rebalancing = Rebalancing()
     private var isMuted = false
@@ -95,7 +95,8 @@ public struct Announcer: Sendable {
 
     /// For each of `shares`, how many hosts each node carries.
     public func loads(at now: Instant) -> [IPAddress: [MACAddress: Int]] {
-        Dictionary(uniqueKeysWithValues: shares.map { ($0, $1.loads(of: clients.of($0, at: now))) })
+        var clients = self.clients
+        return Dictionary(uniqueKeysWithValues: shares.map { ($0, $1.loads(of: clients.of($0, at: now))) })
     }
 
     /// The clients of all addresses, the latest first.
@@ -294,7 +295,7 @@ public struct Announcer: Sendable {
     }
 
     /// The clients that believe `address` to be at a node that does not carry them.
-    private func misled(about address: IPAddress, at now: Instant) -> [Client] {
+    private mutating func misled(about address: IPAddress, at now: Instant) -> [Client] {
         let right = shares[address]?.carriers ?? clients.own
         return clients.of(address, at: now).filter { !right.contains($0.belief) }
     }
@@ -312,8 +313,8 @@ public struct Announcer: Sendable {
         while let id = telling.next(at: now) {
             guard let client = clients[id] else { continue }
             let stations = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
-            let carrier = shares[id.address]?.carrier(
-                of: client.hardwareAddress, among: clients.of(id.address, at: now))
+            let lastTold = clients.lastTold(of: id.address, at: client.hardwareAddress, now: now)
+            let carrier = shares[id.address]?.carrier(of: client.hardwareAddress, lastTold: lastTold)
             for (index, own) in stations.sorted(by: { $0.key < $1.key }) {
                 let frames = Frame.notice(to: client, station: carrier ?? own)
                 directives += frames.map { .send($0.sent(from: own), on: index) }

@@ -31,6 +31,12 @@ struct Clients {
     /// By the address that they use, and by their own.
     private var entries: [IPAddress: [IPAddress: Entry]] = [:]
     private var count = 0
+    /// By the address that they use, and by their Ethernet address: of a host's entries, the one that was told last.
+    private var stations: [IPAddress: [MACAddress: Client]] = [:]
+    /// How many `stations` there are: more than entries, if a host's address comes with ever new Ethernet addresses.
+    private(set) var stationCount = 0
+    /// How many entries were gone through: the work that grows with the table.
+    private(set) var visitCount = 0
     /// The clients that the other nodes are to be told of.
     private var news: Set<Client.ID> = []
     /// When they are to be told; nil if there are no news.
@@ -45,8 +51,15 @@ struct Clients {
     }
 
     /// Those of them that use `address`, in no order.
-    func of(_ address: IPAddress, at now: Instant) -> some Sequence<Client> {
-        (entries[address] ?? [:]).values.lazy.map(\.client).filter { !Self.isOutdated($0, at: now) }
+    mutating func of(_ address: IPAddress, at now: Instant) -> some Sequence<Client> {
+        visitCount &+= entries[address]?.count ?? 0
+        return (entries[address] ?? [:]).values.lazy.map(\.client).filter { !Self.isOutdated($0, at: now) }
+    }
+
+    /// Of the entries of the host at `station` for `address`, the one that was told last. It takes no search, since
+    /// each question for a shared address needs it.
+    func lastTold(of address: IPAddress, at station: MACAddress, now: Instant) -> Client? {
+        stations[address]?[station].flatMap { Self.isOutdated($0, at: now) ? nil : $0 }
     }
 
     private static func isOutdated(_ client: Client, at now: Instant) -> Bool {
@@ -75,13 +88,14 @@ struct Clients {
         guard var entry = entries[id.address]?[id.host] else { return }
         entry.client.belief = station
         entry.client.toldAt = now
-        entries[id.address]?[id.host] = entry
+        put(entry.client, sharedAt: entry.sharedAt)
         note(id, dueAt: now.advanced(by: Self.newsDelay))
     }
 
     /// It is not known any more what the clients of `address` believe.
     mutating func doubt(_ address: IPAddress) {
         for host in (entries[address] ?? [:]).keys { entries[address]?[host]?.client.belief = .zero }
+        for station in (stations[address] ?? [:]).keys { stations[address]?[station]?.belief = .zero }
     }
 
     // MARK: What the nodes tell each other
@@ -121,11 +135,28 @@ struct Clients {
         let old = entries[client.id.address, default: [:]].updateValue(
             Entry(client: client, sharedAt: sharedAt), forKey: client.id.host)
         if old == nil { count += 1 }
+        noteStation(of: client)
         if count > Self.limit { makeRoom() }
+        if stationCount > 2 * Self.limit { renewStations() }
+    }
+
+    private mutating func noteStation(of client: Client) {
+        let last = stations[client.id.address]?[client.hardwareAddress]
+        if let last, last.id != client.id, Client.isToldEarlier(client, last) { return }
+        stations[client.id.address, default: [:]][client.hardwareAddress] = client
+        if last == nil { stationCount += 1 }
+    }
+
+    /// Forgets the stations that no entry has any more.
+    private mutating func renewStations() {
+        (stations, stationCount) = ([:], 0)
+        visitCount &+= count
+        for (_, entry) in entries.values.joined() { noteStation(of: entry.client) }
     }
 
     /// Forgets the eighth that has not asked for the longest time, so that this is not needed for each new client.
     private mutating func makeRoom() {
+        visitCount &+= count
         let clients = entries.values.joined().map(\.value.client).sorted(by: Client.isLater)
         for client in clients.suffix(Self.limit / 8) {
             entries[client.id.address]?[client.id.host] = nil

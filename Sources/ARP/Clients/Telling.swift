@@ -11,6 +11,8 @@ struct Telling {
     static let framesPerRound = 2
     /// How long the first round waits, so that the addresses that are taken together are announced to all before.
     static let delay = Duration.milliseconds(1)
+    /// The most clients that wait for their first round: some of them may be forgotten by then.
+    static let limit = 2 * Clients.limit
 
     /// A client that is told again.
     private struct Turn {
@@ -35,7 +37,8 @@ struct Telling {
     /// These clients are to be told. One that is being told gets all rounds anew. Those that are not urgent come
     /// after all others.
     mutating func begin(_ clients: [Client], isUrgent: Bool = true, at now: Instant) {
-        for var client in clients where roundsSent.updateValue(0, forKey: client.id) == nil {
+        for var client in clients
+        where newcomers.count < Self.limit && roundsSent.updateValue(0, forKey: client.id) == nil {
             if !isUrgent { client.heardAt = Instant(nanoseconds: .min) }
             if newcomers.isEmpty { beginsAt = now.advanced(by: Self.delay) }
             newcomers.append(client)

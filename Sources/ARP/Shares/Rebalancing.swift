@@ -63,6 +63,7 @@ struct Rebalancing {
     /// The addresses whose conntrack entries are to be read now. Sets `due` anew.
     mutating func look(at shares: [IPAddress: Share], _ clients: Clients, now: Instant) -> Set<IPAddress> {
         due = nil
+        var clients = clients
         var addresses: Set<IPAddress> = []
         for (address, share) in shares where share.isRebalanced {
             let hosts = share.misplaced(among: clients.of(address, at: now), on: clients.own)
@@ -78,6 +79,7 @@ struct Rebalancing {
         of address: IPAddress, in share: Share, _ clients: Clients, senders: [Sender], at now: Instant
     ) -> [Client] {
         guard share.isRebalanced else { return [] }
+        var clients = clients
         let all = clients.of(address, at: now)
         var busy = Set(all.filter { $0.heardAt.duration(to: now) < Self.quietTime }.map(\.hardwareAddress))
         var hasStranger = false

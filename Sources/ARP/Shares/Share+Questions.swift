@@ -15,7 +15,8 @@ extension Share {
             clients.hear(id, at: request.sender, told: own, at: now)
             return request.answer(own)
         }
-        let carrier = carrier(of: request.sender, among: clients.of(request.target, at: now)) ?? own
+        let lastTold = clients.lastTold(of: request.target, at: request.sender, now: now)
+        let carrier = carrier(of: request.sender, lastTold: lastTold) ?? own
         guard isOwner else {
             // The owner may die before it has told the others. This guess is dated back, so that its word counts more.
             clients.merge(Client(id, at: request.sender, heardAt: now, belief: carrier, toldAt: now).datedBack, at: now)

@@ -24,8 +24,8 @@ public struct Share: Hashable, Sendable {
 
     /// The carrier of the host at `station`: the one that it was told last, as long as that can carry; else the first
     /// by a hash of the two. A host has one entry for the address, though it may ask from several of its own.
-    func carrier(of station: MACAddress, among clients: some Sequence<Client>) -> MACAddress? {
-        if let last = clients.lastTold(at: station), carriers.contains(last.belief) { return last.belief }
+    func carrier(of station: MACAddress, lastTold: Client?) -> MACAddress? {
+        if let lastTold, carriers.contains(lastTold.belief) { return lastTold.belief }
         return preferredCarrier(of: station)
     }
 
@@ -69,7 +69,8 @@ extension Sequence<Client> {
 }
 
 extension Client {
-    fileprivate static func isToldEarlier(_ left: Client, _ right: Client) -> Bool {
+    /// Whether `left` was told before `right` where its address is.
+    static func isToldEarlier(_ left: Client, _ right: Client) -> Bool {
         (left.toldAt, left.id) < (right.toldAt, right.id)
     }
 }

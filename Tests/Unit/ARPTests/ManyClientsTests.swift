@@ -1,0 +1,65 @@
+import Testing
+import Wire
+
+@testable import ARP
+
+/// Far more clients ask than are remembered.
+@Suite struct ManyClientsTests {
+    private static let target = address(4, 10)
+    private static let count = UInt32(3 * Clients.limit)
+
+    /// What the invented clients have in common.
+    enum Flood: CaseIterable {
+        case nothing
+        case hardwareAddress
+        case address
+    }
+
+    private func ask(_ driver: inout Driver, host: UInt32, station: UInt32) -> [Announcer.Directive] {
+        let station = MACAddress(rawValue: 0x0600_0000_0000 | UInt64(station))
+        let packet = Packet(
+            operation: .request, senderHardwareAddress: station,
+            senderProtocolAddress: IPv4Address(rawValue: 0x0B00_0000 | host), targetHardwareAddress: .zero,
+            targetProtocolAddress: Self.target)
+        return driver.receive(written(EthernetFrame(destination: .broadcast, source: station, packet: packet)))
+    }
+
+    private func node(isOwner: Bool) -> Driver {
+        var driver = Driver()
+        _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B), mac(0x0C)])))
+        if isOwner { _ = driver.handle(.take(.v4(Self.target), on: 2)) }
+        return driver
+    }
+
+    @Test(arguments: Flood.allCases, [true, false])
+    func aQuestionForASharedAddressTakesNoSearch(flood: Flood, isOwner: Bool) {
+        var driver = node(isOwner: isOwner)
+        var answers = 0
+        for number in 1...Self.count {
+            driver.now = driver.now.advanced(by: .microseconds(100))
+            let (host, station) = (flood == .address ? 1 : number, flood == .hardwareAddress ? 1 : number)
+            answers += ask(&driver, host: host, station: station).count
+        }
+        let clients = driver.announcer.clients
+        #expect(answers == (isOwner ? Int(Self.count) : 0))
+        // Making room takes eight for each client, shared or not.
+        #expect(clients.visitCount <= 9 * Int(Self.count))
+        #expect(clients.all(at: driver.now).count <= Clients.limit && clients.stationCount <= 2 * Clients.limit)
+    }
+
+    @Test func aHostThatKeepsAskingKeepsItsCarrier() {
+        var driver = Driver()
+        _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B)])))
+        _ = driver.handle(.take(.v4(Self.target), on: 2))
+        let hosts = UInt32(1)...10
+        let before = hosts.map { ask(&driver, host: $0, station: $0) }
+        _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B), mac(0x0C), mac(0x0D)])))
+        for number in 100...Self.count {
+            driver.now = driver.now.advanced(by: .microseconds(100))
+            _ = ask(&driver, host: number, station: number)
+            guard number.isMultiple(of: 1_000) else { continue }
+            let now = hosts.map { ask(&driver, host: $0, station: $0) }
+            #expect(now == before)
+        }
+    }
+}
