@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import select
+import socket
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
@@ -14,6 +16,7 @@ from .sniffer import decode, open_socket, request
 
 _INTERVAL_SECONDS = 0.01
 _PATIENCE_SECONDS = 0.3
+_SO_RCVBUFFORCE = 33
 _NAMES = [f"192.168.2.{number}" for number in range(70, 120)]
 """Whose turn comes again after more than the patience."""
 
@@ -27,27 +30,33 @@ class _Question:
 
 
 class Asking(Scope):
-    """Asks for each address every 10 ms, from `with` to the end of it. It does so in another name each time, so that it
-    knows which request an answer is to."""
+    """Asks for each address every 10 ms, or at another `interval`, from `with` to the end of it. It does so in another
+    name each time, so that it knows which request an answer is to."""
 
-    def __init__(self, host: Host, addresses: Iterable[str]) -> None:
+    def __init__(self, host: Host, addresses: Iterable[str], interval: float = _INTERVAL_SECONDS) -> None:
         self._host = host
+        self._interval = interval
+        self._owed: Counter[tuple[str, str]] = Counter()
+        self._is_asking = True
         self._questions: dict[str, list[_Question]] = {address: [] for address in addresses}
         self._ended = threading.Event()
 
     def _begin(self) -> None:
         self._socket = self._open.enter_context(open_socket(self._host))
         self._socket.setblocking(False)
+        # A flood of other frames must not push an answer out.
+        self._socket.setsockopt(socket.SOL_SOCKET, _SO_RCVBUFFORCE, 64 << 20)
         self._open.enter_context(in_background(self._run, self._ended.set))
 
     def _run(self) -> None:
         latest: dict[tuple[str, str], _Question] = {}
         number = 0
         while not self._ended.is_set():
-            end = time.monotonic() + _INTERVAL_SECONDS
+            end = time.monotonic() + self._interval
             name = _NAMES[number % len(_NAMES)]
             number += 1
-            for address, questions in self._questions.items():
+            for address, questions in self._questions.items() if self._is_asking else ():
+                self._owed[address, name] += 1
                 latest[address, name] = question = _Question(time.monotonic())
                 questions.append(question)
                 self._socket.send(request(self._host, address, name))
@@ -55,6 +64,12 @@ class Asking(Scope):
                 packet = decode(self._socket.recv(2048), time.monotonic())
                 if packet is not None and packet.opcode == 2 and (packet.sender_ip, packet.target_ip) in latest:
                     latest[packet.sender_ip, packet.target_ip].answerers.add(packet.sender_mac)
+                    self._owed[packet.sender_ip, packet.target_ip] -= 1
+
+    def unanswered(self) -> int:
+        """Stops asking. How many requests have no answer yet; a late one counts."""
+        self._is_asking = False
+        return sum(count for count in list(self._owed.values()) if count > 0)
 
     def _recent(self, address: str) -> list[_Question]:
         """The last requests for an address that an answer can be awaited to by now."""
