@@ -9,7 +9,7 @@ extension Instance {
         switch allocator.book.obstacles[address] {
         case .node, .gateway, .host: .only([])
         case .leftover(_, on: let name): nodes.live.byName[name] == nil ? .everywhere : .only([name])
-        case .network, .broadcast, .external, nil: .everywhere
+        case .network, .broadcast, .external, .buggy, nil: .everywhere
         }
     }
 

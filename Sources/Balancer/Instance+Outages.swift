@@ -59,17 +59,19 @@ extension Instance {
         of service: Service, _ reason: AllocationFailure?, problem: String, at now: Instant
     ) -> Overview.Outage? {
         let key = service.metadata.key
+        // The advice has the cure.
+        let cause = reason.flatMap { $0.description == problem ? $0.cause : nil } ?? problem
         if !service.ingress.isEmpty {
             guard !allocator.isYielding, !isMetalLBAnnouncing else { return nil }
             if allocator.hasPools, reason == nil || reason == .foreignStatus {
-                return .init(.foreignStatus, cause: problem, advice: AllocationFailure.foreignStatus.advice(for: key))
+                return .init(.foreignStatus, cause: cause, advice: AllocationFailure.foreignStatus.remedy(for: key))
             }
         }
         let isNew = isWaiting(key, forLessThan: Self.assignmentTime, at: now)
         let state: Overview.Outage.State = isNew ? .pending : .down
         switch reason {
         case let failure?:
-            let advice = failure.advice(for: key)
+            let advice = failure.remedy(for: key)
             let outage: Overview.Outage =
                 switch failure {
                 // Only the leader knows that its requests go unanswered. The other nodes go by the time.
@@ -78,9 +80,9 @@ extension Instance {
                         .noLease, cause: "no DHCP server has given it an address for the pool \"\(pool)\"",
                         advice: advice)
                 case .unleased(_, on: _, let isUnanswered):
-                    .init(.noLease, isUnanswered ? .down : .pending, cause: problem, advice: advice)
-                case .unproven: .init(.noAddress, state, cause: problem, advice: advice)
-                default: .init(.noAddress, cause: problem, advice: advice)
+                    .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
+                case .unproven: .init(.noAddress, state, cause: cause, advice: advice)
+                default: .init(.noAddress, cause: cause, advice: advice)
                 }
             return outage
         case nil where allocator.isYielding:

@@ -28,6 +28,7 @@ from lab.process import Process
 from lab.varlink import Varlink, VarlinkError
 from lab.waiting import eventually
 
+REFUSAL = "10.0.0.1 is in no pool: add it to a pool, or request another address"
 NAMES = ("gooseberry", "blackberry")
 GET_STATUS = "io.lbd.GetStatus"
 
@@ -110,7 +111,7 @@ def test_both_nodes_tell_the_same_story(
         assert [item["name"] for item in status["services"]] == ["idle", "wanting", "web"]
         idle, wanting, web = status["services"]
         assert idle["problem"] == "it has no ready endpoint" and idle["readyEndpoints"] == 0
-        assert wanting["addresses"] == [] and wanting["problem"] == "10.0.0.1 is in no pool"
+        assert wanting["addresses"] == [] and wanting["problem"] == REFUSAL
         assert web["readyEndpoints"] == 2 and "problem" not in web
         (place,) = web["addresses"]
         assert (place["address"], place["owner"]) == (address, owner)
@@ -124,7 +125,7 @@ def test_both_nodes_tell_the_same_story(
     assert stories[NAMES[0]]["leader"] == stories[NAMES[1]]["leader"] in NAMES
     leader = stories[NAMES[0]]["leader"]
     failure = stories[leader]["lastError"]["message"]
-    assert failure == 'Failed to allocate IP for "kube-verify/wanting": 10.0.0.1 is in no pool'
+    assert failure == f'Failed to allocate IP for "kube-verify/wanting": {REFUSAL}'
 
     node = nodes[owner]
     shown = lbd("status", "--config", str(node.config))
@@ -132,7 +133,7 @@ def test_both_nodes_tell_the_same_story(
     assert max(map(len, shown.stdout.splitlines())) <= 100
     assert shown.stdout.splitlines()[0].endswith(f"on {owner}; leader {leader}; 2 of 2 nodes alive")
     assert re.search(rf"^kube-verify/web +{re.escape(address)} +{owner} +eth0 +\d+ s +2$", shown.stdout, re.MULTILINE)
-    assert "\n  10.0.0.1 is in no pool\n" in shown.stdout
+    assert f"\n  {REFUSAL}\n" in shown.stdout
     machine = lbd("status", "--json", "--config", str(node.config))
     assert machine.returncode == 0
     assert timeless(json.loads(machine.stdout)) == timeless(stories[owner])

@@ -327,10 +327,12 @@ struct AddressBook {
         return changedAt.map { $0.advanced(by: Self.sharingGrace) }.flatMap { $0 > now ? $0 : nil }
     }
 
+    /// The addresses of the Services with this sharing key, in no order.
+    func sharedAddresses(of sharingKey: String) -> [IPAddress] { shared[sharingKey].map { Array($0.keys) } ?? [] }
+
     /// The addresses that `key` could share on the terms `sharing`, in no order.
     func sharableAddresses(for key: ObjectKey, sharing: Sharing) -> [IPAddress] {
-        guard !sharing.key.isEmpty, let addresses = shared[sharing.key] else { return [] }
-        return addresses.keys.filter { rival(of: key, at: $0, sharing: sharing) == nil }
+        sharedAddresses(of: sharing.key).filter { rival(of: key, at: $0, sharing: sharing) == nil }
     }
 }
 

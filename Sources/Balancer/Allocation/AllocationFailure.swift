@@ -4,7 +4,8 @@ import Wire
 /// Why a Service gets no address, or not what it asks for.
 enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case invalid(RequestError)
-    case inNoPool(IPAddress)
+    /// `isLeasing`: a DHCP server gives the addresses of its family, so there may be no pool to add it to.
+    case inNoPool(IPAddress, isLeasing: Bool)
     case notInPool(IPAddress, String)
     case otherNetwork(IPAddress, HostRange)
     case inUse(IPAddress, by: Occupant)
@@ -21,7 +22,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case noNetwork(String, HostRange)
     /// No node is in the network of this address or range of the pool.
     case outOfReach(String, pool: String)
-    case exhausted(String?, [AddressFamily])
+    /// `barred`: why each address of the pool is not given; empty if Services have some of them.
+    case exhausted(String?, [AddressFamily], barred: [AllocationFailure])
     /// One host answers for all addresses that are free.
     case answeredByOne(MACAddress)
     /// Another Service has the address that this one has in its status, and had it first.
@@ -29,12 +31,31 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     /// Another controller writes the Service's status.
     case foreignStatus
 
-    /// What is wrong, and what would help.
+    /// How many of a pool's barred addresses are named.
+    private static let barredLimit = 3
+
+    /// What is wrong, and what would help. Waiting needs no cure.
     var description: String {
         switch self {
+        case .unproven, .unleased(_, on: _, isUnanswered: false): cause
+        default: "\(cause): \(cure)"
+        }
+    }
+
+    /// Whether other Services have the addresses.
+    var isForOthers: Bool {
+        switch self {
+        case .inUse, .exhausted: true
+        default: false
+        }
+    }
+
+    /// What is wrong.
+    var cause: String {
+        switch self {
         case .invalid(let error):
-            error.description
-        case .inNoPool(let address):
+            error.cause
+        case .inNoPool(let address, _):
             "\(address) is in no pool"
         case .notInPool(let address, let pool):
             "\(address) is not in the pool \"\(pool)\""
@@ -53,30 +74,105 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "waiting for a DHCP lease for the pool \"\(pool)\""
         case .unleased(let pool, on: let interface, isUnanswered: true):
             "no DHCP server offers an address for the pool \"\(pool)\"" + (interface.map { " on \($0)" } ?? "")
-                + ": check that the router's DHCP server is on and has a free address"
         case .unknownPool(let pool):
             "there is no pool \"\(pool)\""
         case .notForService(let pool):
-            "the pool \"\(pool)\" is reserved for other Services: check the IPAddressPool's serviceAllocation"
+            "the pool \"\(pool)\" is reserved for other Services"
         case .noPool(let families):
             "no pool with auto-assign has \(families.words) addresses"
         case .noNetwork(let pool, let hosts):
-            "the pool \"\(pool)\" follows the global IPv6 prefix of \(hosts.interface), but the leader has no such "
-                + "prefix: check that the router advertises one"
+            "the pool \"\(pool)\" follows the global IPv6 prefix of \(hosts.interface), but the leader has "
+                + "no such prefix"
         case .outOfReach(let addresses, let pool):
-            "no node has an address in the network of \(addresses) (pool \"\(pool)\"), so no node could announce it: "
-                + "correct the pool, or check `interfaces.include` in lbd.yaml"
-        case .exhausted(let pool?, let families):
+            "no node has an address in the network of \(addresses) (pool \"\(pool)\"), so no node could announce it"
+        case .exhausted(let pool?, let families, barred: []):
             "no free \(families.words) address in the pool \"\(pool)\""
-        case .exhausted(nil, let families):
+        case .exhausted(let pool?, let families, let barred):
+            "no \(families.words) address of the pool \"\(pool)\" can be used (\(Self.list(barred)))"
+        case .exhausted(nil, let families, _):
             "no free \(families.words) address in any pool with auto-assign"
         case .answeredByOne(let station):
-            "the host \(station) answers ARP for every free address, probably by proxy ARP: disable proxy ARP on that "
-                + "host, or set `addresses: {probe: false}` in lbd.yaml"
+            "the host \(station) answers ARP for every free address, probably by proxy ARP"
         case .duplicate(let address, of: let elder):
             "\(address) belongs to \"\(elder)\", which had it first"
         case .foreignStatus:
-            "another controller writes its status: `kubectl describe service` shows what to do"
+            "another controller writes its status"
+        }
+    }
+
+    private static func list(_ failures: [AllocationFailure]) -> String {
+        let rest = failures.count > barredLimit ? ["and \(failures.count - barredLimit) more"] : []
+        return (failures.prefix(barredLimit).map(\.cause) + rest).joined(separator: "; ")
+    }
+
+    /// What would help.
+    var cure: String {
+        switch self {
+        case .invalid(let error):
+            error.cure
+        case .inNoPool(_, isLeasing: true):
+            "add an IPAddressPool that contains it and an L2Advertisement, or remove the request and reserve the "
+                + "Service's lease in the router"
+        case .inNoPool:
+            "add it to a pool, or request another address"
+        case .notInPool:
+            "request only addresses of that pool, or another pool"
+        case .otherNetwork:
+            "remove the request, so that the address follows the prefix"
+        case .inUse(_, let occupant):
+            occupant.cure
+        case .barred(_, .buggy):
+            "turn that off, or request another address"
+        case .barred, .duplicate:
+            "request another address"
+        case .usedElsewhere:
+            "give that host another address, or request another one"
+        case .unproven:
+            "check the leader's network link, and its journal"
+        case .unleased:
+            "check that the router's DHCP server is on and has a free address"
+        case .unknownPool:
+            "create it, or correct the annotation address-pool"
+        case .notForService:
+            "check the IPAddressPool's serviceAllocation"
+        case .noPool:
+            "add such a pool, or request a pool with the annotation metallb.io/address-pool"
+        case .noNetwork:
+            "check that the router advertises one"
+        case .outOfReach:
+            "correct the pool, or check `interfaces.include` in lbd.yaml"
+        case .exhausted(_, _, barred: []):
+            "add addresses, or delete a Service that you no longer need"
+        case .exhausted:
+            "add unused addresses to the pool"
+        case .answeredByOne:
+            "disable proxy ARP on that host, or set `addresses: {probe: false}` in lbd.yaml"
+        case .foreignStatus:
+            "stop the other load balancer, such as k3s's ServiceLB; the Service's Events say how"
+        }
+    }
+
+    /// The cure as `lbd doctor` gives it after the `cause`, for the Service `key`.
+    func remedy(for key: ObjectKey) -> Advice {
+        let sentence = cure.prefix(1).uppercased() + cure.dropFirst()
+        return switch self {
+        case .inUse(_, let occupant) where !occupant.finalizers.isEmpty:
+            Advice(sentence)
+        case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .barred, .duplicate, .usedElsewhere, .unknownPool,
+            .noPool:
+            Advice("\(sentence):", key.kubectl("edit"))
+        case .unproven:
+            Advice("\(sentence):", "journalctl -u lbd")
+        case .foreignStatus:
+            Advice("\(sentence):", key.kubectl("describe"))
+        case .unleased:
+            Advice("\(sentence), or use a pool of fixed addresses: see man lbd-pools.yaml.")
+        case .noNetwork:
+            Advice("Turn on IPv6 router advertisements in the router, or give the pool a fixed range.")
+        case .notForService, .outOfReach, .exhausted:
+            Advice("\(sentence): see man lbd-pools.yaml.")
+        case .answeredByOne:
+            Advice("\(sentence).")
         }
     }
 }
@@ -89,17 +185,26 @@ struct Occupant: Hashable, CustomStringConvertible {
     /// The finalizers that its deletion waits for; empty unless it is being deleted.
     var finalizers: [String] = []
 
-    /// Its name, and what would help.
+    /// Its name, and why it is in the way.
     var description: String {
         let name = "\"\(service)\""
         guard !finalizers.isEmpty else {
-            return conflict.advice.map { "\(name), and not shared: \($0)" } ?? name
+            return conflict.advice.map { "\(name), and not shared (\($0))" } ?? name
         }
         let waitsFor = finalizers.map { "\"\($0)\"" }.joined(separator: ", ")
         return
             "\(name), which is being deleted and waits for \(finalizers.count == 1 ? "its finalizer" : "its finalizers") "
-            + "\(waitsFor): start the responsible controller or, if it is gone for good, run: kubectl -n "
-            + "\(service.namespace) patch service \(service.name) --type merge -p '{\"metadata\":{\"finalizers\":null}}'"
+            + waitsFor
+    }
+
+    /// What would help.
+    var cure: String {
+        guard !finalizers.isEmpty else {
+            return "\(conflict.advice == nil ? "move that Service" : "correct that"), or request another address"
+        }
+        return
+            "start the responsible controller or, if it is gone for good, run: kubectl -n \(service.namespace) patch "
+            + "service \(service.name) --type merge -p '{\"metadata\":{\"finalizers\":null}}'"
     }
 }
 

@@ -28,7 +28,7 @@ extension Allocator {
             return try choose(inPoolAt: index, for: request, beside: given, of: key)
         }
         if let name = request.pool {
-            guard let index = pools.pools.firstIndex(where: { $0.name == name }) else { throw .unknownPool(name) }
+            guard let index = pools.pools.firstIndex(where: { $0.isCalled(name) }) else { throw .unknownPool(name) }
             guard request.mayUse(pools.pools[index]) else { throw .notForService(name) }
             return try choose(inPoolAt: index, for: request, beside: [], of: key)
         }
@@ -43,6 +43,8 @@ extension Allocator {
         var networkless: AllocationFailure?
         var unreached: AllocationFailure?
         var isReached = false
+        var barred: AllocationFailure?
+        var isFull = false
         var closed: AllocationFailure?
         var unleased: AllocationFailure?
         for index in book.order where pools.pools[index].isAutoAssigned {
@@ -62,9 +64,10 @@ extension Allocator {
                 case .unleased: unleased = unleased ?? error
                 case .noNetwork: networkless = networkless ?? error
                 case .outOfReach: unreached = unreached ?? error
-                case .exhausted:
+                case .exhausted(_, _, let reasons):
                     let hasAll = request.families.allSatisfy { book.isInReach(poolAt: index, of: $0) }
                     isReached = isReached || hasAll
+                    if reasons.isEmpty { isFull = isFull || hasAll } else { barred = barred ?? error }
                 default: break
                 }
                 continue
@@ -82,7 +85,8 @@ extension Allocator {
         if let networkless { throw networkless }
         if let unreached, !isReached { throw unreached }
         if hasFamilies, let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
-        throw hasFamilies ? .exhausted(nil, request.families) : closed ?? .noPool(request.families)
+        if let barred, !isFull { throw barred }
+        throw hasFamilies ? .exhausted(nil, request.families, barred: []) : closed ?? .noPool(request.families)
     }
 
     /// Completes `given` with the first address of this pool for each family of `request` that is missing.
@@ -120,19 +124,48 @@ extension Allocator {
             }) {
                 throw .outOfReach(range.description, pool: pool.name)
             }
-            throw conflictDetection.proxy.map(AllocationFailure.answeredByOne) ?? .exhausted(pool.name, lacking)
+            if let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
+            for family in lacking {
+                let reasons = whyAllAreBarred(inPoolAt: index, of: family)
+                guard reasons.isEmpty else { throw .exhausted(pool.name, [family], barred: reasons) }
+            }
+            throw .exhausted(pool.name, lacking, barred: [])
         }
         return found
+    }
+
+    /// Why each address of `family` in a pool without a free one is not given; empty if Services have some of them.
+    private func whyAllAreBarred(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
+        let pool = pools.pools[index]
+        let obstacles = book.obstacles.inside(pool).filter { $0.address.family == family }
+        let held = obstacles.count { $0.obstacle.isFinal && !book.occupants(of: $0.address).isEmpty }
+        guard book.usedCounts[index][family] == held else { return [] }
+        let used = conflictDetection.used.filter {
+            $0.address.family == family && pool.contains($0.address) && book.obstacles[$0.address] == nil
+        }
+        // A range with one of these in its middle has enough other reasons.
+        let ends = pool.ranges.filter { $0.family == family }.flatMap { [$0.first, $0.last] }
+        var reasons: [AllocationFailure] = obstacles.map { .barred($0.address, $0.obstacle) }
+        reasons += used.map { .usedElsewhere($0.address, by: $0.station) }
+        reasons += Set(ends).filter { !pool.gives($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
+        return reasons
     }
 
     /// Whether the Service `key` may have `address`, which it asks for.
     func check(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
         if let hosts = pools.formerHosts(of: address) { throw .otherNetwork(address, hosts) }
-        guard let pool = pools.pool(holding: address) else { throw .inNoPool(address) }
-        if let name = request.pool, name != pool.name { throw .notInPool(address, name) }
+        guard let pool = pools.pool(holding: address) else {
+            if let pool = pools.pools.first(where: { $0.ranges.contains { $0.contains(address) } }) {
+                throw .barred(address, .buggy(pool: pool.name))
+            }
+            throw .inNoPool(address, isLeasing: address.family == .ipv4 && pools.pools.contains(where: \.isLeased))
+        }
+        if let name = request.pool, !pool.isCalled(name) { throw .notInPool(address, name) }
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
         if let obstacle = book.obstacles[address] { throw .barred(address, obstacle) }
-        if let occupant = book.occupant(of: address, besides: key, sharing: request.sharing) {
+        if let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)
+            ?? assignments.swaps.promises.occupant(of: address, besides: key, sharing: request.sharing)
+        {
             throw .inUse(address, by: occupant)
         }
         guard pool.announcementProtocol == .bgp || book.subnets.contains(address) else {
@@ -175,8 +208,8 @@ extension Allocator {
         case nothing
     }
 
-    /// The first address of a pool that is free or can be shared. Addresses that no Service is remembered to have had
-    /// come first, then the longest unused.
+    /// The first address of a pool that can be shared, or else is free. Addresses that no Service is remembered to have
+    /// had come first, then the longest unused.
     private mutating func first(
         inPoolAt index: Int, of family: AddressFamily, for request: Request, of key: ObjectKey
     ) -> Search {
@@ -186,16 +219,19 @@ extension Allocator {
         }
         var unproven: [IPAddress] = []
         let conflictDetection = conflictDetection
+        let promises = assignments.swaps.promises
         let isProven = { (address: IPAddress) -> Bool in
+            guard promises.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
             guard pool.isProbed, !conflictDetection.isFree(address) else { return true }
             if conflictDetection.user(of: address) == nil { unproven.append(address) }
             return false
         }
         let shared = book.sharableAddresses(for: key, sharing: request.sharing)
             .filter { $0.family == family && pool.contains($0) && !pool.isLeaving($0) }
+            .filter { (try? check($0, for: request, of: key)) != nil }
             .min { place($0) < place($1) }
+        if let shared { return .found(shared) }
         if pool.isLeased, family == .ipv4 {
-            if let shared { return .found(shared) }
             switch lease(of: pool.name, for: request, of: key) {
             case .has(let address): return isProven(address) ? .found(address) : .unproven(address)
             case .awaited: return .unleased(isUnanswered: false)
@@ -205,8 +241,7 @@ extension Allocator {
         let free = book.firstFree(inPoolAt: index, of: family) { address in
             isProven(address) ? true : unproven.count < ConflictDetection.aheadLimit ? false : nil
         }
-        if let free, let shared { return .found(place(shared) < place(free) ? shared : free) }
-        if let address = free ?? shared { return .found(address) }
+        if let free { return .found(free) }
         if let address = unproven.first, sparesRemembered { return .unproven(address) }
         if let address = book.remembered(inPoolAt: index, of: family).first(where: isProven) { return .found(address) }
         return unproven.first.map(Search.unproven) ?? .nothing

@@ -10,19 +10,33 @@ extension Allocator {
     mutating func assign(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         if renumbering.takeReview(at: turn.now) { queueAll(cluster) }
         resumeDisputes(of: cluster, in: &turn)
+        decideQueued(of: cluster, through: &outbox, in: &turn)
+        planSwaps(of: cluster, through: &outbox, in: &turn)
+        decideQueued(of: cluster, through: &outbox, in: &turn)
+    }
+
+    private mutating func decideQueued(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         while outbox.statusCount < Outbox.statusLimit, let key = assignments.next(at: turn.now) {
             guard let service = cluster.services[key], assignments.pending[key] == nil else { continue }
             decide(service, in: &turn)
             considerRush()
-            guard let decided = assignments.pending[key] else { continue }
-            let ingress = decided.addresses.map(\.description)
-            let pool = decided.addresses.first.flatMap(pools.pool(holding:))?.name
-            let lease =
-                decided.addresses.lazy.compactMap(dhcpLeases.holder).first
-                ?? (ingress.isEmpty ? nil : service.annotations[Service.leaseAnnotation])
-            outbox.send(
-                .serviceStatus(decided.base, ingress: ingress, pool: pool, lease: lease), for: .status(key), in: &turn)
+            sendStatus(of: service, through: &outbox, in: &turn)
         }
+    }
+
+    /// Sends the status that was decided for `service`, if any. An empty one notes the pool `former`.
+    mutating func sendStatus(
+        of service: Service, noting former: Pool? = nil, through outbox: inout Outbox, in turn: inout Turn
+    ) {
+        let key = service.metadata.key
+        guard let decided = assignments.pending[key] else { return }
+        let ingress = decided.addresses.map(\.description)
+        let pool = (decided.addresses.first.flatMap(pools.pool(holding:)) ?? former)?.name
+        let lease =
+            decided.addresses.lazy.compactMap(dhcpLeases.holder).first
+            ?? (ingress.isEmpty ? nil : service.annotations[Service.leaseAnnotation])
+        outbox.send(
+            .serviceStatus(decided.base, ingress: ingress, pool: pool, lease: lease), for: .status(key), in: &turn)
     }
 
     /// Looks whether so many Services wait for a proof that addresses which other Services had are given too: addresses
@@ -37,18 +51,20 @@ extension Allocator {
     }
 
     /// Queues all Services. Those with an address come first, so that a duplicate is repaired before anything new is
-    /// given away.
+    /// given away. Those that ask for an address are next, so that no other gets it by chance.
     mutating func queueAll(_ cluster: Cluster) {
         let keys = cluster.services.keys.sorted()
         for key in keys where book.entries[key] != nil { assignments.queue.append(key) }
+        for key in keys where cluster.services[key]?.namesAddress == true { assignments.queue.append(key) }
         for key in keys { assignments.queue.append(key) }
+        resumeSwaps(of: cluster)
     }
 
     /// Decides about `service`. If its status is to change, `assignments.pending` says how.
     mutating func decide(_ service: Service, in turn: inout Turn) {
-        guard !service.isBeingDeleted else { return }
         let key = service.metadata.key
         assignments.reconsider(key)
+        guard !service.isBeingDeleted else { return }
         guard settings.serves(service) || takesOver(service, at: turn.now) else {
             assignments.forget(key)
             if let due = takeoverDue(of: service, at: turn.now) { assignments.revisit(key, at: due) }
@@ -79,15 +95,17 @@ extension Allocator {
     private mutating func takesOver(_ service: Service, at now: Instant) -> Bool {
         let key = service.metadata.key
         let addresses = service.ingressAddresses
-        // An address that is in no pool is not lbd's to give, and one that cannot be probed may be answered for.
-        let isOurs = addresses.allSatisfy { pools.isOurs($0) && conflictDetection.canProbe($0) }
+        // An address that is in no pool is not lbd's to give. One that cannot be probed counts as free, as it does for
+        // any other Service, unless this node is only without a link.
+        let isOffline = settings.probes && conflictDetection.networks.isEmpty
+        let isOurs = addresses.allSatisfy { pools.isOurs($0) && !isOffline }
         guard settings.mayTakeOver(service), isOurs, service.ingress.isEmpty == addresses.isEmpty else {
             forsaken[key] = nil
             return false
         }
         guard let since = forsaken[key] else {
             forsaken[key] = now
-            for address in addresses { conflictDetection.doubt(address) }
+            for address in addresses where conflictDetection.canProbe(address) { conflictDetection.doubt(address) }
             return false
         }
         guard since.advanced(by: Self.othersTime) <= now else { return false }
@@ -107,7 +125,7 @@ extension Allocator {
     }
 
     /// Has `addresses` written to the status of `service`. `news` are those that are reported; nil for all.
-    private mutating func write(_ addresses: [IPAddress], news: [IPAddress]? = nil, to service: Service) {
+    mutating func write(_ addresses: [IPAddress], news: [IPAddress]? = nil, to service: Service) {
         let isForeign =
             settings.serves(service)
             && (standing(of: service) == .foreign || assignments.emptied.contains(service.metadata.key))
@@ -125,8 +143,9 @@ extension Allocator {
             give(addresses, to: service, for: request, in: &turn)
         } catch {
             assignments.waiting.insert(key, waitingFor: WaitingList.Group(request))
+            assignments.swaps.noteFailure(of: key, isBlocked: error.isForOthers && !service.ingress.isEmpty)
             guard needsTimeOnly(error) else { return report(error, of: service, in: &turn) }
-            assignments.awaitProof(error, for: key)
+            assignments.awaitProof(error, for: key, asking: request)
         }
     }
 
@@ -153,9 +172,9 @@ extension Allocator {
     }
 
     /// Chooses the addresses, in this order of preference: those reserved by a write whose outcome is unknown; those in
-    /// the status; the successor of an address in a former network; those that the Service had before; the first free
-    /// ones.
-    private mutating func choose(for request: Request, preferringThoseOf service: Service) throws(AllocationFailure)
+    /// the status; the successor of an address in a former network; those of a Service with the same sharing key;
+    /// those that the Service had before; the first free ones.
+    mutating func choose(for request: Request, preferringThoseOf service: Service) throws(AllocationFailure)
         -> [IPAddress]
     {
         let key = service.metadata.key
@@ -172,13 +191,13 @@ extension Allocator {
             if address == nil, family == .ipv6 { address = try heir(for: request, of: service, beside: kept) }
             if let address { kept.append(address) }
         }
-        let former = try former(for: request, of: key, beside: kept)
-        if !former.isEmpty {
+        var preferred = try shared(for: request, of: key, beside: kept)
+        preferred += try former(for: request, of: key, beside: kept + preferred)
+        if !preferred.isEmpty {
             do throws(AllocationFailure) {
-                return try choose(for: request, keeping: kept + former, of: key)
+                return try choose(for: request, keeping: kept + preferred, of: key)
             } catch {
-                // The former address's pool may lack the other family. What the Service asks for matters more than its
-                // old address.
+                // That address's pool may lack the other family. What the Service asks for matters more.
                 if case .unproven = error { throw error }
             }
         }
@@ -276,7 +295,7 @@ extension Allocator {
         let key = service.metadata.key
         let reason = AllocationFailure.duplicate(address, of: elder)
         assignments.reasons[key] = reason
-        let message = "\(reason): \"\(key)\" gets another address"
+        let message = "\(reason.cause): \"\(key)\" gets another address"
         if assignments.failures.updateValue(message, forKey: key) != message {
             turn.record(.warning, .duplicateRepaired, message, service: key, address: address)
             turn.tell(service, .warning, "DuplicateAddress", message)
@@ -317,6 +336,7 @@ extension Allocator {
         }
         let words = addresses.map { "\"\($0)\"" }.joined(separator: ", ")
         turn.tell(service, .normal, "IPAllocated", "Assigned IP \(words)")
+        tellUnshared(service, in: &turn)
         guard case .success(let request) = service.wish(in: pools) else { return }
         for remark in request.unheeded { turn.tell(service, .warning, "NotHeeded", remark.description) }
     }

@@ -49,9 +49,9 @@ extension Allocator {
         let asked = request.addresses.first { $0.family == .ipv6 }
         return request.families.contains(.ipv6)
             && holdings.gone.contains { address in
-                let pool = pools.pool(hosting: address)?.name
+                let pool = pools.pool(hosting: address)
                 return !isOver(address, at: now) && (asked == nil || asked == address)
-                    && (request.pool == nil || request.pool == pool)
+                    && (request.pool.map { pool?.isCalled($0) == true } ?? true)
             }
     }
 

@@ -80,7 +80,15 @@ struct Allocator {
         }
         enter(service, old: old, in: &turn)
         dhcpLeases.review(at: turn.now)
-        if isLeader, !isRelisted { assignments.queue.append(key) }
+        guard isLeader, !isRelisted else { return }
+        assignments.queue.append(key)
+        // A new sharing key moves no Service.
+        if let old, settings.serves(service), !service.ingress.isEmpty, Sharing(old).key != Sharing(service).key,
+            case .success(let request) = service.wish(in: pools),
+            request.isMet(by: standing(of: service).holdings.current, in: pools)
+        {
+            tellUnshared(service, in: &turn)
+        }
     }
 
     /// Notes whether another controller has emptied the status of `service`, which had an address of lbd's.
@@ -148,7 +156,7 @@ struct Allocator {
         for address in book.takeVacated() { conflictDetection.release(address, at: turn.now) }
         for address in addresses {
             turn.mark(address)
-            if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
+            wakeServices(waitingFor: address)
         }
     }
 
@@ -214,9 +222,7 @@ struct Allocator {
         guard obstacles != book.obstacles else { return false }
         conflictDetection.isStale = true
         let changed = obstacles.differences(from: book.obstacles)
-        for address in book.adopt(obstacles) {
-            if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
-        }
+        for address in book.adopt(obstacles) { wakeServices(waitingFor: address) }
         // A node or gateway has got these addresses, or has them no more.
         for address in changed {
             let keys = book.occupants(of: address).sorted()
@@ -230,7 +236,7 @@ struct Allocator {
     /// Notes what was found out about other hosts at `address`. Returns whether that may be news.
     mutating func note(_ finding: ConflictDetection.Finding, about address: IPAddress, at now: Instant) -> Bool {
         guard conflictDetection.note(finding, about: address, at: now) || finding == .free else { return false }
-        if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
+        wakeServices(waitingFor: address)
         return true
     }
 

@@ -36,6 +36,9 @@ extension Service {
         Annotation.prefixes.lazy.compactMap { text(ofAnnotation: $0 + name) }.first
     }
 
+    /// Whether it asks for certain addresses in one of MetalLB's ways.
+    var namesAddress: Bool { loadBalancerIP != nil || annotation(Annotation.addresses) != nil }
+
     /// The value of the annotation `key` without white space around it; nil where unset or blank.
     func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmed) }
 

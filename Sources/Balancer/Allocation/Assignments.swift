@@ -31,10 +31,13 @@ struct Assignments {
     var waiting = WaitingList()
     var pending: [ObjectKey: Pending] = [:]
     var disputes = Disputes()
+    var swaps = Swaps()
     /// Why Services have no address, or not what they ask for, by the last decision about each.
     var reasons: [ObjectKey: AllocationFailure] = [:]
     /// The Services that wait until it is known which addresses are free.
     private(set) var awaitingProof: Set<ObjectKey> = []
+    /// The requests of those of them that have a sharing key and ask for certain addresses.
+    private(set) var awaitingSharers: [ObjectKey: Request] = [:]
     /// What was last reported about a Service that did not get what it asks for; the same is not reported again.
     var failures: [ObjectKey: String] = [:]
     var lostOrigins = LostOrigins()
@@ -116,13 +119,16 @@ struct Assignments {
     /// A decision about the Service `key` begins.
     mutating func reconsider(_ key: ObjectKey) {
         waiting.remove(key)
+        swaps.reconsider(key)
         awaitingProof.remove(key)
+        if let request = awaitingSharers.removeValue(forKey: key) { waiting.help(sharing: request.sharing.key) }
         reasons[key] = nil
     }
 
     /// The Service `key` waits until it is known which addresses are free.
-    mutating func awaitProof(_ failure: AllocationFailure, for key: ObjectKey) {
+    mutating func awaitProof(_ failure: AllocationFailure, for key: ObjectKey, asking request: Request) {
         awaitingProof.insert(key)
+        if !request.sharing.key.isEmpty, !request.addresses.isEmpty { awaitingSharers[key] = request }
         reasons[key] = failure
     }
 
@@ -141,7 +147,9 @@ struct Assignments {
     mutating func abandon() {
         queue.removeAll()
         waiting.removeAll()
+        swaps = Swaps()
         awaitingProof = []
+        awaitingSharers = [:]
         refused.removeAll()
         refusedUntil = nil
         pausedUntil = nil

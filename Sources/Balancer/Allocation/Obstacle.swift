@@ -26,6 +26,9 @@ enum Obstacle: Hashable, CustomStringConvertible {
     case network(Prefix)
     /// It stands for all hosts of a subnet (RFC 919).
     case broadcast(Prefix)
+    /// It ends in .0 or .255, and this pool leaves such addresses out. Only a reason for messages: the pool does not
+    /// hold the address.
+    case buggy(pool: String)
 
     /// What it is, in words that complete "it is …".
     var description: String {
@@ -38,6 +41,7 @@ enum Obstacle: Hashable, CustomStringConvertible {
         case .external(let key): "in the externalIPs of the Service \"\(key)\""
         case .network(let prefix): "the network address of \(prefix)"
         case .broadcast(let prefix): "the broadcast address of \(prefix)"
+        case .buggy(let pool): "left out of the pool \"\(pool)\" by avoid-buggy-ips"
         }
     }
 
@@ -45,7 +49,7 @@ enum Obstacle: Hashable, CustomStringConvertible {
     var isMistake: Bool {
         switch self {
         case .node, .leftover, .gateway, .host: true
-        case .network, .broadcast, .external: false
+        case .network, .broadcast, .external, .buggy: false
         }
     }
 
@@ -53,7 +57,7 @@ enum Obstacle: Hashable, CustomStringConvertible {
     var isFinal: Bool {
         switch self {
         case .node, .gateway, .host: true
-        case .leftover, .network, .broadcast, .external: false
+        case .leftover, .network, .broadcast, .external, .buggy: false
         }
     }
 }

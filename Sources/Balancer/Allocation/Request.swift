@@ -2,24 +2,33 @@ import KubeWatch
 import Wire
 
 /// Why a Service's request is not valid.
-enum RequestError: Error, Hashable, CustomStringConvertible {
+enum RequestError: Error, Hashable {
     case twoWishes(String, String)
     case badAddress(String)
     case tooManyAddresses(String)
     case wrongFamily(String, [AddressFamily])
 
-    /// What is wrong, and what would be right.
-    var description: String {
+    /// What is wrong.
+    var cause: String {
         switch self {
         case .twoWishes(let field, let annotation):
-            "spec.loadBalancerIP asks for \(field) and the annotation loadBalancerIPs for \(annotation): use one of them"
+            "spec.loadBalancerIP asks for \(field) and the annotation loadBalancerIPs for \(annotation)"
         case .badAddress(let text):
             "\"\(text)\" is not an IP address"
         case .tooManyAddresses(let text):
             "the annotation loadBalancerIPs names more than one address per family: \"\(text)\""
         case .wrongFamily(let text, let families):
-            "\"\(text)\" contains no \(families.map(\.rawValue).joined(separator: " or ")) address: check "
-                + "the Service's spec.ipFamilies"
+            "\"\(text)\" contains no \(families.map(\.rawValue).joined(separator: " or ")) address"
+        }
+    }
+
+    /// What would help.
+    var cure: String {
+        switch self {
+        case .twoWishes: "use one of them"
+        case .badAddress: "correct spec.loadBalancerIP or the annotation loadBalancerIPs"
+        case .tooManyAddresses: "keep one of each family, and create a Service for each other address"
+        case .wrongFamily: "check the Service's spec.ipFamilies"
         }
     }
 }
@@ -59,7 +68,8 @@ struct Request: Hashable {
             case .anyAddress(let text):
                 "\(text) is not a specific address: the Service gets one from a pool"
             case .inNoPool(let text, let annotation):
-                "the annotation \(annotation) asks for \(text), which is in no pool: the Service gets another address"
+                "the annotation \(annotation) asks for \(text), which is in no pool: the Service gets another address "
+                    + "until you add this one to a pool"
             case .misspelt(let annotation):
                 "the annotation \(annotation.written) is not known: did you mean metallb.io/\(annotation.meant)?"
             }
@@ -150,11 +160,17 @@ struct Request: Hashable {
             !holder.isLeaving(address), !closedPools.contains(holder.name)
         else { return false }
         if let asked = addresses.first(where: { $0.family == address.family }) { return address == asked }
-        return pool.map { $0 == holder.name } ?? true
+        return pool.map(holder.isCalled) ?? true
     }
 
     /// Whether the Service may get a new address of `pool`.
     func mayUse(_ pool: Pool) -> Bool { !closedPools.contains(pool.name) && !doubtfulPools.contains(pool.name) }
+
+    /// Whether the Service may get an address of `pool` that it does not name.
+    func isOffered(_ pool: Pool) -> Bool {
+        mayUse(pool)
+            && (self.pool.map(pool.isCalled) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
+    }
 
     /// Whether a Service that has `held`, an address a family at most, has what it asks for.
     func isMet(by held: [IPAddress], in pools: Pools) -> Bool {

@@ -28,13 +28,13 @@ struct WaitingList {
             if case .pool(_, let families, sharingKey: "", _) = self { families.count == 1 } else { false }
         }
 
-        /// Whether the address `freed`, of the pool `poolName`, may help.
-        fileprivate func isHelped(by freed: IPAddress, of poolName: String) -> Bool {
+        /// Whether the address `freed`, of `pool`, may help.
+        fileprivate func isHelped(by freed: IPAddress, of pool: Pool) -> Bool {
             switch self {
             case .addresses(let addresses, beside: let others):
                 addresses.contains(freed) || others.contains(freed.family)
             case .pool(let name, let families, _, let closed):
-                families.contains(freed.family) && (name.isEmpty || name == poolName) && !closed.contains(poolName)
+                families.contains(freed.family) && (name.isEmpty || pool.isCalled(name)) && !closed.contains(pool.name)
             }
         }
 
@@ -79,7 +79,14 @@ struct WaitingList {
 
     /// Notes that `address` has been given up, wholly or by one of its sharers.
     mutating func freed(_ address: IPAddress, of pool: Pool) {
-        for group in queues.keys where group.isHelped(by: address, of: pool.name) { helped.insert(group) }
+        for group in queues.keys where group.isHelped(by: address, of: pool) { helped.insert(group) }
+    }
+
+    /// Notes that those with this sharing key that ask for no certain address may be helped.
+    mutating func help(sharing key: String) {
+        for group in queues.keys {
+            if case .pool(_, _, sharingKey: key, _) = group { helped.insert(group) }
+        }
     }
 
     /// Notes that any of those that wait may be helped.

@@ -48,8 +48,10 @@ import Wire
         let warnings = rig.events.filter { $0.reason == "AllocationFailed" }
         #expect(
             warnings.map(\.message) == [
-                "Failed to allocate IP for \"default/c\": no free IPv4 address in any pool with auto-assign",
-                "Failed to allocate IP for \"default/d\": no free IPv4 address in any pool with auto-assign",
+                "Failed to allocate IP for \"default/c\": no free IPv4 address in any pool with auto-assign: "
+                    + "add addresses, or delete a Service that you no longer need",
+                "Failed to allocate IP for \"default/d\": no free IPv4 address in any pool with auto-assign: "
+                    + "add addresses, or delete a Service that you no longer need",
             ])
         rig.clear()
         rig.pass(.seconds(600))
@@ -77,13 +79,19 @@ import Wire
         rig.put(.named("d", annotations: ["metallb.universe.tf/address-pool": "manual"]))
         #expect(rig.address(of: "d") == "10.0.9.0")
         rig.put(.named("e", annotations: ["metallb.io/address-pool": "none"]))
-        #expect(rig.messages.last == "Failed to allocate IP for \"default/e\": there is no pool \"none\"")
+        #expect(
+            rig.messages.last == "Failed to allocate IP for \"default/e\": there is no pool \"none\": "
+                + "create it, or correct the annotation address-pool")
     }
 
     @Test(arguments: [
-        ("192.168.5.1", "192.168.5.1 is in no pool"),
-        ("192.168.1.240", "192.168.1.240 is in use by \"default/a\""),
-        ("nonsense", "\"nonsense\" is not an IP address"),
+        ("192.168.5.1", "192.168.5.1 is in no pool: add it to a pool, or request another address"),
+        ("192.168.1.240", "192.168.1.240 is in use by \"default/a\": move that Service, or request another address"),
+        (
+            "nonsense",
+            "\"nonsense\" is not an IP address: "
+                + "correct spec.loadBalancerIP or the annotation loadBalancerIPs"
+        ),
         ("fd00::1", "\"fd00::1\" contains no IPv4 address: check the Service's spec.ipFamilies"),
     ])
     func anAddressThatCannotBeHadIsRefused(wish: String, reason: String) {
@@ -106,7 +114,8 @@ import Wire
         rig.change("a") { $0.loadBalancerIP = "192.168.1.241" }
         #expect(rig.address(of: "a") == "192.168.1.240")
         #expect(
-            rig.messages.last == "Failed to allocate IP for \"default/a\": 192.168.1.241 is in use by \"default/b\"")
+            rig.messages.last == "Failed to allocate IP for \"default/a\": 192.168.1.241 is in use by \"default/b\": "
+                + "move that Service, or request another address")
         rig.change("a") { $0.loadBalancerIP = "192.168.1.244" }
         #expect(rig.address(of: "a") == "192.168.1.244")
         rig.change("a") { $0.loadBalancerIP = nil }

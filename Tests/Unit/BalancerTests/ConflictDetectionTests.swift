@@ -229,7 +229,9 @@ import Wire
         rig.put(.named("web", address: "192.168.1.250"))
         #expect(rig.address(of: "web") == nil && rig.messages.isEmpty)
         rig.send(.probed([.used(probe(250), by: Self.foreigner)]))
-        let text = "192.168.1.250 is used by another host, b8:27:eb:12:34:56"
+        let text =
+            "192.168.1.250 is used by another host, b8:27:eb:12:34:56: give that host another address, or request "
+            + "another one"
         #expect(rig.messages.contains("Failed to allocate IP for \"default/web\": \(text)"))
         rig.send(.probed([.free(probe(250))]))
         #expect(rig.address(of: "web") == "192.168.1.250")
@@ -264,7 +266,7 @@ import Wire
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.put(.named("web"))
         for last in 240...241 { rig.send(.probed([.used(probe(last), by: Self.foreigner)])) }
-        #expect(rig.messages.contains { $0.contains("no free IPv4 address in any pool") })
+        #expect(rig.messages.contains { $0.contains("can be used (192.168.1.240 is used by another host") })
     }
 
     @Test func whatCannotBeProbedIsTriedAgain() {

@@ -105,7 +105,8 @@ import Wire
         rig.put(Self.service("b", Self.both, .requireDual, annotations: ["metallb.io/address-pool": "four"]))
         #expect(addresses(of: "b", in: rig) == [])
         #expect(
-            rig.messages.last == "Failed to allocate IP for \"default/b\": no free IPv6 address in the pool \"four\"")
+            rig.messages.last == "Failed to allocate IP for \"default/b\": no free IPv6 address in the pool \"four\": "
+                + "add addresses, or delete a Service that you no longer need")
     }
 
     @Test func whatIsWantedTogetherIsNotGivenInPart() {
@@ -116,7 +117,9 @@ import Wire
         #expect(addresses(of: "b", in: rig) == [])
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/b\": no free IPv4 and IPv6 address in any pool with auto-assign"
+                == "Failed to allocate IP for \"default/b\": no free IPv4 and IPv6 address in any pool with "
+                + "auto-assign: "
+                + "add addresses, or delete a Service that you no longer need"
         )
         rig.delete("a")
         #expect(addresses(of: "b", in: rig) == ["192.168.1.241", "fd00::10"])
@@ -179,7 +182,8 @@ import Wire
         rig.change("a") { ($0.ipFamilies, $0.ipFamilyPolicy) = (Self.both, .requireDual) }
         #expect(addresses(of: "a", in: rig) == ["192.168.1.240"])
         #expect(
-            rig.messages.last == "Failed to allocate IP for \"default/a\": no free IPv6 address in the pool \"home\"")
+            rig.messages.last == "Failed to allocate IP for \"default/a\": no free IPv6 address in the pool \"home\": "
+                + "add addresses, or delete a Service that you no longer need")
     }
 
     /// What it asks for matters more than its old address.
@@ -231,7 +235,9 @@ import Wire
         let annotations = ["metallb.io/loadBalancerIPs": "192.168.1.241,fd00::11"]
         rig.put(Self.service("a", Self.both, .requireDual, annotations: annotations))
         #expect(addresses(of: "a", in: rig) == [])
-        #expect(rig.messages.last == "Failed to allocate IP for \"default/a\": fd00::11 is not in the pool \"four\"")
+        #expect(
+            rig.messages.last == "Failed to allocate IP for \"default/a\": fd00::11 is not in the pool \"four\": "
+                + "request only addresses of that pool, or another pool")
     }
 
     // MARK: Answering

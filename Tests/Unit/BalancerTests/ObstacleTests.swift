@@ -53,7 +53,8 @@ import Wire
         rig.put(.named("c", address: "192.168.1.255"))
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/c\": 192.168.1.255 is the broadcast address of 192.168.1.0/24")
+                == "Failed to allocate IP for \"default/c\": 192.168.1.255 is the broadcast address of 192.168.1.0/24: "
+                + "request another address")
         #expect(
             warnings(in: rig, .addressBarred) == [
                 "the pool \"home\" contains 192.168.1.255, which is the broadcast address of 192.168.1.0/24: no Service gets it"
@@ -138,7 +139,8 @@ import Wire
         #expect(rig.answered == [])
         #expect(
             rig.messages.last
-                == "Failed to allocate IP for \"default/a\": 192.168.1.12 is the address of node \"pi2\"")
+                == "Failed to allocate IP for \"default/a\": 192.168.1.12 is the address of node \"pi2\": "
+                + "request another address")
         let service = try #require(rig.node.overview(at: rig.now).services.first)
         #expect(service.problem == "192.168.1.12 is the address of node \"pi2\"")
         #expect(service.addresses.map(\.owner) == [nil])

@@ -46,6 +46,22 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.245" && rig.answered.contains { "\($0)" == "192.168.1.245" })
     }
 
+    /// Probes are off, or the pool is announced by BGP.
+    @Test(arguments: [true, false]) func anAddressThatCannotBeProbedIsTakenOverToo(isRouted: Bool) {
+        var service = Self.service("web", class: "io.cilium/bgp-control-plane")
+        service.ingress = [.ip(isRouted ? "10.0.0.5" : "192.168.1.245")]
+        var routed = Rig.pools("10.0.0.0/24")
+        routed.pools[0].announcementProtocol = .bgp
+        var rig = Rig.leader(
+            Settings(nodeName: "pi1", installationID: "a", probes: isRouted), pools: isRouted ? routed : Rig.pool,
+            services: [service])
+        rig.pass(.seconds(28))
+        #expect(rig.node.overview(at: rig.now).services.isEmpty)
+        rig.pass(.seconds(4))
+        #expect(rig.node.overview(at: rig.now).services.map(\.name) == ["web"])
+        #expect(rig.services[.named("web")]?.ingress == service.ingress)
+    }
+
     /// Operators, Terraform and `kubectl replace` remove what they have not written.
     @Test func aServiceThatWasTakenOverIsServedWithoutItsAnnotationToo() throws {
         var rig = Rig.leader(services: [Self.service("web", class: "kube-vip.io/kube-vip-class")])

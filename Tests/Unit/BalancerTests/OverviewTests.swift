@@ -101,12 +101,24 @@ import Wire
     }
 
     @Test(arguments: [
-        (Service.named("x", address: "192.168.9.9"), "192.168.9.9 is in no pool"),
-        (.named("x", address: "192.168.1.241"), "192.168.1.241 is in use by \"default/a\""),
-        (.named("x", address: "none"), "\"none\" is not an IP address"),
+        (
+            Service.named("x", address: "192.168.9.9"),
+            "192.168.9.9 is in no pool: "
+                + "add it to a pool, or request another address"
+        ),
+        (
+            .named("x", address: "192.168.1.241"),
+            "192.168.1.241 is in use by \"default/a\": "
+                + "move that Service, or request another address"
+        ),
+        (
+            .named("x", address: "none"),
+            "\"none\" is not an IP address: "
+                + "correct spec.loadBalancerIP or the annotation loadBalancerIPs"
+        ),
         (
             .named("x", annotations: ["metallb.universe.tf/address-pool": "work"]),
-            "there is no pool \"work\""
+            "there is no pool \"work\": create it, or correct the annotation address-pool"
         ),
         (
             .named("x", ingress: ["192.168.9.9"]),
@@ -139,7 +151,7 @@ import Wire
         rig.change("b") { $0.loadBalancerIP = "192.168.1.241" }
         let b = service("b", in: rig)
         #expect(b?.addresses.map(\.address) == ["192.168.1.240"])
-        #expect(b?.problem == "192.168.1.241 is in use by \"default/a\"")
+        #expect(b?.problem == "192.168.1.241 is in use by \"default/a\": move that Service, or request another address")
     }
 
     @Test func aServiceThatIsLeftToOthersIsShownWithWhatWouldHelp() {
@@ -173,7 +185,11 @@ import Wire
         for name in ["a", "b", "c"] { rig.put(.named(name)) }
         let overview = rig.node.overview(at: rig.now)
         #expect(overview.pools.map(\.free) == [0], "192.168.1.255 is for no Service")
-        #expect(overview.problems == ["2 services have no address: no free IPv4 address in any pool with auto-assign"])
+        #expect(
+            overview.problems == [
+                "2 services have no address: no free IPv4 address in any pool with auto-assign: "
+                    + "add addresses, or delete a Service that you no longer need"
+            ])
     }
 
     @Test func whyNobodyAnswersIsTold() {
@@ -241,7 +257,9 @@ import Wire
         let overview = rig.node.overview(at: rig.now)
         #expect(overview.pools.map(\.used) == [1, 0])
         #expect(overview.pools.map(\.free) == [0, .max])
-        #expect(overview.services.last?.problem == "no free IPv4 address in any pool with auto-assign")
+        #expect(
+            overview.services.last?.problem == "no free IPv4 address in any pool with auto-assign: "
+                + "add addresses, or delete a Service that you no longer need")
     }
 
     /// Asking is free of consequences: the Balancer goes on as if nobody had.

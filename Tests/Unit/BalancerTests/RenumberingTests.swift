@@ -162,7 +162,7 @@ import Wire
         #expect(
             rig.messages.last
                 == "Failed to allocate IP for \"default/b\": 2001:db8:2::1:8 is not in 2001:db8:1::/64, the "
-                + "current network of eth0")
+                + "current network of eth0: remove the request, so that the address follows the prefix")
         rig.clear()
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))
         #expect(ingress("b", in: rig) == ["2001:db8:2::1:8"])
@@ -170,7 +170,7 @@ import Wire
         #expect(
             rig.messages.contains(
                 "Failed to allocate IP for \"default/a\": 2001:db8:1::1:7 is not in 2001:db8:2::/64, the "
-                    + "current network of eth0"))
+                    + "current network of eth0: remove the request, so that the address follows the prefix"))
         rig.send(.links([Self.link(Self.new)]))
         rig.pass(.seconds(60))
         #expect(ingress("a", in: rig) == [])

@@ -64,7 +64,8 @@ import Wire
         rig.put(.named("c", annotations: [annotation: "10.9.9.9"]))
         #expect(rig.address(of: "c") == "192.168.1.240")
         let text =
-            "the annotation \(annotation) asks for 10.9.9.9, which is in no pool: the Service gets another address"
+            "the annotation \(annotation) asks for 10.9.9.9, which is in no pool: the Service gets another address "
+            + "until you add this one to a pool"
         #expect(rig.messages == ["Assigned IP \"192.168.1.240\"", text])
         rig.putEndpoints("c", on: ["pi1"])
         #expect(rig.node.overview(at: rig.now).services.first { $0.name == "c" }?.problem == text)

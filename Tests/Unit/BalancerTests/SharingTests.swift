@@ -64,34 +64,41 @@ import Wire
         #expect(rig.messages.last == reason.map { "Failed to allocate IP for \"\(second.metadata.key)\": \($0)" })
         let beginning = "192.168.1.242 is in use by \"default/web\""
         #expect(reason?.hasPrefix(beginning) == true)
-        return reason.map { String($0.dropFirst(beginning.count)) }
+        let cure = reason?.contains("not shared") == true ? "correct that" : "move that Service"
+        let end = ": \(cure), or request another address"
+        #expect(reason?.hasSuffix(end) == true)
+        return reason.map { String($0.dropFirst(beginning.count).dropLast(end.count)) }
     }
 
     @Test func whyAnAddressIsNotSharedIsSaid() {
         let web = service("web", port: 80, key: "front", app: "web")
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: "front", app: "mqtt"))
-                == ", and not shared: if one has externalTrafficPolicy Local, both need that policy and the same selector"
+                == ", and not shared (if one has externalTrafficPolicy Local, both need that policy and the "
+                + "same selector)"
         )
         #expect(
             refusal(web, service("mqtt", port: 80, key: "front", app: "web"))
-                == ", and not shared: both use port 80/TCP")
+                == ", and not shared (both use port 80/TCP)")
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: "back", app: "web"))
-                == ", and not shared: the annotation allow-shared-ip is \"back\" on this Service but \"front\" on that one"
+                == ", and not shared (the annotation allow-shared-ip is \"back\" on this Service but "
+                + "\"front\" on that one)"
         )
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: nil))
-                == ", and not shared: to share it, this Service needs the annotation metallb.io/allow-shared-ip: front too"
+                == ", and not shared (to share it, this Service needs the annotation "
+                + "metallb.io/allow-shared-ip: front too)"
         )
         #expect(
             refusal(service("web", port: 80, key: nil), service("mqtt", port: 1_883, key: "front"))
-                == ", and not shared: to share it, that Service needs the annotation metallb.io/allow-shared-ip: front too"
+                == ", and not shared (to share it, that Service needs the annotation "
+                + "metallb.io/allow-shared-ip: front too)"
         )
         #expect(
             refusal(web, service("ssh", port: 22, key: "front", annotation: "metallb.universe.tf/allow-shared"))
-                == ", and not shared: the annotation \"metallb.universe.tf/allow-shared\" is not known; it should be "
-                + "allow-shared-ip"
+                == ", and not shared (the annotation \"metallb.universe.tf/allow-shared\" is not known; it should be "
+                + "allow-shared-ip)"
         )
         #expect(refusal(service("web", port: 80, key: nil), service("ssh", port: 22, key: nil)) == "")
     }
