@@ -25,14 +25,20 @@ extension Instance {
     func matters(_ event: Event) -> Bool {
         guard case .probed(let reports) = event else { return true }
         return reports.contains { report in
-            if case .seen(let probe, by: _) = report { matters(claimTo: probe.address) } else { true }
+            if case .seen(let probe, let station) = report {
+                matters(claimTo: probe.address, by: station)
+            } else {
+                true
+            }
         }
     }
 
-    /// If a Service has the address, a claim matters only to the node that answers for it.
-    private func matters(claimTo address: IPAddress) -> Bool {
+    /// If a Service has the address, a claim matters only to the node that answers for it, and to the one that holds
+    /// its lease.
+    private func matters(claimTo address: IPAddress, by station: MACAddress) -> Bool {
         announcer.current[address] != nil
             || allocator.isLeader && !hostAddresses.includes(address) && allocator.book.occupants(of: address).isEmpty
+            || conflicts.stations.node(at: station) == nil && allocator.dhcpLeases.includes(address)
     }
 
     /// Whether this node may take `address`, one of `hostAddresses`: another node had it until now, or a probe has
@@ -70,7 +76,7 @@ extension Instance {
             if announcer.current[address] != nil {
                 announcer.shares.noteClaim(to: address, by: station, isAnswering: false, in: &turn)
             }
-            guard settings.probes, matters(claimTo: address) else { return }
+            guard settings.probes, matters(claimTo: address, by: station) else { return }
             suspect(.init(address: address, station: station), in: &turn)
             return
         // A node that is cut off hears no answer, so the address may be in use.
@@ -108,9 +114,15 @@ extension Instance {
         heed(verdicts, in: &turn)
     }
 
-    /// Takes an answer to a question for a node's own address, or its end.
+    /// Takes an answer to a question for a node's own address or for a lease's sake, or its end.
     mutating func meet(_ report: ARP.Resolver.Report, in turn: inout Turn) {
         heed(conflicts.stations.hear(report, at: turn.now), in: &turn)
+        allocator.dhcpLeases.hear(report, at: turn.now)
+        if case .answered(let question, by: let station) = report, settings.probes,
+            allocator.dhcpLeases.includes(question.address)
+        {
+            suspect(.init(address: question.address, station: station, isForLease: true), in: &turn)
+        }
     }
 
     /// The questions for the other nodes' own addresses, as far as this node is in their networks.
@@ -125,12 +137,15 @@ extension Instance {
     private mutating func heed(_ verdicts: [NodeStations.Verdict], in turn: inout Turn) {
         for verdict in verdicts {
             let (address, station) = (verdict.suspect.address, verdict.suspect.station)
-            if verdict.suspect.isHearsay {
+            let mayDefend = verdict.isOurs || mayDefendLease(of: address, against: station, in: &turn)
+            if verdict.suspect.isForLease {
+                continue
+            } else if verdict.suspect.isHearsay {
                 tellSecond(station, at: address, in: &turn)
             } else if announcer.current[address] == nil, allocator.book.occupants(of: address).isEmpty {
                 conclude(verdict.isOurs ? .ours : .used(by: station), about: address, in: &turn)
             } else if !verdict.isOurs {
-                defend(address, against: station, in: &turn)
+                if mayDefend { defend(address, against: station, in: &turn) }
             } else if let node = verdict.node, announcer.current[address] != nil {
                 noteRival(at: address, on: node, in: &turn)
             }
@@ -161,7 +176,7 @@ extension Instance {
     /// Another host claims an address that this node answers for. This node keeps it, since clients use it (RFC 5227
     /// section 2.4 (c)). If the settings say so, it withdraws the address once defending it was in vain (section 2.4
     /// (b)).
-    private mutating func defend(_ address: IPAddress, against station: MACAddress, in turn: inout Turn) {
+    mutating func defend(_ address: IPAddress, against station: MACAddress, in turn: inout Turn) {
         guard let announcement = announcer.current[address] else { return }
         let (subject, host) = ("\(address)\(Self.whose(announcement.services))", conflicts.stations.describe(station))
         if conflicts.contest(address, by: station, at: turn.now) {
@@ -181,8 +196,8 @@ extension Instance {
     }
 
     /// Reports a conflict at `address` in the journal, and in a Kubernetes Event for each of its Services.
-    private func warn(_ text: String, at address: IPAddress, in turn: inout Turn) {
-        let keys = announcer.current[address]?.services ?? []
+    func warn(_ text: String, at address: IPAddress, in turn: inout Turn) {
+        let keys = announcer.current[address]?.services ?? allocator.book.occupants(of: address).sorted()
         turn.record(.warning, .contested, text, service: keys.first, address: address)
         for service in keys.compactMap({ cluster.services[$0] }) {
             turn.tell(service, .warning, "AddressConflict", text)

@@ -30,7 +30,7 @@ extension Instance {
         Duty({ $0.takeOverResources(in: &$1) }),
         Duty({ $0.clearOrphans(in: &$1) }, at: { [$0.pools.orphansDue] }),
         Duty({ $0.lookAround(in: &$1) }, at: { [$0.survey.dueAt] }),
-        Duty({ $0.keepLeases(in: &$1) }, at: { [$0.allocator.dhcpLeases.reviewDue] }),
+        Duty({ $0.keepLeases(in: &$1) }, at: { $0.allocator.dhcpLeases.nextDeadlines }),
         Duty({ $0.allocate(in: &$1) }, at: { $0.allocator.nextDeadlines(with: $0.api.outbox) }),
         Duty({ $0.tellPools(in: &$1) }, at: { [$0.pools.unadvertised.nextDeadline] }),
         Duty({ $0.createSecret(in: &$1) }, at: { [$0.api.gossipSecret.nextDeadline] }),

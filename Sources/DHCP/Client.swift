@@ -30,14 +30,19 @@ public struct Client: Sendable {
 
     /// What happens.
     public enum Event: Hashable, Sendable {
-        /// Ask here from now on; nil: there is no network at present.
+        /// Ask here from now on; nil: there is no network at present. After a change of the interface, all leases are
+        /// verified.
         case use(Place?)
         /// Get a lease and keep it; of this address if the server agrees. Once for each identity.
         case lease(Identity, of: IPv4Address?)
+        /// The server may have lost this lease: ask it soon.
+        case verify(Identity)
         /// Another host has the address of this lease.
         case decline(Identity)
         /// Give the lease back.
         case release(Identity)
+        /// Ask for this lease no more. It stays with the server.
+        case forget(Identity)
         /// Ask for nothing more. The leases stay with the server, for another node to go on.
         case forgetAll
         /// A whole Ethernet frame came in on the interface with this index.
@@ -65,6 +70,8 @@ public struct Client: Sendable {
         /// A server has given or renewed an address. `isInOwnName` is false if it was asked for in the node's name,
         /// since there was no answer otherwise.
         case granted(Identity, IPv4Address, until: Instant, isInOwnName: Bool)
+        /// A server has refused the address that the client has. The client asks for one anew, and may get the same.
+        case refused(Identity)
         /// No server offers an address. The client goes on asking.
         case unanswered(Identity)
         /// Another device has the name. The client asks for this lease no more.
@@ -87,20 +94,25 @@ public struct Client: Sendable {
         var directives: [Directive] = []
         switch event {
         case .use(let place):
+            if place != nil, place?.interfaceIndex != self.place?.interfaceIndex {
+                for key in leases.keys.sorted() { verify(key, at: now) }
+            }
             self.place = place
         case .lease(let identity, let address):
-            guard leases[identity.hardwareAddress] == nil, leases.count < Self.leaseLimit else { break }
-            let start = max(now, nextStartAt)
-            nextStartAt = start.advanced(by: Self.interval)
+            guard leases[identity.hardwareAddress]?.isReleased ?? (leases.count < Self.leaseLimit) else { break }
+            let start = takeStart(at: now)
             leases[identity.hardwareAddress] = Lease(identity, of: address, at: start)
+        case .verify(let identity):
+            verify(identity.hardwareAddress, at: now)
         case .decline(let identity):
             guard let place, let frame = leases[identity.hardwareAddress]?.decline(at: now, on: place, using: &rng)
             else { break }
             directives.append(.send(frame, on: place.interfaceIndex))
         case .release(let identity):
-            let lease = leases.removeValue(forKey: identity.hardwareAddress)
-            guard let place, let frame = lease?.release(from: place) else { break }
+            guard let frame = leases[identity.hardwareAddress]?.release(from: place), let place else { break }
             directives.append(.send(frame, on: place.interfaceIndex))
+        case .forget(let identity):
+            leases[identity.hardwareAddress] = nil
         case .forgetAll:
             leases = [:]
         case .received(let bytes, on: let index):
@@ -116,6 +128,19 @@ public struct Client: Sendable {
         }
         act(at: now, using: &rng, &directives)
         return directives
+    }
+
+    /// The next free time for a first question.
+    private mutating func takeStart(at now: Instant) -> Instant {
+        let start = max(now, nextStartAt)
+        nextStartAt = start.advanced(by: Self.interval)
+        return start
+    }
+
+    private mutating func verify(_ key: MACAddress, at now: Instant) {
+        guard leases[key]?.isToVerify == false else { return }
+        let start = takeStart(at: now)
+        leases[key]?.verify(at: start)
     }
 
     private mutating func receive(
@@ -137,11 +162,13 @@ public struct Client: Sendable {
     }
 
     private mutating func act(at now: Instant, using rng: inout PRNG, _ directives: inout [Directive]) {
-        guard let place else { return }
-        for key in leases.filter({ $0.value.dueAt <= now }).keys.sorted() {
-            leases[key]?.act(at: now, on: place, using: &rng, &directives)
+        if let place {
+            for key in leases.filter({ $0.value.dueAt <= now }).keys.sorted() {
+                leases[key]?.act(at: now, on: place, using: &rng, &directives)
+            }
         }
-        guard let next = leases.values.map(\.dueAt).min(), next != wakeAt else { return }
+        for key in leases.filter(\.value.isOver).keys { leases[key] = nil }
+        guard place != nil, let next = leases.values.map(\.dueAt).min(), next != wakeAt else { return }
         wakeAt = next
         directives.append(.wake(at: next))
     }

@@ -20,6 +20,9 @@ struct Lease: Hashable, Sendable {
         case selecting(offer: Grant?)
         /// The server of this offer is asked whether another device has the name. Its silence means no.
         case checkingName(Grant)
+        /// DHCPREQUEST for the address that the client has, to the server that offers another one. A server that has
+        /// lost its leases does not offer an address that answers ping, but dnsmasq and ISC dhcpd give it on request.
+        case insisting(Grant)
         /// DHCPREQUEST for an offer.
         case requesting(Grant)
         /// DHCPREQUEST for the address that the client has. Another server than the one that gave it may have refused:
@@ -27,6 +30,10 @@ struct Lease: Hashable, Sendable {
         case verifying(isRefused: Bool)
         /// A server has given the address.
         case bound
+        /// DHCPREQUEST for an address that is to be given back: the answer shows to which server.
+        case ending
+        /// Nothing is left to do.
+        case over
     }
 
     /// How often a question is put until another one follows.
@@ -36,8 +43,12 @@ struct Lease: Hashable, Sendable {
     private static let patience = Duration.seconds(1)
     /// How long to wait after another host was found at the address (section 3.1, step 5).
     private static let declinePause = Duration.seconds(10)
-    /// The shortest time between two attempts to renew (section 4.4.5), whatever the server asks for.
+    /// The shortest time between two renewals, whatever the server asks for, unless the lease is too short for that.
     private static let renewalPause = Duration.seconds(60)
+    /// A lease that is shorter than this counts as the server's mistake, and is renewed after `renewalPause`.
+    private static let shortest = Duration.seconds(10)
+    /// The shortest time between two questions out of turn.
+    private static let verificationPause = Duration.seconds(5)
     /// The part of a lease after which any server may end it, not only the one that gave it (T2, section 4.4.5).
     private static let rebindingPart = 0.875
     /// How long a lease without an end counts.
@@ -47,8 +58,11 @@ struct Lease: Hashable, Sendable {
     private static let turn = 2
 
     let identity: Identity
-    /// When to act.
-    private(set) var dueAt: Instant
+    /// When the next step is due.
+    private var nextAt: Instant
+    /// When to ask out of turn, and the earliest time for that.
+    private var verifyAt: Instant?
+    private var quietUntil = Instant.zero
     private var state: State
     /// The address in use, or asked for.
     private var address: IPv4Address?
@@ -62,6 +76,8 @@ struct Lease: Hashable, Sendable {
     /// How often the present question was put.
     private var attempts = 0
     private var isSilent = false
+    /// Whether a server has refused `address`.
+    private var isRefused = false
     /// Whether it never had an address. Later on, the device that the router knows by its name may be itself.
     private var isNew: Bool
 
@@ -72,8 +88,17 @@ struct Lease: Hashable, Sendable {
         isNew = address == nil
         state = address == nil ? .selecting(offer: nil) : .verifying(isRefused: false)
         hardwareAddress = identity.hardwareAddress
-        dueAt = start
+        nextAt = start
     }
+
+    /// When to act.
+    var dueAt: Instant { min(nextAt, verifyAt ?? nextAt) }
+
+    /// Whether the client needs the address no more.
+    var isReleased: Bool { state == .ending || state == .over }
+
+    /// Whether nothing is left to do.
+    var isOver: Bool { state == .over }
 
     /// Whether a server has given the address, and no question is open.
     var isBound: Bool { state == .bound }
@@ -83,31 +108,57 @@ struct Lease: Hashable, Sendable {
 
     // MARK: Questions
 
+    /// The server may have lost the lease: it is asked from `start` on.
+    mutating func verify(at start: Instant) { verifyAt = max(start, quietUntil) }
+
+    /// Whether that is yet to be done.
+    var isToVerify: Bool { verifyAt != nil }
+
+    /// Begins anew with short pauses, unless a server has just answered.
+    private mutating func startOver(at now: Instant, using rng: inout PRNG) {
+        verifyAt = nil
+        guard [.bound, .verifying(isRefused: false), .selecting(offer: nil)].contains(state) else { return }
+        begin(address == nil || isRefused ? .selecting(offer: nil) : .verifying(isRefused: false), using: &rng)
+        nextAt = now
+        quietUntil = now.advanced(by: Self.verificationPause)
+    }
+
     /// Does what is due.
     mutating func act(at now: Instant, on place: Place, using rng: inout PRNG, _ directives: inout [Client.Directive]) {
-        guard dueAt <= now else { return }
+        if let verifyAt, verifyAt <= now { startOver(at: now, using: &rng) }
+        guard nextAt <= now else { return }
         switch state {
+        case .over:
+            return
+        case .ending where attempts >= Self.attemptLimit:
+            state = .over
+            return
+        case .selecting(let offer?) where !isRefused:
+            begin(.insisting(offer), using: &rng)
+        case .insisting(let offer) where attempts >= Self.attemptLimit:
+            begin(.requesting(offer), using: &rng)
         case .selecting(let offer?), .checkingName(let offer):
             begin(.requesting(offer), using: &rng)
         case .bound:
             begin(.verifying(isRefused: false), using: &rng)
         case .verifying(isRefused: true):
+            noteRefusal(&directives)
             begin(.selecting(offer: nil), using: &rng)
         case .requesting where attempts >= Self.attemptLimit:
             begin(.selecting(offer: nil), using: &rng)
         case .verifying where attempts >= Self.attemptLimit && expiresAt.map({ $0 <= now }) ?? true:
             // A server that has lost its leases does not answer, but may give the address again.
             begin(.selecting(offer: nil), using: &rng)
-        case .selecting, .requesting, .verifying:
+        case .selecting, .insisting, .requesting, .verifying, .ending:
             if transactionID == 0 { transactionID = rng.nonzero32() }
         }
         if case .selecting = state {
             let isInNodesName = place.lendsName && attempts / Self.turn % 2 == 1
             hardwareAddress = isInNodesName ? place.hardwareAddress : identity.hardwareAddress
         }
-        directives.append(.send(frame(of: question, from: place), on: place.interfaceIndex))
+        directives.append(.send(frame(of: question(at: now), from: place), on: place.interfaceIndex))
         attempts += 1
-        dueAt = now.advanced(by: pause(at: now, using: &rng))
+        nextAt = now.advanced(by: pause(at: now, using: &rng))
         if case .selecting = state, attempts >= Self.attemptLimit, !isSilent {
             isSilent = true
             directives.append(.report(.unanswered(identity)))
@@ -118,23 +169,32 @@ struct Lease: Hashable, Sendable {
         attempts = 0
         state = next
         // A request for an offer goes on with the offer's transaction (section 4.4.1).
-        if case .requesting = next { return }
-        transactionID = rng.nonzero32()
-    }
-
-    /// How long an answer is awaited: longer each time, and while a lease runs half of what is left of it.
-    private func pause(at now: Instant, using rng: inout PRNG) -> Duration {
-        if case .verifying = state, let expiresAt, now < expiresAt {
-            return max(Self.renewalPause, now.duration(to: expiresAt) / 2)
+        switch next {
+        case .insisting, .requesting: break
+        default: transactionID = rng.nonzero32()
         }
-        return .seconds(2 << min(attempts, 5)) + .milliseconds(Int64.random(in: -1_000...1_000, using: &rng))
     }
 
-    private var question: Message {
+    /// How long an answer is awaited: longer each time, but so that several questions fit into what is left of a lease.
+    private func pause(at now: Instant, using rng: inout PRNG) -> Duration {
+        var pause = Duration.seconds(2 << min(attempts, 5))
+        if case .verifying = state, let expiresAt, now < expiresAt {
+            pause = min(pause, max(.seconds(2), now.duration(to: expiresAt) / 3))
+        }
+        return pause + .milliseconds(Int64.random(in: -1_000...1_000, using: &rng))
+    }
+
+    private func question(at now: Instant) -> Message {
         switch state {
-        case .selecting, .checkingName, .bound: message(.discover, requested: address)
-        case .requesting(let offer): message(.request, requested: offer.address, server: offer.server)
-        case .verifying: message(.request, requested: address)
+        case .selecting, .checkingName, .bound, .over: return message(.discover, requested: address)
+        case .insisting(let offer): return message(.request, requested: address, server: offer.server)
+        case .requesting(let offer): return message(.request, requested: offer.address, server: offer.server)
+        case .ending: return message(.request, requested: address, isNamed: false)
+        case .verifying:
+            // A server that has lost the lease may answer only if it is named. The first question does not name it:
+            // dnsmasq would then not move the client to an address that was reserved for it.
+            let namesServer = attempts % 2 == 1 && rebindsAt.map { now < $0 } ?? false
+            return message(.request, requested: address, server: namesServer ? grant?.server : nil)
         }
     }
 
@@ -148,7 +208,7 @@ struct Lease: Hashable, Sendable {
         if let server { options.append(Option(.serverIdentifier, server.option)) }
         if kind == .discover || kind == .request {
             let wanted: [Option.Code] = [.subnetMask, .router, .leaseTime, .renewalTime]
-            if isNamed { options.append(Option(.hostName, Array(identity.hostName.utf8))) }
+            if isNamed, !identity.hostName.isEmpty { options.append(Option(.hostName, Array(identity.hostName.utf8))) }
             options.append(Option(.parameterRequestList, wanted.map(\.rawValue)))
         }
         return Message(
@@ -194,32 +254,46 @@ struct Lease: Hashable, Sendable {
             hardwareAddress = message.clientHardwareAddress
             if isNew, identity.checksName {
                 state = .checkingName(grant)
-                dueAt = now.advanced(by: Self.patience)
+                nextAt = now.advanced(by: Self.patience)
                 directives.append(.ask(nameQuery, of: grant.server))
             } else if address == nil || address == grant.address {
                 begin(.requesting(grant), using: &rng)
-                dueAt = now
+                nextAt = now
                 act(at: now, on: place, using: &rng, &directives)
             } else if earlier == nil {
                 state = .selecting(offer: grant)
-                dueAt = min(dueAt, now.advanced(by: Self.patience))
+                nextAt = min(nextAt, now.advanced(by: Self.patience))
             }
-        case (.requesting, .ack?) where isUsable, (.verifying, .ack?) where isUsable:
-            accept(grant, message, at: now, using: &rng, &directives)
+        case (.insisting, .ack?), (.requesting, .ack?), (.verifying, .ack?):
+            if isUsable { accept(grant, message, at: now, using: &rng, &directives) }
+        case (.ending, .ack?) where isUsable:
+            self.grant = grant
+            if let frame = release(from: place) { directives.append(.send(frame, on: place.interfaceIndex)) }
+        case (.insisting(let offer), .nak?) where offer.server == grant.server:
+            noteRefusal(&directives)
+            begin(.requesting(offer), using: &rng)
+            nextAt = now
+            act(at: now, on: place, using: &rng, &directives)
         case (.requesting(let offer), .nak?) where offer.server == grant.server:
             let pause = pause(at: now, using: &rng)
             begin(.selecting(offer: nil), using: &rng)
-            dueAt = now.advanced(by: pause)
+            nextAt = now.advanced(by: pause)
         case (.verifying, .nak?) where self.grant == nil:
             state = .verifying(isRefused: true)
         case (.verifying, .nak?) where self.grant?.server == grant.server || rebindsAt.map { $0 <= now } ?? true:
-            expiresAt = nil
+            noteRefusal(&directives)
             begin(.selecting(offer: nil), using: &rng)
-            dueAt = now
+            nextAt = now
             act(at: now, on: place, using: &rng, &directives)
         default:
             break
         }
+    }
+
+    private mutating func noteRefusal(_ directives: inout [Client.Directive]) {
+        expiresAt = nil
+        isRefused = true
+        directives.append(.report(.refused(identity)))
     }
 
     private var nameQuery: NameQuery {
@@ -231,7 +305,7 @@ struct Lease: Hashable, Sendable {
         guard case .checkingName(let offer) = state, let addresses = try? nameQuery.addresses(in: nameAnswer) else {
             return false
         }
-        dueAt = now
+        nextAt = now
         // The server may remember an earlier lease of this very client.
         return !addresses.isEmpty && !addresses.contains(offer.address)
     }
@@ -254,13 +328,16 @@ struct Lease: Hashable, Sendable {
         state = .bound
         attempts = 0
         isSilent = false
+        isRefused = false
+        verifyAt = nil
         let time = message.seconds(.leaseTime).map { Duration.seconds($0) } ?? Self.longest
         let told = message.seconds(.renewalTime).map { Duration.seconds($0) }
-        let renewal = told.flatMap { $0 < time ? $0 : nil } ?? time / 2
+        let renewal = told.flatMap { $0 < time * Self.rebindingPart ? $0 : nil } ?? time / 2
         expiresAt = now.advanced(by: time)
         rebindsAt = now.advanced(by: time * Self.rebindingPart)
+        let least = time < Self.shortest ? Self.renewalPause : min(Self.renewalPause, time / 4)
         // Leases that began together are not renewed together.
-        dueAt = now.advanced(by: max(Self.renewalPause, renewal * Double.random(in: 0.9...1, using: &rng)))
+        nextAt = now.advanced(by: max(least, renewal * Double.random(in: 0.9...1, using: &rng)))
         let isInOwnName = hardwareAddress == identity.hardwareAddress
         directives.append(
             .report(.granted(identity, grant.address, until: now.advanced(by: time), isInOwnName: isInOwnName)))
@@ -275,14 +352,23 @@ struct Lease: Hashable, Sendable {
             address = nil
             grant = nil
             expiresAt = nil
-            dueAt = now.advanced(by: Self.declinePause)
+            verifyAt = nil
+            nextAt = now.advanced(by: Self.declinePause)
+            quietUntil = nextAt
         }
         return grant.map { frame(of: message(.decline, requested: $0.address, server: $0.server), from: place) }
     }
 
-    /// The client needs the address no more (DHCPRELEASE); nil if no server has given it.
-    func release(from place: Place) -> Frame? {
-        guard let grant else { return nil }
+    /// The client needs the address no more (DHCPRELEASE); nil if no server is known to have given it. If another node
+    /// got it, the server has to be found first.
+    mutating func release(from place: Place?) -> Frame? {
+        if grant == nil, case .verifying = state {
+            state = .ending
+            attempts = 0
+            return nil
+        }
+        state = .over
+        guard let grant, let place else { return nil }
         var message = message(.release, server: grant.server)
         message.clientAddress = grant.address
         message.isBroadcast = false

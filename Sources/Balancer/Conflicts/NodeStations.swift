@@ -15,6 +15,8 @@ struct NodeStations {
         var station: MACAddress
         /// Whether another node has heard it, and not this one.
         var isHearsay = false
+        /// Whether it has only answered a question for a leased address, as the node that announces it does too.
+        var isForLease = false
     }
 
     /// Whether a suspect is a node of this cluster.

@@ -37,6 +37,13 @@ extension Allocator {
                 dhcpLeases.noteFormer(address, of: pool.name, at: turn.now)
             }
         }
+        // An address that is over leaves the status even if no other one can be given yet. A write of the successor
+        // replaces this one.
+        let former = holdings.former.filter { !dhcpLeases.isOver($0, at: turn.now) }
+        guard former.count < holdings.former.count else { return }
+        assignments.pending[service.metadata.key] = Assignments.Pending(
+            base: service.metadata, addresses: holdings.current + former + holdings.gone, news: [],
+            replacesForeign: false)
     }
 
     /// Keeps the lease of `address`, which `service` has, if it is one.
@@ -50,20 +57,34 @@ extension Allocator {
     /// Gives back the leases that no Service needs. Returns whether the leased addresses are others now.
     mutating func releaseLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
         guard isLeader else { return false }
-        let (settings, pools) = (settings, pools)
-        let hasChanged = dhcpLeases.release(in: &turn) { key, entry in
-            guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted,
-                pools.pools.contains(where: { $0.isLeased && $0.name == entry.pool })
-            else { return false }
-            let held = service.ingressAddresses.filter { $0.family == .ipv4 }
-            return held.isEmpty || entry.address.map(held.contains) ?? false
+        let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
+        var hasChanged = dhcpLeases.release(in: &turn) { key, entry in
+            guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted else {
+                return false
+            }
+            let held = service.ingressAddresses.filter { $0.family == .ipv4 && pools.pool(holding: $0) != nil }
+            if let address = entry.address, held.contains(address) { return true }
+            return held.allSatisfy(former.contains) && Self.mayLease(for: service, in: pools)
         }
-        for address in dhcpLeases.former.keys where dhcpLeases.isOver(address, at: turn.now) {
+        for address in former.sorted() where dhcpLeases.isOver(address, at: turn.now) {
             let keys = book.occupants(of: address)
-            if keys.isEmpty { dhcpLeases.forget(address) }
+            if keys.isEmpty {
+                dhcpLeases.forget(address)
+                hasChanged = true
+            }
             for key in keys.sorted() { assignments.queue.append(key) }
         }
         return hasChanged
+    }
+
+    /// Whether a leased address would be what `service` asks for.
+    private static func mayLease(for service: Service, in pools: Pools) -> Bool {
+        guard case .success(let request) = service.wish(in: pools), request.families.contains(.ipv4),
+            !request.addresses.contains(where: { $0.family == .ipv4 })
+        else { return false }
+        return pools.pools.contains { pool in
+            pool.isLeased && !request.closedPools.contains(pool.name) && (request.pool ?? pool.name) == pool.name
+        }
     }
 
     /// Notes what became of a lease. Returns whether the leased addresses are others now.

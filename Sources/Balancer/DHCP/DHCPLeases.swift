@@ -1,3 +1,4 @@
+import ARP
 internal import Crypto
 import DHCP
 import KubeWatch
@@ -5,7 +6,8 @@ import Wire
 
 /// The leases that a DHCP server gives to Services. The leader asks for them, each in the name of its Service. Another
 /// leader asks in the same names, and gets the same addresses. While the API server is away, nobody leads: then each
-/// node renews the leases of the addresses that it answers for.
+/// node renews the leases of the addresses that it answers for. So does a node at whose address another host appears,
+/// for a short time, to learn whose address it is.
 struct DHCPLeases {
     /// How long a lease that no Service needs is kept: charts delete Services and create them anew.
     private static let patience = Duration.seconds(10)
@@ -27,6 +29,8 @@ struct DHCPLeases {
         var until: Instant?
         /// No server offers one.
         var isUnanswered = false
+        /// The server has refused `address`, and not given one since.
+        var isRefused = false
         /// The Services that have asked for it.
         var services: Set<ObjectKey>
     }
@@ -37,14 +41,28 @@ struct DHCPLeases {
     private(set) var former: [IPAddress: (pool: String, until: Instant)] = [:]
     /// What tells this cluster from others in one network.
     var clusterID = ""
-    private var place: DHCP.Place?
+    private(set) var place: DHCP.Place?
     /// The name of the interface there.
     private(set) var interface: String?
     /// The names that other devices have at the router.
     private var takenNames: Set<String> = []
     private var requests: [DHCP.Client.Event] = []
     private var isInNodesName = false
-    private(set) var reviewDue: Instant?
+    private var reviewDue: Instant?
+    /// The pools that the leases were last compared with.
+    private var pools: [Pool] = []
+    private var history = LeaseHistory()
+    var gateway = GatewayWatch()
+    var disputes = LeaseDisputes()
+
+    /// Whether there is nothing to keep or to give back.
+    var isEmpty: Bool { entries.isEmpty && history.isEmpty }
+
+    var nextDeadlines: [Instant?] { [reviewDue, gateway.dueAt] + disputes.nextDeadlines }
+
+    private func identity(of holder: Holder, named name: String) -> DHCP.Identity {
+        DHCP.Identity(digest: SHA256.digest(Array("\(clusterID)\n\(holder)".utf8)), hostName: name)
+    }
 
     /// Asks at this place, an interface of this `name`, from now on.
     mutating func use(_ new: DHCP.Place?, name: String?, in turn: inout Turn) {
@@ -60,9 +78,8 @@ struct DHCPLeases {
             entries[holder]?.services.insert(key)
             return
         }
-        let digest = SHA256.digest(Array("\(clusterID)\n\(holder)".utf8))
         let isLong = holder == Self.longHolder(of: key)
-        var identity = DHCP.Identity(digest: digest, hostName: isLong ? "\(key.name)-\(key.namespace)" : key.name)
+        var identity = identity(of: holder, named: isLong ? "\(key.name)-\(key.namespace)" : key.name)
         identity.checksName = holder == key.description
         var entry = Entry(identity: identity, pool: pool, services: [key])
         entry.address = address
@@ -93,6 +110,26 @@ struct DHCPLeases {
     /// Whose name `address` is leased in; nil if it is not.
     func holder(of address: IPAddress) -> Holder? { entries.first { $0.value.address == address }?.key }
 
+    /// Whether this node holds the lease of `address`, or of its successor.
+    func includes(_ address: IPAddress) -> Bool { former[address] != nil || holder(of: address) != nil }
+
+    /// Whether the server has refused `address`, or replaced it by another.
+    func isLost(_ address: IPAddress) -> Bool {
+        former[address] != nil || entries.values.contains { $0.address == address && $0.isRefused }
+    }
+
+    /// Has the server asked whether `address` is still ours, unless that was done lately. `station` claims it.
+    mutating func dispute(_ address: IPAddress, claimedBy station: MACAddress?, at now: Instant) {
+        guard disputes.begin(address, claimedBy: station, at: now), let holder = holder(of: address) else { return }
+        if let entry = entries[holder] { requests.append(.verify(entry.identity)) }
+    }
+
+    /// Takes what became of a question by ARP. A gateway that was away may have lost its leases.
+    mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) {
+        guard gateway.hear(report, at: now) else { return }
+        requests += entries.sorted { $0.key < $1.key }.map { .verify($0.value.identity) }
+    }
+
     /// Notes a report. Returns the Services that it is about; empty if nothing has changed.
     mutating func note(_ report: DHCP.Client.Report, in turn: inout Turn) -> Set<ObjectKey> {
         switch report {
@@ -100,6 +137,13 @@ struct DHCPLeases {
             takenNames.insert(identity.hostName)
             let holder = holders.removeValue(forKey: identity.hardwareAddress)
             return holder.flatMap { entries.removeValue(forKey: $0) }?.services ?? []
+        case .refused(let identity):
+            guard let holder = holders[identity.hardwareAddress], let address = entries[holder]?.address else {
+                return []
+            }
+            entries[holder]?.isRefused = true
+            disputes.lookForHost(at: address, now: turn.now)
+            return []
         case .unanswered(let identity):
             guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
             entry.isUnanswered = true
@@ -120,11 +164,14 @@ struct DHCPLeases {
             if isNew, let old = entry.address {
                 former[old] = (entry.pool, entry.until ?? turn.now.advanced(by: Self.formerTime))
                 reviewDue = .earlier(reviewDue, former[old]?.until)
+                disputes.lookForHost(at: old, now: turn.now)
             }
+            disputes.confirm(address, at: turn.now)
             former[address] = nil
             entry.address = address
             entry.until = until
             entry.isUnanswered = false
+            entry.isRefused = false
             entries[holder] = entry
             return isNew ? entry.services : []
         }
@@ -136,6 +183,13 @@ struct DHCPLeases {
         let until = now.advanced(by: Self.formerTime)
         former[address] = (pool, until)
         reviewDue = .earlier(reviewDue, until)
+        disputes.lookForHost(at: address, now: now)
+    }
+
+    /// `address` of `pool` is another host's: its Services lose it now, whether they have another one or not.
+    mutating func surrender(_ address: IPAddress, of pool: String, at now: Instant) {
+        if let holder = holder(of: address) { entries[holder]?.address = nil }
+        former[address] = (pool, now)
     }
 
     /// Another host uses `address`: the server is told, and asked for another. Returns whether it was leased.
@@ -146,9 +200,26 @@ struct DHCPLeases {
         return true
     }
 
+    /// Follows the pools, and the Services if they have changed. Returns whether a lease is of another pool now.
+    mutating func follow(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
+        let isChanged = new.pools != pools || turn.changes.contains(.services)
+        pools = new.pools
+        guard isChanged else { return false }
+        history.follow(cluster, leasedFrom: new, at: turn.now)
+        review(at: turn.now)
+        // A pool may have been renamed.
+        let names = new.pools.filter(\.isLeased).map(\.name)
+        guard let heir = names.first else { return false }
+        let moved = entries.filter { !names.contains($0.value.pool) }.keys
+        let movedFormer = former.filter { !names.contains($0.value.pool) }.keys
+        for holder in moved { entries[holder]?.pool = heir }
+        for address in movedFormer { former[address]?.pool = heir }
+        return !moved.isEmpty || !movedFormer.isEmpty
+    }
+
     /// Looks soon whether leases are still needed.
     mutating func review(at now: Instant) {
-        guard !entries.isEmpty else { return }
+        guard !entries.isEmpty || history.hasEnded else { return }
         reviewDue = .earlier(reviewDue, now.advanced(by: Self.patience))
     }
 
@@ -159,6 +230,11 @@ struct DHCPLeases {
     ) -> Bool {
         guard let due = reviewDue, due <= turn.now else { return false }
         takenNames = []
+        // The leader before this one may have ended before it gave these back.
+        for (holder, address) in history.takeEnded(at: turn.now) where entries[holder] == nil {
+            let identity = identity(of: holder, named: "")
+            requests += [.lease(identity, of: address), .release(identity)]
+        }
         var hasChanged = false
         for (holder, entry) in entries.sorted(by: { $0.key < $1.key }) {
             let services = entry.services.filter { isNeeded($0, entry) }
@@ -167,6 +243,7 @@ struct DHCPLeases {
             hasChanged = true
             entries[holder] = nil
             holders[entry.identity.hardwareAddress] = nil
+            history.forget(holder)
             turn.emit(.dhcp(.release(entry.identity)))
         }
         let now = turn.now
@@ -180,25 +257,48 @@ struct DHCPLeases {
     /// Whether `address`, which a server has replaced, is to be given up now.
     func isOver(_ address: IPAddress, at now: Instant) -> Bool { former[address].map { $0.until <= now } ?? false }
 
+    /// Leaves the leases of all but these Services to other nodes.
+    mutating func abandon(allBut keys: Set<ObjectKey>, in turn: inout Turn) {
+        for (holder, entry) in entries.filter({ $0.value.services.isDisjoint(with: keys) }).sorted(by: {
+            $0.key < $1.key
+        }) {
+            entries[holder] = nil
+            holders[entry.identity.hardwareAddress] = nil
+            turn.emit(.dhcp(.forget(entry.identity)))
+        }
+    }
+
     /// Another node goes on with the leases.
     mutating func abandon(in turn: inout Turn) {
+        former = [:]
+        gateway = GatewayWatch()
         guard !entries.isEmpty else { return }
         entries = [:]
         holders = [:]
-        former = [:]
-        reviewDue = nil
+        requests = []
+        if !history.hasEnded { reviewDue = nil }
         turn.emit(.dhcp(.forgetAll))
     }
 
-    /// Adds what this node knows as the leader to the addresses that the Services have, by pool.
+    /// Adds what this node knows as the leader to the addresses that the Services have, by pool. An address that a
+    /// Service has stays in the pool that `held` names, which may be about to replace the one that it was leased for.
     func completing(_ held: [String: Set<IPAddress>]) -> [String: LeasedAddresses] {
+        func pools(of address: IPAddress, otherwise pool: String) -> [String] {
+            let names = held.filter { $0.value.contains(address) }.keys
+            return names.isEmpty ? [pool] : Array(names)
+        }
         var leased = held.mapValues { LeasedAddresses(current: $0) }
         for entry in entries.values {
-            if let address = entry.address { leased[entry.pool, default: LeasedAddresses()].current.insert(address) }
+            guard let address = entry.address else { continue }
+            for pool in pools(of: address, otherwise: entry.pool) {
+                leased[pool, default: LeasedAddresses()].current.insert(address)
+            }
         }
         for (address, old) in former {
-            leased[old.pool, default: LeasedAddresses()].current.remove(address)
-            leased[old.pool, default: LeasedAddresses()].former.insert(address)
+            for pool in pools(of: address, otherwise: old.pool) {
+                leased[pool, default: LeasedAddresses()].current.remove(address)
+                leased[pool, default: LeasedAddresses()].former.insert(address)
+            }
         }
         return leased
     }

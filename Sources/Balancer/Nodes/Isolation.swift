@@ -136,6 +136,8 @@ struct Isolation {
             guard questions.remove(question) != nil, questions.isEmpty else { return .nothing }
             return leave(for: .alone, at: now)
         case .ended(let question, answers: let answers):
+            // The question was open already for another reason, and its answer came before the doubt.
+            if !answers.isEmpty, questions.contains(question) { askAt = now }
             guard answers.isEmpty, questions.remove(question) != nil, questions.isEmpty else { return .nothing }
             return hearNobody(at: now)
         }

@@ -36,6 +36,12 @@ private struct Talk: Clocked {
 
     mutating func pass(_ duration: Duration) { pass(duration) { $0.handle(.timer) } }
 
+    /// Lets time pass until the next question, for an hour at most.
+    mutating func passUntilSent() {
+        let count = sent.count
+        for _ in 0..<7_200 where sent.count == count { pass(.milliseconds(500)) }
+    }
+
     /// The kinds of what was sent since the last call.
     mutating func takeKinds() -> [Message.Kind] {
         defer { sent = [] }
@@ -130,7 +136,7 @@ private struct Talk: Clocked {
         var talk = try Talk.bound()
         talk.pass(.seconds(1_600))
         #expect(talk.sent.isEmpty)
-        talk.pass(.seconds(201))
+        talk.passUntilSent()
         let request = try #require(talk.sent.last?.message)
         #expect(request.kind == .request && request.isBroadcast && request.clientAddress == .unspecified)
         #expect(request[.requestedAddress] == [192, 168, 2, 130] && request[.serverIdentifier] == nil)
@@ -163,8 +169,9 @@ private struct Talk: Clocked {
 
     @Test func aRefusalLeadsToAnotherAddress() throws {
         var talk = try Talk.bound()
-        talk.pass(.seconds(1_801))
+        talk.passUntilSent()
         try talk.answer(.nak)
+        #expect(talk.reports == [.refused(Talk.identity)])
         #expect(talk.sent.compactMap(\.message.kind) == [.request, .discover])
         try talk.answer(.offer, Talk.second)
         // An offer of the old address would be better.
@@ -278,13 +285,13 @@ private struct Talk: Clocked {
     /// A second server knows nothing of the lease, and says so (RFC 2131 section 4.4.5: until T2 the first counts).
     @Test func anotherServersRefusalDoesNotCount() throws {
         var talk = try Talk.bound()
-        talk.pass(.seconds(1_801))
+        talk.passUntilSent()
         try talk.answer(.nak, by: 2)
         #expect(talk.takeKinds() == [.request])
         // The first server is gone.
-        talk.pass(.seconds(1_400))
+        talk.pass(.seconds(1_550))
         try talk.answer(.nak, by: 2)
-        #expect(talk.takeKinds() == [.request, .request, .discover])
+        #expect(talk.takeKinds().drop { $0 == .request } == [.discover])
     }
 
     /// The next leader does not know which server gave the address.
@@ -332,6 +339,93 @@ private struct Talk: Clocked {
         #expect(!release.message.isBroadcast && release.message[.requestedAddress] == nil)
         talk.pass(.seconds(86_400))
         #expect(talk.takeKinds() == [.release] && talk.client.isIdle)
+    }
+
+    /// An earlier leader got it, so the server is not known.
+    @Test(arguments: [true, false])
+    func anotherNodesLeaseIsGivenBack(isAnswered: Bool) throws {
+        var talk = Talk()
+        talk.handle(.lease(Talk.identity, of: Talk.first))
+        talk.handle(.release(Talk.identity))
+        if isAnswered { try talk.answer(.ack) }
+        talk.pass(.seconds(600))
+        #expect(talk.takeKinds() == (isAnswered ? [.request, .release] : [.request, .request, .request, .request]))
+        #expect(talk.reports.isEmpty && talk.client.isIdle)
+    }
+
+    @Test func aLeaseThatIsNeededAgainIsNotGivenBack() throws {
+        var talk = Talk()
+        talk.handle(.lease(Talk.identity, of: Talk.first))
+        talk.handle(.release(Talk.identity))
+        talk.handle(.lease(Talk.identity, of: Talk.first))
+        talk.passUntilSent()
+        try talk.answer(.ack)
+        #expect(talk.takeKinds() == [.request, .request] && talk.takeGranted() == [Talk.first])
+    }
+
+    @Test(arguments: [UInt32(30), 60, 120])
+    func aShortLeaseSurvivesLostRequests(seconds: UInt32) throws {
+        var talk = try Talk.bound(seconds: seconds)
+        talk.pass(.seconds(seconds - 1))
+        #expect((3...12).contains(talk.sent.count) && talk.takeKinds().allSatisfy { $0 == .request })
+    }
+
+    /// dnsmasq without `dhcp-authoritative` ignores a request of a client that it does not know, unless it is named.
+    @Test func aSilentServerIsNamed() throws {
+        var talk = try Talk.bound()
+        talk.handle(.verify(Talk.identity))
+        talk.pass(.seconds(1))
+        talk.passUntilSent()
+        #expect(talk.sent.map(\.message.serverIdentifier) == [nil, server])
+        #expect(talk.sent.allSatisfy { $0.message[.requestedAddress] == Talk.first.option })
+    }
+
+    /// The server has lost its leases, and the address answers its ping.
+    @Test(arguments: [Message.Kind.ack, .nak])
+    func theAddressIsRequestedBeforeAnotherIsTaken(answer: Message.Kind) throws {
+        var talk = Talk()
+        talk.handle(.lease(Talk.identity, of: Talk.first))
+        for _ in 0..<3 { talk.passUntilSent() }
+        try talk.answer(.offer, Talk.second)
+        talk.passUntilSent()
+        let request = try #require(talk.sent.last?.message)
+        #expect(request[.requestedAddress] == Talk.first.option && request.serverIdentifier == server)
+        try talk.answer(answer)
+        if answer == .nak {
+            #expect(talk.reports == [.refused(Talk.identity)])
+            #expect(talk.sent.last?.message[.requestedAddress] == Talk.second.option)
+            try talk.answer(.ack, Talk.second)
+        }
+        #expect(talk.takeGranted() == [answer == .ack ? Talk.first : Talk.second])
+    }
+
+    /// The server may have reserved the other address for this client, and would give the old one if it were named.
+    @Test func aRefusedAddressIsNotRequestedAgain() throws {
+        var talk = try Talk.bound()
+        talk.passUntilSent()
+        try talk.answer(.nak)
+        try talk.answer(.offer, Talk.second)
+        talk.passUntilSent()
+        #expect(talk.sent.last?.message[.requestedAddress] == Talk.second.option)
+    }
+
+    @Test func aLinkThatFlapsMakesNoStorm() throws {
+        var talk = try Talk.bound()
+        for _ in 0..<200 {
+            talk.handle(.use(nil))
+            talk.handle(.use(Talk.place))
+            talk.pass(.milliseconds(100))
+            if !talk.sent.isEmpty { try talk.answer(.ack) }
+        }
+        #expect((4...5).contains(talk.sent.count))
+    }
+
+    @Test func aLongNameIsCutAndStaysUnique() {
+        let name = String(repeating: "a", count: 63)
+        let long = [1, 2].map { Identity(digest: [UInt8](repeating: $0, count: 32), hostName: name + "-b") }
+        #expect(long.map(\.hostName) == ["01010101", "02020202"].map { String(name.prefix(54)) + "-" + $0 })
+        let short = Identity(digest: [UInt8](repeating: 1, count: 32), hostName: name)
+        #expect(short.hostName == name && short.clientIdentifier == long[0].clientIdentifier)
     }
 
     /// The leases stay with the server.
