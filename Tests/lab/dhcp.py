@@ -64,11 +64,22 @@ class Server(Scope):
         """What is given away now, by the address."""
 
 
+def ask(device: Host, wish: str) -> str:
+    """The address that a server gives to a device that would like `wish`. The device does not use it yet."""
+    done = device.namespace.run("busybox", "udhcpc", "-fqn", "-t", "20", "-i", "eth0", "-s", "/bin/true", "-r", wish)
+    found = re.search(r"lease of (\S+) obtained", done.stdout + done.stderr)
+    assert found, done.stderr
+    return found[1]
+
+
 class Dnsmasq(Server):
     """As most home routers have it, or as a node has it with Pi-hole. It is the LAN's DNS server too."""
 
     options: tuple[str, ...] = ()
     """More command-line options."""
+
+    is_authoritative = True
+    """Whether it answers a client that it does not know when that asks to keep its address."""
 
     def __init__(self, lan: Lan, folder: Path, first: str, last: str, node: Host | None = None) -> None:
         super().__init__(lan, folder, first, last)
@@ -80,8 +91,9 @@ class Dnsmasq(Server):
         argv = [
             "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--user=root",
             "--pid-file=", f"--interface={interface}", "--bind-interfaces", "--domain=home", "--expand-hosts",
-            "--dhcp-authoritative", f"--dhcp-range={self.range[0]},{self.range[1]},255.255.255.0,1h", "--log-dhcp",
+            f"--dhcp-range={self.range[0]},{self.range[1]},255.255.255.0,1h", "--log-dhcp",
             "--log-facility=-", f"--dhcp-leasefile={self.file}", *self.options,
+            *(["--dhcp-authoritative"] if self.is_authoritative else []),
         ]
         namespace = self.node.namespace if self.node else self.lan.switch
         return Process("dnsmasq", namespace, argv, self.folder / "dhcp.log")
@@ -107,13 +119,16 @@ class Dnsmasq(Server):
 class Dhcpd(Server):
     """ISC's, as OPNsense and many NAS have it."""
 
+    seconds = 3600
+    """How long a lease lasts."""
+
     _LEASE = re.compile(r"^lease (\S+) \{\n(.*?)^\}", re.MULTILINE | re.DOTALL)
 
     def make(self) -> Process:
         """The program."""
         config = self.folder / "dhcpd.conf"
         config.write_text(
-            "authoritative;\ndefault-lease-time 3600;\nping-check false;\n"
+            f"authoritative;\ndefault-lease-time {self.seconds};\nmin-lease-time 1;\nping-check false;\n"
             f"subnet 192.168.2.0 netmask 255.255.255.0 {{ range {self.range[0]} {self.range[1]}; }}\n"
         )
         argv = ["dhcpd", "-4", "-f", "-d", "--no-pid", "-cf", str(config), "-lf", str(self.file), "lan"]
