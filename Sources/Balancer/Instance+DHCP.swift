@@ -13,6 +13,7 @@ extension Instance {
     /// Tells the DHCP client where to ask, if it is this node that asks, and gives back what nobody needs.
     mutating func keepLeases(in turn: inout Turn) {
         guard pools.leasingPool != nil || !allocator.dhcpLeases.isEmpty, !knowledge.isLeaving else { return }
+        defer { if allocator.dhcpLeases.takeAbandoned() { followLeases(in: &turn) } }
         guard knowledge.isCurrent else { return allocator.dhcpLeases.abandon(in: &turn) }
         if allocator.dhcpLeases.follow(allocator.pools, and: cluster, in: turn) { followLeases(in: &turn) }
         settleDisputes(in: &turn)
@@ -35,8 +36,14 @@ extension Instance {
         for address in addresses.sorted() where leasingPool(of: address) != nil {
             for key in announcer.current[address]?.services ?? [] {
                 keys.insert(key)
-                guard let service = cluster.services[key], !isFormer(address, of: service) else { continue }
-                allocator.keepLease(of: address, for: service)
+                guard let service = cluster.services[key] else { continue }
+                let former = allocator.standing(of: service).holdings.former
+                if !former.contains(address) { allocator.keepLease(of: address, for: service) }
+                for old in former {
+                    if let pool = leasingPool(of: old) {
+                        allocator.dhcpLeases.noteFormer(old, of: pool.name, at: turn.now)
+                    }
+                }
             }
         }
         allocator.dhcpLeases.abandon(allBut: keys, in: &turn)

@@ -52,6 +52,7 @@ struct DHCPLeases {
     /// The pools that the leases were last compared with.
     private var pools: [Pool] = []
     private var history = LeaseHistory()
+    private var hasAbandoned = false
     var gateway = GatewayWatch()
     var disputes = LeaseDisputes()
 
@@ -264,12 +265,14 @@ struct DHCPLeases {
         }) {
             entries[holder] = nil
             holders[entry.identity.hardwareAddress] = nil
+            hasAbandoned = true
             turn.emit(.dhcp(.forget(entry.identity)))
         }
     }
 
     /// Another node goes on with the leases.
     mutating func abandon(in turn: inout Turn) {
+        if !entries.isEmpty || !former.isEmpty { hasAbandoned = true }
         former = [:]
         gateway = GatewayWatch()
         guard !entries.isEmpty else { return }
@@ -278,6 +281,12 @@ struct DHCPLeases {
         requests = []
         if !history.hasEnded { reviewDue = nil }
         turn.emit(.dhcp(.forgetAll))
+    }
+
+    /// Whether leases were left to other nodes since the last call. The Services tell their addresses from then on.
+    mutating func takeAbandoned() -> Bool {
+        defer { hasAbandoned = false }
+        return hasAbandoned
     }
 
     /// Adds what this node knows as the leader to the addresses that the Services have, by pool. An address that a
