@@ -91,6 +91,18 @@ def test_a_boot_without_the_api_server_has_all_of_them(home: Lone) -> None:
         home.control.start()
 
 
+def test_control_characters_in_a_resource_do_not_break_the_mirror(home: Lone) -> None:
+    """YAML refuses some of them, and takes others for line breaks."""
+    pool = yaml.safe_load(POOL)
+    pool["spec"]["serviceAllocation"] = {"namespaces": ["default", "a\x9bb", "a\u2028b: c", "a\x85b: c", "a\x7fb"]}
+    home.control.kubectl("apply", "-f", "-", stdin=json.dumps(pool))
+    home.node.pools.unlink(missing_ok=True)
+    home.start()
+    eventually("the mirror", lambda: home.node.pools.exists() and "serviceAllocation" in home.node.pools.read_text())
+    check = [lbd_binary(), "check", str(home.node.pools)]
+    assert "1 pool, 11 addresses" in subprocess.run(check, stdout=subprocess.PIPE, text=True, check=True).stdout
+
+
 def test_the_commonest_mistake_is_told_at_the_pool(home: Lone) -> None:
     """A pool without an L2Advertisement; then one that lbd refuses."""
     home.start()

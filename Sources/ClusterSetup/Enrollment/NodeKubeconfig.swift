@@ -2,6 +2,7 @@ import Config
 import FoundationEssentials
 import KubeWatch
 import System
+import Wire
 
 /// The kubeconfig for the nodes: the API server and the token of lbd's account.
 package struct NodeKubeconfig {
@@ -85,6 +86,6 @@ package struct NodeKubeconfig {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .withoutEscapingSlashes
         // A string always has a JSON form.
-        return (try? encoder.encode(text)).map { String(decoding: $0, as: UTF8.self) } ?? "\"\""
+        return (try? encoder.encode(text)).map { printable(yaml: String(decoding: $0, as: UTF8.self)) } ?? "\"\""
     }
 }

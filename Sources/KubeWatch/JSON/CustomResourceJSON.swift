@@ -1,3 +1,5 @@
+internal import Wire
+
 extension CustomResource {
     /// The API version in which lbd reads objects of `kind`: the one in which they are stored, since MetalLB converts
     /// the others, and may be gone.
@@ -53,7 +55,7 @@ extension JSONValue {
             members.sorted { $0.key < $1.key }.flatMap { name, value in
                 let lines = value.yaml
                 let isPlain = name.first?.isLetter == true && name.utf8.allSatisfy(Self.plainBytes.contains)
-                let name = isPlain ? name : JSONValue.string(name).text
+                let name = isPlain ? name : printable(yaml: JSONValue.string(name).text)
                 return value.isBlock ? ["\(name):"] + lines.map { "  " + $0 } : ["\(name): \(lines.joined())"]
             }
         case .array(let elements) where !elements.isEmpty:
@@ -61,7 +63,7 @@ extension JSONValue {
                 let lines = element.yaml
                 return lines.prefix(1).map { "- " + $0 } + lines.dropFirst().map { "  " + $0 }
             }
-        default: [text]
+        default: [printable(yaml: text)]
         }
     }
 
