@@ -36,6 +36,8 @@ extension Configuration {
 
 /// Reads `lbd.yaml`, strictly.
 struct ConfigurationReader {
+    /// The most patterns in one list: each is matched on the loop whenever an interface changes.
+    private static let maximumPatterns = 256
     private var diagnostics: Diagnostics
 
     /// The settings in `bytes`; `file` is their name in messages, and `hostname` the default node name.
@@ -241,7 +243,13 @@ struct ConfigurationReader {
 
     private mutating func patterns(_ key: String, in section: Section) -> [String]? {
         guard let list = section[key] else { return nil }
-        return (list.items(key, &diagnostics) ?? []).compactMap { item in
+        let items = list.items(key, &diagnostics) ?? []
+        guard items.count <= Self.maximumPatterns else {
+            diagnostics.error(
+                "\(key) has more than \(Self.maximumPatterns) patterns: combine them with |", at: list.location)
+            return nil
+        }
+        return items.compactMap { item in
             // An empty pattern would match every name.
             guard let pattern = item.text("a pattern", &diagnostics), !pattern.isEmpty else { return nil }
             guard !pattern.contains("{"), pattern.utf8.count <= 256 else {

@@ -34,6 +34,9 @@ package struct PoolsTexts {
                 throw ConfigurationError(file: path, message: "\(error)")
             }
             let text = YAML.legible(bytes)
+            if let (message, location) = YAML.excess(in: text) {
+                throw ConfigurationError(file: path, message: message, at: location)
+            }
             if String(decoding: text, as: UTF8.self).contains("apiVersion") {
                 objects.append(text, from: path)
             } else {

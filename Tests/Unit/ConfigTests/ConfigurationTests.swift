@@ -201,6 +201,13 @@ import Wire
         #expect(named.node == "pi")
     }
 
+    @Test func aListOfPatternsHasALimit() {
+        let patterns = (0...256).map { "eth\($0)" }.joined(separator: ", ")
+        #expect { try Self.read("interfaces: {exclude: [\(patterns)]}\n") } throws: {
+            "\($0)".contains("exclude has more than 256 patterns")
+        }
+    }
+
     @Test func aPatternThatCouldEatTheMemoryIsRefused() {
         #expect { try Self.read("interfaces: {exclude: [\"((a{1,255}){1,255}){1,255}\"]}\n") } throws: {
             "\($0)"
