@@ -52,8 +52,6 @@ package final class ClusterView {
     package var isLeader: Bool { instance.allocator.isLeader }
     /// The Services that lbd serves, in no order. This goes through all of them.
     package var services: [Service] { instance.cluster.services.values.filter(instance.settings.serves) }
-    /// How many they are, at no cost.
-    package var serviceCount: Int { instance.allocator.serviceCount }
     /// The parts `services`, `endpoints` and `ingresses` at once, at no cost.
     package var routing: Routing {
         let cluster = instance.cluster

@@ -11,7 +11,7 @@ extension Instance {
         turn.changes.insert(.services)
         if cluster.externalIPs != external { noteObstacles(in: &turn) }
         if service.annotations != told.annotations { allocator.noteLostOrigin(of: key, at: turn.now) }
-        if old?.ingress != service.ingress { followLeases(in: &turn) }
+        followLeases(from: old, to: service, in: &turn)
         allocator.changed(service, from: old, in: &turn)
         let isWaiting = service.ingress.isEmpty && (settings.serves(service) || settings.mayTakeOver(service))
         announcer.unserved.note(key, isWaiting: isWaiting, at: turn.now)
@@ -28,7 +28,7 @@ extension Instance {
         allocator.removed(old, in: &turn)
         announcer.unserved.note(key, isWaiting: false, at: turn.now)
         if announcer.shares.note(nil, of: key) { turn.mark(old.ingressAddresses) }
-        if !old.ingress.isEmpty { followLeases(in: &turn) }
+        followLeases(from: old, to: nil, in: &turn)
         api.resourceStatuses.look(at: key, now: turn.now)
         if pools.blocker == key { considerPools(in: &turn) }
     }

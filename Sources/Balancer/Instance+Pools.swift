@@ -9,11 +9,8 @@ extension Instance {
     mutating func considerPools(in turn: inout Turn) {
         guard pools.hasCandidate else { return }
         noteLeases()
-        let services = cluster.isListed(.service) ? cluster.services.values.filter(settings.serves) : nil
-        let entries = allocator.book.entries
         let verdict = pools.consider(
-            replacing: allocator.pools, services: services, reserved: { entries[$0]?.reserved ?? [] }, at: turn.now,
-            objecting: objection)
+            with: addressesInUse, isConfigMapListed: cluster.isListed(.configMap), at: turn.now, objecting: objection)
         pools.mistakes.record(in: &turn)
         switch verdict {
         case .unchanged:
@@ -35,12 +32,19 @@ extension Instance {
         }
     }
 
+    /// The addresses of the Services; nil until those have been listed.
+    private var addressesInUse: AddressesInUse? {
+        guard cluster.isListed(.service) else { return nil }
+        return AddressesInUse(
+            by: cluster.services.values.filter(settings.serves), in: allocator.book,
+            subnets: knowledge.isCurrent ? Subnets(presences.values) : nil)
+    }
+
     /// Reports that Services lose their addresses, because the pools are gone that held them.
-    private func tell(_ orphans: [PoolsInForce.Orphan], in turn: inout Turn) {
+    private func tell(_ orphans: [AddressesInUse.Use], in turn: inout Turn) {
         for orphan in orphans {
             guard let service = cluster.services[orphan.service] else { continue }
-            let message =
-                "\(orphan.address) is no longer in any IPAddressPool: \"\(orphan.service)\" gets another address"
+            let message = "\(orphan.address) is no longer in any pool: \"\(orphan.service)\" gets another address"
             turn.record(.warning, .assignmentCleared, message, service: orphan.service, address: orphan.address)
             turn.tell(service, .normal, "ClearAssignment", message)
         }

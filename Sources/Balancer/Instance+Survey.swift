@@ -7,7 +7,7 @@ extension Instance {
     mutating func lookAround(in turn: inout Turn) {
         guard !knowledge.isLeaving else { return }
         if survey.isDue(at: turn.now) { turn.emit(.network(.findGateways(on: localNetworks.interfaces))) }
-        if settings.isStrict, survey.areNetworksNew {
+        if knowledge.isCurrent, survey.areNetworksNew {
             survey.areNetworksNew = false
             considerPools(in: &turn)
         }

@@ -184,6 +184,7 @@ public struct Instance: Sendable {
                 considerPools(in: &turn)
                 allocator.synced(at: turn.now)
             }
+            if kind == .configMap, pools.reconsiderResources() { considerPools(in: &turn) }
             if kind == .pod { allocator.metalLB.synced() }
             if kind == .namespace { followNamespaces(in: &turn) }
             api.synced(kind, isAnswered: cluster.isAnswered, in: &turn)
@@ -250,6 +251,7 @@ public struct Instance: Sendable {
             if nodes.membership.vanished(key, in: &turn) { turn.markNodes() }
         case .configMap:
             pools.configMapVanished()
+            considerPools(in: &turn)
         case .ingress:
             cluster.ingresses[key] = nil
         case .pod:

@@ -16,7 +16,7 @@ package struct PoolsReader {
     /// The most addresses that follow an interface: each is compared with all others when a network changes.
     private static let maximumHostRanges = 256
     /// The most parts that are left out for their mistakes, and how often the text is read to find them.
-    private static let (maximumMistakes, maximumRounds) = (100, 10)
+    static let (maximumMistakes, maximumRounds) = (100, 10)
 
     /// A range of a pool and its location in the text, to report overlaps.
     struct Placed {
@@ -66,9 +66,11 @@ package struct PoolsReader {
             throw ConfigurationError(file: file, message: message, at: location)
         }
         if let mirrored = Mirror.manifests(in: bytes) {
-            var reader = PoolsReader(diagnostics: Diagnostics(file: file))
+            var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: true))
             let pools = reader.pools(Array(mirrored.text.utf8))
-            if reader.diagnostics.found.isEmpty, pools.configuration == mirrored.rest { return pools }
+            if reader.diagnostics.found.isEmpty, pools.configurationWithoutLeases == mirrored.rest {
+                return pools.adding(Mirror.poolsBeside(in: bytes, file: file))
+            }
         }
         var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: isStored))
         let pools = reader.pools(bytes)
@@ -90,7 +92,7 @@ package struct PoolsReader {
             throw error
         }
         reader.diagnostics.warnings.forEach(warn)
-        return pools
+        return Mirror.manifests(in: bytes) == nil ? pools : pools.adding(Mirror.poolsBeside(in: bytes, file: file))
     }
 
     private init(diagnostics: Diagnostics, leavingOut leftOut: Set<YAML.Location> = []) {
@@ -203,7 +205,7 @@ package struct PoolsReader {
         readProfiles(section)
         let items = section.items("address-pools", &diagnostics)
         let pools = parts(items) { ("pool", $0["name"]?.string) }.compactMap { pool($0) }
-        return Pools(pools: pools, peers: peers(section), communities: communities)
+        return Pools(pools: pools, peers: peers(section), communities: communities).markingStaying
     }
 
     /// The value of `configInline`, if `root` has the values of MetalLB's Helm chart.

@@ -1,11 +1,11 @@
 import BGP
 import Balancer
 import FoundationEssentials
+import Wire
 
 /// Writes pools as MetalLB's ConfigMap would hold them. Every release reads this form, so that a node may go back to an
-/// earlier one. It has no words for selectors: a pool that is for certain Services gives no address unasked there. Nor
-/// has it any for addresses that a DHCP server gives: these are left out. Routers are left out whose AS is not given,
-/// or whose password is in a Secret.
+/// earlier one. It has no words for selectors: a pool that is for certain Services gives no address unasked there.
+/// Routers are left out whose AS is not given, or whose password is in a Secret.
 extension Pools {
     /// `1 pool, 128 addresses`.
     package var summary: String {
@@ -21,11 +21,21 @@ extension Pools {
 
     /// The text.
     var configuration: String {
-        let known = pools.filter { !$0.isLeased || !$0.ranges.isEmpty || !$0.hosts.isEmpty }
-        var lines = known.isEmpty ? ["address-pools: []"] : ["address-pools:"] + known.flatMap(\.lines)
+        var lines = pools.isEmpty ? ["address-pools: []"] : ["address-pools:"] + pools.flatMap(\.lines)
         let peers = peers.flatMap(\.lines)
         if !peers.isEmpty { lines += ["peers:"] + peers }
         return lines.map { $0 + "\n" }.joined()
+    }
+
+    /// The text without "dhcp". Released daemons expect exactly this beside the custom resources in a mirror.
+    var configurationWithoutLeases: String {
+        var plain = self
+        plain.pools = pools.compactMap { pool in
+            var fixed = pool
+            fixed.isLeased = false
+            return pool.isLeased && pool.ranges.isEmpty && pool.hosts.isEmpty ? nil : fixed
+        }
+        return plain.configuration
     }
 }
 
@@ -35,7 +45,7 @@ extension Pool {
         let lines = [
             "- name: \(name.quotedForYAML)", "  protocol: \(announcementProtocol.rawValue)", "  addresses:",
         ]
-        let addresses = ranges.map(\.description) + hosts.map(\.description)
+        let addresses = (isLeased ? ["dhcp"] : []) + ranges.map(\.description) + hosts.map(\.description)
         let rest = ["  auto-assign: \(isAutoAssigned && isForAll)", "  avoid-buggy-ips: \(avoidsBuggyIPs)"]
         // A layer2 pool must not have any.
         let routes = announcementProtocol == .bgp ? ["  bgp-advertisements:"] + advertisements.flatMap(\.lines) : []
@@ -92,6 +102,6 @@ extension String {
     package var quotedForYAML: String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .withoutEscapingSlashes
-        return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? "\"\""
+        return (try? encoder.encode(self)).map { printable(yaml: String(decoding: $0, as: UTF8.self)) } ?? "\"\""
     }
 }

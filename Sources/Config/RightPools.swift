@@ -4,7 +4,7 @@ import YAMLParser
 
 /// What was right of the pools when they were read last. A mistake in a part of a newer text leaves that part as it
 /// was, and the rest comes into force.
-package struct RightPools {
+package struct RightPools: Sendable {
     /// What is in force of a text, and the mistakes in the rest of it.
     package struct Reading {
         package var pools: Pools
@@ -13,6 +13,7 @@ package struct RightPools {
         package var mistakes: [PoolsMistake] = []
     }
 
+    /// The pools of the ConfigMap or the file.
     private var pools = Pools()
     /// The manifests of custom resources.
     private var manifests: [String: String] = [:]
@@ -37,7 +38,10 @@ package struct RightPools {
                 PoolsMistake(
                     "\(mistake.diagnostic): \(Self.fate(of: "the \(mistake.part.kind)\(name)", isKept: isKept))"))
         }
-        if !mistakes.isEmpty { reading.text = reading.pools.configuration }
+        if !mistakes.isEmpty {
+            reading.pools = reading.pools.markingStaying
+            reading.text = reading.pools.configuration
+        }
         pools = reading.pools
         return reading
     }
@@ -70,7 +74,7 @@ package struct RightPools {
     ) throws(ConfigurationError) -> Reading {
         var taken = resources
         var wrong: [(resource: CustomResource, message: String)] = []
-        while true {
+        for round in 1... {
             // Where two contradict each other, the later one has the mistake: not the one that was there before.
             let known = taken.filter { manifests[$0.title] == $0.manifest }
             let ordered = known + taken.filter { manifests[$0.title] != $0.manifest }
@@ -78,7 +82,10 @@ package struct RightPools {
                 _ = try PoolsReader.read(Array(ordered.text.utf8), file: file, isStored: true)
                 break
             } catch {
-                for diagnostic in error.diagnostics {
+                // Without a place there is only the count of further mistakes, which the next round finds.
+                let placed = error.diagnostics.filter { $0.location != nil }
+                guard !placed.isEmpty, round < PoolsReader.maximumRounds else { throw error }
+                for diagnostic in placed {
                     guard let line = diagnostic.location?.line, let resource = ordered.resource(atLine: line) else {
                         throw error
                     }
@@ -107,7 +114,6 @@ package struct RightPools {
             let fate = Self.fate(of: "it", isKept: taken.contains { $0.title == resource.title })
             return PoolsMistake("\(resource.title): error: \(message): \(fate)", in: ResourceReference(resource))
         }
-        pools = new
         return Reading(pools: new, text: taken.text, mistakes: mistakes)
     }
 

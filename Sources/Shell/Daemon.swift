@@ -12,6 +12,7 @@ import Reporting
 import System
 import Web
 import Wire
+import YAMLParser
 
 /// The Shell: owns the Balancer's sockets, timers and files, passes their events to it, carries out its directives, and
 /// then calls the features. The Balancer decides about addresses; the Shell decides only about its own I/O, such as
@@ -203,13 +204,13 @@ package final class Daemon: FeatureHost {
 
     private func startFilesAndCluster() throws(Errno) {
         let kubernetes = configuration.kubernetes
-        let poolsFile = PoolsFile(
+        let poolsFile = try PoolsFile(
             configuration.pools, mirroring: kubernetes.configMapName, loop: loop, files: files,
             report: report, deliver: { [unowned self] event in handle(event) })
         self.poolsFile = poolsFile
         poolsFile.read(again: true)
         poolResources = try PoolResources(
-            loop: loop, onRead: { [unowned self] resources in handle(poolsFile.event(for: resources)) },
+            loop: loop, onRead: { resources in poolsFile.read(.resources(resources)) },
             onConfigMap: { [unowned self] change in clusterChanged(change) })
         let cluster = ClusterConnection(
             kubernetes, allocation: configuration.allocate, watchesSecret: configuration.gossip.isEncrypted,
@@ -228,8 +229,17 @@ package final class Daemon: FeatureHost {
     /// next start.
     private func reload(_ path: String?) {
         ServiceManager.reloading(monotonicMicroseconds: loop.monotonicMicroseconds)
+        let load: @Sendable () -> Result<Configuration, ConfigurationError> = {
+            do throws(ConfigurationError) { return .success(try Configuration.load(path)) } catch {
+                return .failure(error)
+            }
+        }
+        monitor.worker.run(load) { [unowned self] in finishReload(with: $0) }
+    }
+
+    private func finishReload(with settings: Result<Configuration, ConfigurationError>) {
         do {
-            let fresh = try Configuration.load(path)
+            let fresh = try settings.get()
             if fresh.needsRestart(after: configuration) {
                 report.warn(
                     "some of the changed settings take effect only after `systemctl restart lbd`", .settingsNeedRestart
@@ -257,15 +267,7 @@ package final class Daemon: FeatureHost {
             return
         }
         gossip?.follow(change)
-        switch change {
-        case .upserted(.configMap(let configMap)):
-            if let event = poolsFile?.event(for: configMap) { handle(event) }
-        case .deleted(.configMap, _):
-            poolsFile?.configMapDeleted()
-            handle(.change(change))
-        default:
-            handle(.change(change))
-        }
+        if change.kind == .configMap { poolsFile?.read(.configMap(change)) } else { handle(.change(change)) }
     }
 
     private func handle(_ event: Balancer.Event) {

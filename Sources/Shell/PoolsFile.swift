@@ -9,15 +9,13 @@ import YAMLParser
 
 /// `pools.yaml`: the source of the pools while the cluster has none, else their mirror.
 package final class PoolsFile {
-    /// MetalLB's custom resources in messages.
-    private static let resources = "IPAddressPools and L2Advertisements"
     /// The mode of a new file: everybody may read the pools.
     package static let mode: UInt32 = 0o644
 
     private let path: String
     private let report: Reporter
     private let files: FileWriter
-    private let deliver: (Balancer.Event) -> Void
+    private var parser: PoolsParser?
     private var watch: FolderSource?
     /// Why changes of the file are not noticed; nil if they are.
     private var watchProblem: String?
@@ -27,26 +25,27 @@ package final class PoolsFile {
     private var contents: [UInt8]?
     /// The mirror's bytes while pools of the cluster are in force, and where those are.
     private var mirrored: (bytes: [UInt8], origin: String)?
-    /// Whether the file exists but could not be read the last time, which has been reported.
+    /// Whether the file could not be read the last time, which has been reported.
     private var isUnreadable = false
-    /// What was right when it was read last.
-    private var right = RightPools()
     /// Whether the cluster has custom resources.
     private var hasResources = false
-    /// The last reported warnings about ignored parts of the pools.
-    private var warnings: [Diagnostic] = []
 
     /// `configMapName` is the `NAMESPACE/NAME` of the ConfigMap that the file at `path` mirrors. The pools go to
     /// `deliver`.
+    ///
+    /// - Throws: `Errno` if the kernel gives no descriptor.
     init(
         _ path: String, mirroring configMapName: String, loop: Loop, files: FileWriter, report: Reporter,
         deliver: @escaping (Balancer.Event) -> Void
-    ) {
+    ) throws(Errno) {
         self.path = path
         configMap = "ConfigMap \(configMapName)"
         self.files = files
         self.report = report
-        self.deliver = deliver
+        parser = try PoolsParser(loop: loop, report: report) { [unowned self] input, event in
+            note(input)
+            deliver(event)
+        }
         let (folder, name) = FilePath.split(path)
         do {
             watch = try loop.watch(folder: folder) { [unowned self] changed in
@@ -64,10 +63,12 @@ package final class PoolsFile {
         do {
             bytes = try File.read(path, limit: YAML.maximumLength + 1)
         } catch {
+            let wasThere = contents != nil
             contents = nil
-            isUnreadable = error.code != ENOENT
             if error.code == ENOENT, mirrored != nil { return putBack() }
-            report.problem(.pools, error.code == ENOENT ? watchProblem : "\(error)")
+            isUnreadable = error.code != ENOENT || wasThere
+            let gone = "\(path) was deleted, so its pools are lost when lbd restarts: write it again"
+            report.problem(.pools, error.code != ENOENT ? "\(error)" : wasThere ? gone : watchProblem)
             return
         }
         if isUnreadable { report.problem(.pools, watchProblem) }
@@ -77,7 +78,7 @@ package final class PoolsFile {
         if let mirrored {
             if bytes != mirrored.bytes { putBack() }
         } else {
-            deliver(event(bytes, file: path) { _ in .file })
+            parser?.parse(.file(bytes, path: path))
         }
     }
 
@@ -89,78 +90,32 @@ package final class PoolsFile {
         write(mirrored.bytes)
     }
 
-    /// The event for the pools in custom resources; for none, that there are none any more.
-    func event(for resources: [CustomResource]) -> Balancer.Event {
-        hasResources = !resources.isEmpty
-        guard !resources.isEmpty else {
-            endMirror(of: Self.resources)
-            return .resourcesVanished
-        }
-        do {
-            let reading = try warning { warn throws(ConfigurationError) in
-                try right.read(resources, file: Self.resources, warn: warn)
-            }
-            let about = resources.filter { $0.kind == .ipAddressPool }.map(ResourceReference.init)
-            let text = Mirror.text(of: reading.pools, manifests: reading.text)
-            return .pools(reading.pools, from: .resources(text: text, about: about), mistakes: reading.mistakes)
-        } catch {
-            guard let first = error.diagnostics.first, let line = first.location?.line,
-                let resource = resources.resource(atLine: line)
-            else { return .poolsRefused(problem: "\(error)", from: .resources(text: "")) }
-            let problem = "\(resource.kind.rawValue) \(resource.metadata.key): error: \(first.message)"
-            return .poolsRefused(problem: problem, from: .resources(text: "", about: [ResourceReference(resource)]))
-        }
-    }
+    /// Delivers the pools of the cluster, or the news of their watch.
+    func read(_ input: PoolsParser.Input) { parser?.parse(input) }
 
-    /// The event for the pools in a ConfigMap.
-    func event(for configMap: ConfigMap) -> Balancer.Event {
-        self.configMap = "ConfigMap \(configMap.metadata.key)"
-        guard let text = configMap.config else {
-            let problem =
-                "\(self.configMap): error: it has no text under the key \"config\"; with kubectl create, write "
-                + "--from-file=config=FILE, and save the file as UTF-8"
-            return .poolsRefused(problem: problem, from: .configMap(configMap.metadata, text: ""))
+    private func note(_ input: PoolsParser.Input) {
+        switch input {
+        case .resources(let resources):
+            hasResources = !resources.isEmpty
+            if !hasResources { endMirror(of: PoolsParser.resources) }
+        case .configMap(.upserted(.configMap(let object))): configMap = "ConfigMap \(object.metadata.key)"
+        case .configMap(.deleted): endMirror(of: configMap)
+        case .configMap, .file: break
         }
-        return event(Array(text.utf8), file: self.configMap) { .configMap(configMap.metadata, text: $0) }
-    }
-
-    /// The event for the pools in `bytes`; `source` makes their source from the text for the mirror.
-    private func event(_ bytes: [UInt8], file: String, from source: (String) -> PoolsSource) -> Balancer.Event {
-        do {
-            let reading = try warning { warn throws(ConfigurationError) in
-                try right.read(bytes, file: file, warn: warn)
-            }
-            return .pools(reading.pools, from: source(reading.text), mistakes: reading.mistakes)
-        } catch {
-            return .poolsRefused(problem: error.diagnostics.first?.description ?? "\(error)", from: source(""))
-        }
-    }
-
-    /// Reads, and reports the warnings if they are others than the last time.
-    private func warning(
-        _ read: ((Diagnostic) -> Void) throws(ConfigurationError) -> RightPools.Reading
-    ) throws(ConfigurationError) -> RightPools.Reading {
-        var warnings: [Diagnostic] = []
-        let reading = try read { warnings.append($0) }
-        if warnings != self.warnings { warnings.forEach { report.warn($0.description) } }
-        self.warnings = warnings
-        return reading
     }
 
     /// Puts the text of `source`, now in force, into the file.
     func mirror(_ source: PoolsSource) {
-        guard let text = source.text else { return }
-        var (origin, isThere) = (Self.resources, hasResources)
+        guard var text = source.text else { return }
+        var (origin, isThere) = (PoolsParser.resources, hasResources)
         if case .configMap = source { (origin, isThere) = (configMap, true) }
+        if case .resources(_, _, let beside) = source { text = Mirror.text(text, beside: beside) }
         let bytes = Mirror.contents(of: text, origin: origin)
         // What is gone from the cluster is edited here.
         mirrored = isThere ? (bytes, origin) : nil
         guard bytes != contents else { return }
         write(bytes)
     }
-
-    /// The ConfigMap is gone.
-    func configMapDeleted() { endMirror(of: configMap) }
 
     /// What the file may mirror is gone: the file stays as it is and is the source again.
     private func endMirror(of origin: String) {
@@ -173,6 +128,8 @@ package final class PoolsFile {
             path: path, contents: bytes, mode: Self.mode, delegate: RootServices.mirrorSocket
         ) { [unowned self] result in
             switch result {
+            case .success where bytes.count > YAML.maximumLength:
+                report.problem(.pools, "the pools are too large to be read from \(path) at boot: use fewer objects")
             case .success: report.problem(.pools, watchProblem)
             case .failure(let error):
                 report.problem(.pools, "\(error): the cluster's pools are active, but not mirrored to the file")

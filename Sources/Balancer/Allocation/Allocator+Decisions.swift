@@ -260,7 +260,7 @@ extension Allocator {
         let isIncomplete = isSettled && !isWaiting && addresses.count < request.families.count
         if isIncomplete, complete(addresses, of: service, for: request, in: &turn) { return }
         let isToNote =
-            !settings.serves(service) || isSettled && assignments.lostOrigins.takeIfDue(key, at: turn.now)
+            !settings.serves(service) || isSettled && isOriginDue(of: service, with: addresses, at: turn.now)
         if hasLeftovers || isToNote { write(addresses + remnants, news: [], to: service) }
     }
 

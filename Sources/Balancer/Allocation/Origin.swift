@@ -2,9 +2,13 @@ import KubeWatch
 import Wire
 
 /// The annotations by which lbd notes from where a Service has its address. Terraform, `kubectl replace` and operators
-/// remove what they have not written. So what was noted goes on counting, and the leader notes it again.
+/// remove what they have not written, and Git puts old values back. So what was removed goes on counting, and the leader
+/// notes again what is missing or wrong.
 extension Service {
     private static let origins = [poolAnnotation, leaseAnnotation]
+
+    /// The values of these annotations.
+    var origin: [String?] { Self.origins.map { annotations[$0] } }
 
     /// The same Service with the notes that its version `old` had and this one has lost, while it keeps its addresses.
     func keepingOrigin(of old: Service?) -> Service {
@@ -14,6 +18,24 @@ extension Service {
         var service = self
         for key in Self.origins where annotations[key] == nil { service.annotations[key] = old.annotations[key] }
         return service
+    }
+}
+
+extension Allocator {
+    /// Whether to write now from where `service` has its `addresses`. If the notes are wrong, that is planned.
+    mutating func isOriginDue(of service: Service, with addresses: [IPAddress], at now: Instant) -> Bool {
+        let key = service.metadata.key
+        if assignments.lostOrigins.takeIfDue(key, at: now) { return true }
+        guard let pool = addresses.first.flatMap(pools.pool(holding:)) else { return false }
+        let lease = addresses.lazy.compactMap(dhcpLeases.holder).first
+        let noted = service.annotations[Service.poolAnnotation]
+        // A fixed address needs no note, and MetalLB 0.9 wrote none.
+        let isRight =
+            lease == nil
+            ? noted == nil || noted == pool.name
+            : noted == pool.name && service.annotations[Service.leaseAnnotation] == lease
+        if !isRight { noteLostOrigin(of: key, at: now) }
+        return false
     }
 }
 

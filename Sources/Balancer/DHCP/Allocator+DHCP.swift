@@ -83,7 +83,7 @@ extension Allocator {
             !request.addresses.contains(where: { $0.family == .ipv4 })
         else { return false }
         return pools.pools.contains { pool in
-            pool.isLeased && !request.closedPools.contains(pool.name) && (request.pool ?? pool.name) == pool.name
+            pool.isLeased && !request.closedPools.contains(pool.name) && pool.isCalled(request.pool ?? pool.name)
         }
     }
 

@@ -9,14 +9,26 @@ struct LeasedAddresses: Hashable {
 }
 
 extension Pools {
-    /// The pools with the addresses that are leased, by the names of the pools.
+    /// The pools with the addresses that are leased, by the names of the pools. Those of a name that no leased pool has
+    /// go to the first one: it may have been renamed. An address that another pool holds stays there.
     func resolved(by leased: [String: LeasedAddresses]) -> Pools {
-        guard pools.contains(where: \.isLeased) else { return self }
-        var resolved = self
-        let others = pools.flatMap(\.allRanges)
-        for index in pools.indices where pools[index].isLeased {
-            if let leased = leased[pools[index].name] { resolved.pools[index].lease(leased, besides: others) }
+        let leasing = pools.indices.filter { pools[$0].isLeased }
+        guard let first = leasing.first else { return self }
+        var places: [IPAddress: Int] = [:]
+        for (name, addresses) in leased.sorted(by: { $0.key < $1.key }) {
+            let named = leasing.first { pools[$0].name == name }
+            for address in addresses.current.union(addresses.former) {
+                places[address] = named ?? places[address] ?? first
+            }
         }
-        return resolved
+        let former = Set(leased.values.flatMap(\.former))
+        let others = pools.flatMap(\.allRanges).sorted()
+        var resolved = pools
+        for (index, entries) in Dictionary(grouping: places, by: \.value) {
+            let singles = entries.compactMap { AddressRange($0.key, $0.key) }
+            let own = Set(singles.filter { others.overlapping($0).isEmpty }.map(\.first))
+            resolved[index].lease(LeasedAddresses(current: own.subtracting(former), former: own.intersection(former)))
+        }
+        return Pools(pools: resolved, peers: peers, communities: communities)
     }
 }

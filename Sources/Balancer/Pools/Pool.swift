@@ -25,6 +25,8 @@ public struct Pool: Hashable, Sendable {
     private(set) var leaving: [AddressRange] = []
     /// `dhcp` among `addresses`: a DHCP server gives the IPv4 addresses. `ranges` has those that Services have.
     public var isLeased: Bool
+    /// Whether it is a ConfigMap's pool that IPAddressPools do not replace: see `Pools.staying`.
+    package var staysBesideResources = false
     /// `auto-assign`: whether a Service that does not ask for this pool may get an address of it.
     public var isAutoAssigned: Bool
     /// `avoid-buggy-ips`: leave out IPv4 addresses that end in .0 or .255.
@@ -77,13 +79,13 @@ public struct Pool: Hashable, Sendable {
     var allRanges: [AddressRange] { ranges + kept + leaving }
 
     /// The pool resolved for the networks of this node. A network is ignored if its range would overlap `others`, the
-    /// ranges that the configuration spells out.
+    /// ranges that the configuration spells out, ascending.
     func resolved(by prefixes: [GlobalPrefix], besides others: [AddressRange]) -> Pool {
         var pool = self
         for index in hosts.indices {
             let host = hosts[index]
             let usable = GlobalPrefix.merged(prefixes.filter { host.follows($0.interface) }).filter { prefix in
-                host.range(in: prefix.network).map { range in !others.contains { $0.overlaps(range) } } ?? false
+                host.range(in: prefix.network).map { others.overlapping($0).isEmpty } ?? false
             }
             let preferred = usable.filter { !$0.state.isDeprecated }
             // The newest: a router that forgot a network at its last restart does not say that it is gone.
@@ -103,11 +105,10 @@ public struct Pool: Hashable, Sendable {
         return pool
     }
 
-    /// Takes the addresses that are leased, except those that are among the `others`.
-    mutating func lease(_ leased: LeasedAddresses, besides others: [AddressRange]) {
+    /// Takes the addresses that are leased.
+    mutating func lease(_ leased: LeasedAddresses) {
         func singles(_ addresses: Set<IPAddress>) -> [AddressRange] {
-            addresses.sorted().filter { address in !others.contains { $0.contains(address) } }
-                .compactMap { AddressRange($0, $0) }
+            addresses.sorted().compactMap { AddressRange($0, $0) }
         }
         ranges += singles(leased.current)
         leaving += singles(leased.former)

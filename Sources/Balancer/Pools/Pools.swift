@@ -80,7 +80,7 @@ public struct Pools: Hashable, Sendable {
     func resolved(by prefixes: [GlobalPrefix]) -> Pools {
         guard pools.contains(where: { !$0.hosts.isEmpty }) else { return self }
         var resolved = self
-        let written = pools.flatMap(\.ranges)
+        let written = pools.flatMap(\.ranges).sorted()
         resolved.pools = pools.map { $0.resolved(by: prefixes, besides: written) }
         return resolved
     }
@@ -90,7 +90,11 @@ public struct Pools: Hashable, Sendable {
     func resolved(by labels: [String: [String: String]]?) -> Pools {
         guard let labels, pools.contains(where: { $0.allocation != nil }) else { return self }
         var resolved = self
-        for index in pools.indices { resolved.pools[index].allocation?.resolve(labels) }
+        resolved.pools = pools.map { pool in
+            var pool = pool
+            pool.allocation?.resolve(labels)
+            return pool
+        }
         return resolved
     }
 }

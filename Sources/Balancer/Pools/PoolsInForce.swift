@@ -2,11 +2,12 @@ import KubeWatch
 import Wire
 
 /// Decides which pools are in force. MetalLB's custom resources count while there are any, else the ConfigMap, else
-/// `pools.yaml`, which also serves until the API server has answered. The `Allocator` holds the result.
+/// `pools.yaml`, which also serves until the API server has answered. The `Allocator` holds the result. A ConfigMap
+/// with a DHCP pool counts beside custom resources: see `Pools.staying`.
 ///
-/// A configuration that would take an address from a Service is refused as a whole. Custom resources that are deleted
-/// or changed are gone from the cluster all the same: they are refused for a minute, since tools delete objects and
-/// create them anew. Then the Service gets another address.
+/// A configuration that would take an address from a Service is refused as a whole, unless no node can announce that
+/// address. Custom resources that are deleted or changed are gone from the cluster all the same: they are refused for a
+/// minute, since tools delete objects and create them anew. Then the Service gets another address.
 struct PoolsInForce {
     /// How long custom resources that would take an address from a Service have to stay as they are.
     var orphanGrace = Duration.seconds(60)
@@ -18,17 +19,11 @@ struct PoolsInForce {
         var mistakes: [PoolsMistake] = []
     }
 
-    /// An address of a Service that no pool holds any more.
-    struct Orphan: Hashable {
-        var service: ObjectKey
-        var address: IPAddress
-    }
-
     /// What became of a candidate.
     enum Verdict: Hashable {
         /// It is in force; `mirror` is the source to copy into `pools.yaml`. The `orphans` are Services whose address
         /// is in no pool any more, ascending.
-        case adopted(Pools, mirror: PoolsSource?, orphans: [Orphan])
+        case adopted(Pools, mirror: PoolsSource?, orphans: [AddressesInUse.Use])
         /// Nothing changes.
         case unchanged
         /// It would take an address from a Service, or there is an objection.
@@ -56,8 +51,13 @@ struct PoolsInForce {
     private var configMap: ObjectMeta?
     /// The pools of the ConfigMap, if it is valid: they count again when the custom resources are gone.
     private var configMapPools: Candidate?
-    /// Whether custom resources have been read. Before that, those that cannot be read do not replace the ConfigMap.
-    private var hasResources = false
+    /// Why the ConfigMap is not valid.
+    private var configMapProblem: String?
+    /// The custom resources that were read last. Before that, those that cannot be read do not replace the ConfigMap.
+    private var resources: Candidate?
+    private var hasResources: Bool { resources != nil }
+    /// Whether pools of the ConfigMap are in force beside custom resources.
+    private var isCombined: Bool { hasResources && written?.pools.last?.staysBesideResources == true }
     /// The custom resources while MetalLB serves them without lbd.
     private var held: Candidate?
     /// Until when they count although they are gone: MetalLB's removal deletes them before its speakers end.
@@ -90,9 +90,11 @@ struct PoolsInForce {
     /// Why the newest configuration is not in force.
     private var refusal: String?
     /// The same, for people.
-    var problem: String? { resourcesProblem ?? refusal }
+    var problem: String? { resourcesProblem ?? refusal ?? configMapRefusal }
+    /// Why the ConfigMap is not in force although it counts.
+    private var configMapRefusal: String? { hasResources ? (isCombined ? configMapProblem : nil) : refusal }
     /// Whether there is a ConfigMap that does not count.
-    var isConfigMapIdle: Bool { hasResources && configMap != nil }
+    var isConfigMapIdle: Bool { hasResources && configMap != nil && !isCombined }
 
     /// Takes a configuration that was read. Returns whether it is to be considered now. Custom resources wait while
     /// MetalLB serves them without lbd, unless they were taken over before.
@@ -106,8 +108,10 @@ struct PoolsInForce {
         case .configMap(let metadata, _):
             configMap = metadata
             configMapPools = new
-            guard !hasResources, held == nil else { return false }
-        case .resources(_, let about):
+            configMapProblem = nil
+            guard !hasResources else { return reconsiderResources() }
+            guard held == nil else { return false }
+        case .resources(_, let about, _):
             objects = Dictionary(about.map { ($0.metadata.key.name, $0.metadata) }) { first, _ in first }
             resourcesProblem = nil
             mistaken = nil
@@ -116,11 +120,18 @@ struct PoolsInForce {
                 heldUntil = nil
                 return false
             }
-            hasResources = true
+            resources = new
         }
         candidate = new
         blocker = nil
         return true
+    }
+
+    /// The ConfigMap has changed, or has been listed. Returns whether there are custom resources to consider with it.
+    @discardableResult
+    mutating func reconsiderResources() -> Bool {
+        if hasResources { candidate = resources }
+        return hasResources
     }
 
     /// MetalLB does not serve its custom resources without lbd any more. Returns whether they are to be considered now.
@@ -145,8 +156,9 @@ struct PoolsInForce {
         case .configMap(let metadata, _):
             configMap = metadata
             configMapPools = nil
-            guard !hasResources else { return false }
-        case .resources(_, let about):
+            configMapProblem = problem
+            guard !hasResources else { return isCombined }
+        case .resources(_, let about, _):
             resourcesProblem = problem
             mistaken = about.first
             held = nil
@@ -171,7 +183,7 @@ struct PoolsInForce {
         }
         mistakes.replace(with: [])
         held = nil
-        hasResources = false
+        resources = nil
         mirroredText = nil
         candidate = configMapPools ?? answeredForAgain
         blocker = nil
@@ -179,20 +191,22 @@ struct PoolsInForce {
     }
 
     /// The pools in force with all of them answered for, if some are not. MetalLB's L2Advertisements may be deleted
-    /// just before its IPAddressPools, as when its definitions go: that is not meant to silence the addresses.
+    /// just before its IPAddressPools, as when its definitions go: that is not meant to silence the addresses. The
+    /// mirror gets these pools too, or they would be silent after a restart.
     private var answeredForAgain: Candidate? {
         guard var pools = written, !pools.pools.allSatisfy(\.isAnnounced) else { return nil }
         for index in pools.pools.indices where !pools.pools[index].isAnnounced {
             pools.pools[index].l2Advertisements = [L2Advertisement()]
         }
-        return Candidate(pools: pools, source: .file)
+        return Candidate(pools: pools, source: .resources(text: "", beside: pools.pools))
     }
 
     /// The ConfigMap was deleted. The pools in force stay, and the file's changes count again.
     mutating func configMapVanished() {
         configMap = nil
         configMapPools = nil
-        guard !hasResources else { return }
+        configMapProblem = nil
+        guard !reconsiderResources() else { return }
         mistakes.replace(with: [])
         mirroredText = nil
         guard case .configMap = candidate?.source else {
@@ -204,8 +218,12 @@ struct PoolsInForce {
         refusal = nil
     }
 
-    /// The first pool whose addresses a DHCP server gives: of the candidate, or else of the pools in force.
-    var nextLeasingPool: String? { candidate?.pools.pools.first(where: \.isLeased)?.name ?? leasingPool }
+    /// The names of the leased pools that may come into force.
+    var nextLeasingPools: Set<String> {
+        guard let candidate else { return [] }
+        let all = candidate.pools.adding(hasResources ? configMapPools?.pools.staying ?? [] : [])
+        return Set(all.pools.filter(\.isLeased).map(\.name))
+    }
 
     /// The pools in force with the present networks, Namespaces and leases; nil if they are the `current` ones.
     func changed(from current: Pools) -> Pools? { written.map(resolved).flatMap { $0 == current ? nil : $0 } }
@@ -217,45 +235,70 @@ struct PoolsInForce {
     /// Whether there is something to decide about.
     var hasCandidate: Bool { candidate != nil }
 
-    /// Decides about the candidate. `services` are those that lbd serves, nil until they have been listed. `reserved`
-    /// are the addresses that are being written to a Service. `objection` says why pools must not come into force; nil
-    /// if they may.
+    /// Decides about the candidate. `inUse` is nil until the Services have been listed. `objection` says why pools must
+    /// not come into force; nil if they may.
     mutating func consider(
-        replacing current: Pools, services: [Service]?, reserved: (ObjectKey) -> [IPAddress], at now: Instant,
-        objecting objection: (Pools) -> String?
+        with inUse: AddressesInUse?, isConfigMapListed: Bool, at now: Instant, objecting objection: (Pools) -> String?
     ) -> Verdict {
-        guard let candidate else { return .unchanged }
-        var orphans: [Orphan] = []
+        guard var candidate else { return .unchanged }
+        let keeper = hasResources ? addStaying(to: &candidate, inUse, isConfigMapListed: isConfigMapListed) : nil
+        var orphans: [AddressesInUse.Use] = []
         let new = resolved(candidate.pools)
         mistakes.replace(with: candidate.mistakes)
-        if written != nil, written != candidate.pools {
-            if candidate.source != .file, services == nil { return .unchanged }
-            orphans = Self.orphans(of: services ?? [], reserved, from: current, to: new)
-            if let orphan = orphans.first, !mayOrphan(candidate, at: now) {
-                blocker = orphan.service
-                let problem = "\(orphan.address) of the Service \"\(orphan.service)\" would no longer be in any pool"
-                return refuse(orphansDue == nil ? problem : problem + ", so the change is delayed by a minute")
-            }
-            // When MetalLB's definitions are deleted, the L2Advertisements may go before the pools.
-            if case .resources = candidate.source, orphans.isEmpty,
-                let muted = Self.muted(services ?? [], from: current, to: new), !mayOrphan(candidate, at: now)
-            {
+        let isNew = written != candidate.pools
+        if written != nil, isNew {
+            if candidate.source != .file, inUse == nil { return .unchanged }
+            orphans = inUse?.orphans(of: new) ?? []
+            if let orphan = orphans.first(where: \.isProtected) {
+                if !mayOrphan(candidate, at: now) { return refuse(candidate, for: orphan) }
+            } else if hasResources, let muted = inUse?.firstMuted(by: new), !mayOrphan(candidate, at: now) {
+                // When MetalLB's definitions are deleted, the L2Advertisements may go before the pools.
                 blocker = muted.service
-                return refuse(
-                    "\(muted.address) of the Service \"\(muted.service)\" would no longer have an L2Advertisement, so "
-                        + "the change is delayed by a minute"
-                )
+                return refuse("\(muted) would no longer have an L2Advertisement\(Self.delay)")
             }
         }
-        let isNew = written != candidate.pools
-        if isNew, let problem = objection(new) { return refuse(problem) }
+        if isNew, let problem = objection(new) {
+            return refuse("\(problem); correct the pools, or turn off addresses.strict in lbd.yaml")
+        }
         written = candidate.pools
         unadvertised.note(new, at: now)
         self.candidate = nil
-        blocker = nil
+        // The ConfigMap's change comes into force once no Service stands against it.
+        if keeper != nil { reconsiderResources() }
+        blocker = keeper
         refusal = nil
-        let mirror = sourceToMirror(candidate)
+        let mirror = sourceToMirror(candidate, isNew: isNew)
         return isNew || mirror != nil ? .adopted(new, mirror: mirror, orphans: orphans) : .unchanged
+    }
+
+    /// Adds the ConfigMap's pools to a `candidate` of custom resources. They stay as they are while the ConfigMap is
+    /// unknown or not valid, or would take an address from a Service. Returns that Service.
+    private func addStaying(
+        to candidate: inout Candidate, _ inUse: AddressesInUse?, isConfigMapListed: Bool
+    ) -> ObjectKey? {
+        guard case .resources(let text, let about, _) = candidate.source else { return nil }
+        let old = written?.staying ?? []
+        let new = configMapPools?.pools.staying ?? (configMap == nil && isConfigMapListed ? [] : old)
+        let orphan = old.isEmpty ? nil : inUse?.firstStaying(orphanOf: resolved(candidate.pools.adding(new)))
+        candidate.pools = candidate.pools.adding(orphan == nil ? new : old)
+        candidate.source = .resources(text: text, about: about, beside: candidate.pools.staying)
+        if !new.isEmpty { candidate.mistakes += configMapPools?.mistakes ?? [] }
+        guard let orphan else { return nil }
+        let problem =
+            configMap == nil
+            ? "the cluster has no ConfigMap with the pool of \(orphan), so new nodes cannot announce it: run "
+                + "`sudo lbd enroll --dhcp`, or move the Service to an IPAddressPool"
+            : "keeping the ConfigMap's previous pools: \(orphan.refusal)"
+        candidate.mistakes.append(PoolsMistake(problem))
+        return orphan.service
+    }
+
+    private static let delay = ", so the change is delayed by a minute: undo it to keep the address"
+
+    private mutating func refuse(_ candidate: Candidate, for orphan: AddressesInUse.Use) -> Verdict {
+        blocker = orphan.service
+        guard orphansDue == nil else { return refuse("\(orphan) would no longer be in any pool\(Self.delay)") }
+        return refuse(orphan.refusal + (candidate.source == .file ? "; after a restart the file counts as it is" : ""))
     }
 
     /// Whether `candidate` may take addresses from Services now.
@@ -269,17 +312,6 @@ struct PoolsInForce {
         return due <= now
     }
 
-    /// The first Service whose address no node would answer for any more, for want of an L2Advertisement.
-    private static func muted(_ services: [Service], from old: Pools, to new: Pools) -> Orphan? {
-        func isAnswered(_ address: IPAddress, in pools: Pools) -> Bool {
-            pools.pool(holding: address)?.l2Advertisements.isEmpty == false
-        }
-        return services.lazy.compactMap { service in
-            Standing(of: service, in: old).addresses.first { isAnswered($0, in: old) && !isAnswered($0, in: new) }
-                .map { Orphan(service: service.metadata.key, address: $0) }
-        }.min { $0.service < $1.service }
-    }
-
     /// Keeps the candidate waiting. A problem that was reported already is not reported again.
     private mutating func refuse(_ problem: String) -> Verdict {
         guard problem != refusal else { return .unchanged }
@@ -287,21 +319,10 @@ struct PoolsInForce {
         return .refused(problem: problem)
     }
 
-    /// The Services that would lose an address, ascending.
-    private static func orphans(
-        of services: [Service], _ reserved: (ObjectKey) -> [IPAddress], from old: Pools, to new: Pools
-    ) -> [Orphan] {
-        services.compactMap { service -> Orphan? in
-            let held = Standing(of: service, in: old).addresses + reserved(service.metadata.key)
-            let lost = held.first { new.pool(holding: $0) == nil }
-            return lost.map { Orphan(service: service.metadata.key, address: $0) }
-        }.sorted { $0.service < $1.service }
-    }
-
-    /// The source to copy into `pools.yaml`, once for each new text. The Shell checks whether the file holds it
-    /// already.
-    private mutating func sourceToMirror(_ accepted: Candidate) -> PoolsSource? {
-        guard let text = accepted.source.text, text != mirroredText else { return nil }
+    /// The source to copy into `pools.yaml`, once for each new text or set of pools. The Shell checks whether the
+    /// file holds it already.
+    private mutating func sourceToMirror(_ accepted: Candidate, isNew: Bool) -> PoolsSource? {
+        guard let text = accepted.source.text, isNew || text != mirroredText else { return nil }
         mirroredText = text
         return accepted.source
     }
@@ -319,7 +340,7 @@ struct PoolsInForce {
         let map = configMap.map { ResourceReference(kind: .configMap, metadata: $0) }
         for mistake in mistakes.takeUntold() { warn(mistake.object ?? map, mistake.problem) }
         if let resourcesProblem { warn(mistaken.take(), "Keeping the previous pools: \(resourcesProblem)") }
-        guard let refusal, !hasResources, let configMap, configMap != toldConfigMap else { return }
+        guard let refusal = configMapRefusal, let configMap, configMap != toldConfigMap else { return }
         toldConfigMap = configMap
         warn(map, "Keeping the previous pools: \(refusal)")
     }

@@ -1,17 +1,65 @@
 import Config
 import KubeWatch
+import System
+import YAMLParser
 
-/// Makes a pool that needs no decision: the network's DHCP server gives the addresses.
+/// Gives the cluster pools: one that needs no decision, because the network's DHCP server gives the addresses, or those
+/// that it has lost.
 extension Enrollment {
-    /// Makes the pool, unless the cluster has pools.
-    package func createPool(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
-        let path = "/api/v1/namespaces/\(settings.namespace)/configmaps/\(settings.configMap)"
-        let action = "read the ConfigMap \(settings.configMapName)"
-        let hasConfigMap = try send(.get, path, to: action, mayLack: true).status != 404
-        let hasPools = try resources(settings).contains { $0.kind == .ipAddressPool }
-        guard !hasConfigMap, !hasPools else {
-            return tell("the cluster already has pools, so --dhcp changes nothing")
+    private static let leasedPool = """
+        address-pools:
+        - name: home
+          protocol: layer2
+          addresses: [dhcp]
+
+        """
+
+    /// Makes the pool, unless the cluster has pools. If the mirror at `path` shows that a DHCP pool is in force beside
+    /// IPAddressPools, its ConfigMap is brought back.
+    package func createPool(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
+        let (lacksConfigMap, lacksResources) = (try lacksConfigMap(settings), try lacksResources(settings))
+        if lacksConfigMap, lacksResources {
+            try applyConfigMap(Self.leasedPool, settings)
+            tell("Services of type LoadBalancer get their addresses from this network's DHCP server")
+        } else if lacksConfigMap, case (let text?, _?) = Self.mirrored(at: path) {
+            try applyConfigMap(text, settings)
+            tell("restored the ConfigMap \(settings.configMapName) from \(path)")
+        } else {
+            tell("the cluster already has pools, so --dhcp changes nothing")
         }
+    }
+
+    /// Whether the namespace of the pools does not exist.
+    package func lacksNamespace(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
+        let name = settings.namespace
+        return try send(.get, "/api/v1/namespaces/\(name)", to: "read the Namespace \(name)", mayLack: true).status
+            == 404
+    }
+
+    /// Brings back the pools of a namespace that was deleted, from the mirror at `path`.
+    package func restorePools(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
+        guard try lacksConfigMap(settings), try lacksResources(settings) else { return }
+        let (text, resources) = Self.mirrored(at: path)
+        // The resources first: the daemons refuse a ConfigMap that lacks their addresses.
+        if let resources { try restore(resources, settings) }
+        if let text { try applyConfigMap(text, settings) }
+        if text != nil || resources != nil { tell("restored the pools from \(path)") }
+    }
+
+    private static func mirrored(at path: String) -> (configMap: String?, resources: String?) {
+        Mirror.sources(of: (try? File.read(path, limit: YAML.maximumLength)) ?? [])
+    }
+
+    private func lacksConfigMap(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
+        let path = "/api/v1/namespaces/\(settings.namespace)/configmaps/\(settings.configMap)"
+        return try send(.get, path, to: "read the ConfigMap \(settings.configMapName)", mayLack: true).status == 404
+    }
+
+    private func lacksResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
+        try !resources(settings).contains { $0.kind == .ipAddressPool }
+    }
+
+    private func applyConfigMap(_ text: String, _ settings: Configuration.Kubernetes) throws(EnrollmentError) {
         try apply(
             """
             apiVersion: v1
@@ -20,13 +68,8 @@ extension Enrollment {
               namespace: \(settings.namespace.quotedForYAML)
               name: \(settings.configMap.quotedForYAML)
             data:
-              config: |
-                address-pools:
-                - name: home
-                  protocol: layer2
-                  addresses: [dhcp]
+              config: \(text.quotedForYAML)
 
             """)
-        tell("Services of type LoadBalancer get their addresses from this network's DHCP server")
     }
 }

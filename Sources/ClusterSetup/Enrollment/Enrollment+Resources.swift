@@ -49,6 +49,12 @@ extension Enrollment {
         let saved = try send(.get, path(settings), to: "read the ConfigMap \(Self.name)", mayLack: true)
         guard saved.status != 404, let text = JSONValue(parsing: saved.body)?["data"]?[Self.key]?.string
         else { return }
+        try restore(text, settings)
+        _ = try send(.delete, path(settings), to: "delete the ConfigMap \(Self.name)", mayLack: true)
+    }
+
+    /// Creates each resource in `text` that is missing.
+    func restore(_ text: String, _ settings: Configuration.Kubernetes) throws(EnrollmentError) {
         try awaitDefinitions(settings)
         // One that the server refuses keeps none of the others away.
         var refusal: EnrollmentError?
@@ -64,7 +70,6 @@ extension Enrollment {
             }
         }
         if let refusal { throw refusal }
-        _ = try send(.delete, path(settings), to: "delete the ConfigMap \(Self.name)", mayLack: true)
     }
 
     /// The namespace of the saved resources; nil if there are none.

@@ -33,6 +33,7 @@ enum Enroll {
             let enrollment = try Enrollment(kubeconfig: file, brief: isSummary) { Console.error($0) }
             let settings = try enrollment.locate(configuration.kubernetes)
             try enrollment.awaitEnd(ofNamespace: settings.namespace)
+            let isNamespaceNew = try enrollment.lacksNamespace(settings)
             try enrollment.apply(for: settings)
             let programs = try enrollment.programs(settings)
             try enrollment.define(for: programs)
@@ -44,7 +45,8 @@ enum Enroll {
             } else {
                 try enrollment.restoreResources(settings)
             }
-            if usesDHCP { try enrollment.createPool(settings) }
+            if isNamespaceNew { try enrollment.restorePools(settings, mirror: configuration.pools) }
+            if usesDHCP { try enrollment.createPool(settings, mirror: configuration.pools) }
             try enrollment.permitPasswords(settings)
             try enrollment.note(settings.unusualPlace)
             try enrollment.permitJoining(joins)

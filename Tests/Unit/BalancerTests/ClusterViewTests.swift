@@ -71,7 +71,7 @@ import Wire
         foreign.loadBalancerClass = "example.com/other"
         foreign.ingress = [.ip("10.9.9.9")]
         let view = ClusterView(Rig.leader(services: [.named("web"), foreign]).node)
-        #expect(view.isLeader && view.phase == .current && view.serviceCount == 1)
+        #expect(view.isLeader && view.phase == .current)
         #expect(view.services.map { "\($0.metadata.key.name) \($0.ingressAddresses)" } == ["web [192.168.1.240]"])
     }
 

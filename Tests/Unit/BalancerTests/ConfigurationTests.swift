@@ -77,7 +77,10 @@ import Wire
         rig.send(.pools(Self.other, from: configMap("other")))
         #expect(rig.pools == Rig.pool)
         #expect(mirrored(rig).isEmpty)
-        let reason = "192.168.1.240 of the Service \"default/a\" would no longer be in any pool"
+        let reason =
+            "192.168.1.240 of the Service \"default/a\" would no longer be in any pool: keep it in one until the "
+            + "Service has another address (annotate it with metallb.io/address-pool or metallb.io/loadBalancerIPs), "
+            + "or delete the Service"
         #expect(rig.messages == ["Keeping the previous pools: \(reason)"])
         #expect(rig.status?.hasPrefix("new pools refused: \(reason); announcing") == true)
         rig.delete("a")
@@ -162,6 +165,36 @@ import Wire
         #expect(gone.answered.count == 1 && gone.address(of: "a") == "192.168.1.240")
         rig.pass(.seconds(11))
         #expect(rig.answered.isEmpty, "the L2Advertisement alone was deleted, and that is meant")
+        rig.send(.resourcesVanished)
+        #expect(rig.answered.count == 1)
+        #expect(rig.directives.contains(.mirror(.resources(text: "", beside: Rig.pool.pools))), "also after a restart")
+    }
+
+    /// The nodes are in another network behind a new router, and the pool is corrected before or after they are.
+    @Test(arguments: [true, false]) func addressesThatNoNodeCanAnnounceAreNotProtected(isCorrectedFirst: Bool) {
+        let corrected = Rig.pools("192.168.178.240-192.168.178.250")
+        var rig = Rig.leader(services: [.named("a")])
+        rig.putEndpoints("a", on: ["pi1"])
+        var events = [
+            Event.links([Rig.link(2, "eth0", "192.168.178.11/24")]), .pools(corrected, from: configMap("new")),
+        ]
+        if isCorrectedFirst { events.reverse() }
+        for event in events {
+            #expect(rig.pools == Rig.pool)
+            rig.send(event)
+            rig.pass(.seconds(10))
+        }
+        #expect(rig.pools == corrected && rig.address(of: "a") == "192.168.178.240" && rig.answered.count == 1)
+    }
+
+    @Test func neitherAreThoseOfABGPPoolWithoutPeers() {
+        var routed = Rig.pools("10.9.0.1-10.9.0.9")
+        routed.pools = [Pool(name: "routed", announcementProtocol: .bgp, ranges: routed.pools[0].ranges)]
+        var rig = Rig.leader(pools: routed, services: [.named("a")])
+        #expect(rig.address(of: "a") == "10.9.0.1")
+        rig.send(.pools(Self.other, from: configMap("layer 2")))
+        rig.pass(.seconds(10))
+        #expect(rig.address(of: "a") == "192.168.1.100")
     }
 
     /// A ConfigMap beside them stays in force.
@@ -205,7 +238,7 @@ import Wire
         #expect(rig.pools == Rig.pool && rig.releases.isEmpty)
         let problem =
             "new pools refused: 192.168.1.240 of the Service \"default/a\" would no longer be in any pool, so the "
-            + "change is delayed by a minute; "
+            + "change is delayed by a minute: undo it to keep the address; "
         #expect(rig.status?.hasPrefix(problem) == true)
         rig.send(.pools(Rig.pool, from: .resources(text: "back")))
         #expect(rig.status?.hasPrefix("announcing") == true)

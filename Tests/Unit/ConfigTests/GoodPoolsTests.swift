@@ -81,7 +81,7 @@ import Wire
         let pool = try #require(pools.pools.first)
         #expect(pool.isLeased && pool.ranges.isEmpty)
         // An earlier release knows nothing of it.
-        #expect(pools.configuration == "address-pools: []\n")
+        #expect(pools.configurationWithoutLeases == "address-pools: []\n")
     }
 
     @Test func whatFollowsIsCounted() throws {

@@ -132,6 +132,36 @@ import Testing
         #expect(after.pools == before.pools && after.mistakes.count == 1)
     }
 
+    @Test func theMirrorKeepsTheDHCPPoolOfATextWithAMistake() throws {
+        var right = RightPools()
+        let text = Self.pools(("home", "dhcp"), ("cellar", "10.0.1.9-10.0.1.1"))
+        let reading = try right.read(Array(text.utf8), file: "F") { _ in }
+        let mirrored = try PoolsReader.read(Mirror.contents(of: reading.text, origin: "ConfigMap lb/c"), file: "M")
+        #expect(mirrored == reading.pools && mirrored.staying.map(\.isLeased) == [true])
+    }
+
+    /// Earlier releases skip these comments, and find the rest as they wrote it.
+    @Test func theMirrorHasThePoolsBesideTheResources() throws {
+        var right = RightPools()
+        let (resources, _) = try Self.read([Self.attic, Self.all], after: &right)
+        let configMap = try PoolsReader.read(Array(Self.pools(("attic", "dhcp")).utf8), file: "F")
+        let both = resources.pools.adding(configMap.staying)
+        let alone = Mirror.text(of: resources.pools, manifests: resources.text)
+        let text = Mirror.text(alone, beside: both.staying)
+        #expect(
+            text.hasPrefix(alone) && text.dropFirst(alone.count).split(separator: "\n").allSatisfy { $0.first == "#" })
+        let mirror = Mirror.contents(of: text, origin: "resources")
+        #expect(try PoolsReader.read(mirror, file: "M") == both && both.pools.map(\.name) == ["attic", "attic-dhcp"])
+        let sources = Mirror.sources(of: mirror)
+        #expect(sources.resources == resources.text && sources.configMap?.contains("\"attic-dhcp\"") == true)
+    }
+
+    @Test func onlyAMirrorHasSources() {
+        let text = Self.pools(("home", "dhcp"))
+        #expect(Mirror.sources(of: Mirror.contents(of: text, origin: "ConfigMap lb/c")) == (text, nil))
+        #expect(Mirror.sources(of: Array(text.utf8)) == (nil, nil))
+    }
+
     @Test func withoutAnyRightPoolAllIsRefused() {
         var right = RightPools()
         let wrong = Self.resource(.ipAddressPool, "attic", "{addresses: [home]}")

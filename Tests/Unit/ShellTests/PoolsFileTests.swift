@@ -5,6 +5,7 @@ import System
 import Testing
 
 @testable import Config
+@testable import KubeWatch
 @testable import Reporting
 @testable import Shell
 
@@ -31,9 +32,12 @@ import Testing
         let loop = try Loop()
         let report = Reporter(loop: loop)
         var pools: [Pools] = []
-        let file = PoolsFile(
+        let file = try PoolsFile(
             path, mirroring: "metallb-system/config", loop: loop, files: try FileWriter(loop: loop), report: report,
-            deliver: { event in if case .pools(let read, from: .file, mistakes: _) = event { pools.append(read) } })
+            deliver: { event in
+                if case .pools(let read, from: .file, mistakes: _) = event { pools.append(read) }
+                loop.exit(0)
+            })
         try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
         file.read(again: true)
         #expect(report.problems[.pools]?.contains(path) == true)
@@ -41,7 +45,30 @@ import Testing
         try Data(Self.text.utf8).write(to: URL(fileURLWithPath: path))
         file.read(again: false)
         #expect(report.problems[.pools] == nil)
+        _ = try loop.run()
         #expect(pools.map { $0.pools.map(\.name) } == [["home"]])
+        try FileManager.default.removeItem(atPath: path)
+        file.read(again: false)
+        #expect(report.problems[.pools]?.contains("was deleted, so its pools are lost when lbd restarts") == true)
+    }
+
+    /// The list must not count as complete before the pools in it are known.
+    @Test func textsAreParsedOffTheLoopInOrderAndObsoleteOnesAreSkipped() throws {
+        let loop = try Loop()
+        var seen: [String] = []
+        let parser = try PoolsParser(loop: loop, report: Reporter(loop: loop)) { _, event in
+            guard case .pools(let read, _, _) = event else { return loop.exit(0) }
+            seen += read.pools.map(\.name)
+        }
+        let metadata = ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "config"))
+        for name in ["first", "second", "third"] {
+            let text = Self.text.replacingOccurrences(of: "home", with: name)
+            parser.parse(.configMap(.upserted(.configMap(ConfigMap(metadata: metadata, config: text)))))
+        }
+        parser.parse(.configMap(.synced(.configMap)))
+        #expect(seen.isEmpty)
+        _ = try loop.run()
+        #expect(seen == ["first", "third"])
     }
 
     /// Also once the file can be read, or is not there.
@@ -52,7 +79,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder)
         let loop = try Loop()
         let report = Reporter(loop: loop)
-        let file = PoolsFile(
+        let file = try PoolsFile(
             path, mirroring: "metallb-system/config", loop: loop, files: try FileWriter(loop: loop), report: report,
             deliver: { _ in })
         let problem = try #require(report.problems[.pools])
