@@ -7,8 +7,7 @@ extension Instance {
         endOfflineStart(in: &turn)
         knowledge = .current
         followLeases(in: &turn)
-        allocator.leadership.begin(in: &turn)
-        nodes.membership.begin(in: &turn)
+        beginLeases(in: &turn)
         ownership.begin(at: turn.now)
         choosePeers(in: &turn)
         speaker.inherited = nil

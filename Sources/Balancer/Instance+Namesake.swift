@@ -56,7 +56,7 @@ extension Instance {
     mutating func judgeName(in turn: inout Turn) {
         guard !knowledge.isCurrent || !nodes.namesake.isEmpty else { return }
         nodes.namesake.expire(at: turn.now, heardAt: nodes.membership.heardAt ?? .zero)
-        guard cluster.isComplete || !settings.hasCluster, !knowledge.isLeaving else { return }
+        guard knowsEnough(at: turn.now) || !settings.hasCluster, !knowledge.isLeaving else { return }
         guard nameOwners.isEmpty else {
             if !knowledge.isAside { stepAside(in: &turn) }
             return

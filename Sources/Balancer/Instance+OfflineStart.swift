@@ -1,14 +1,21 @@
 import KubeWatch
 import Wire
 
-/// What this node does if it starts while the API server is away: see `OfflineStart`. It takes part in the elections
-/// for the remembered addresses that it could answer for. It does not lead, and writes nothing.
+/// What this node does if it starts while the API server is away or refuses it: see `OfflineStart`. It takes part in
+/// the elections for the remembered addresses that it could answer for. It does not lead, and writes nothing.
 extension Instance {
+    /// Why this node serves from memory.
+    var offlineCause: String {
+        cluster.isWithheld
+            ? "the API server has refused access since lbd started"
+            : "the API server has been unreachable since lbd started"
+    }
+
     /// Begins or ends to serve from memory, if that is due.
     mutating func considerOfflineStart(in turn: inout Turn) {
         let remembered = announcer.saved.remembered
         guard !knowledge.isCurrent, !remembered.isEmpty,
-            knowledge.followServer(isSilent: cluster.isSilent, at: turn.now)
+            knowledge.followServer(isSilent: cluster.isSilent || cluster.isWithheld, at: turn.now)
         else { return }
         nodes.lacksLease = knowledge.isOffline
         guard knowledge.isOffline else {
@@ -19,7 +26,7 @@ extension Instance {
         }
         turn.record(
             .warning, .startedOffline,
-            "the API server has been unreachable since lbd started: serving the last known state, "
+            "\(offlineCause): serving the last known state, "
                 + "\(remembered.count) address\(remembered.count == 1 ? "" : "es")", node: settings.nodeName)
         ownership.begin(at: turn.now)
         presenceChanged(in: &turn)

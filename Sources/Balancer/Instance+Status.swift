@@ -32,7 +32,7 @@ extension Instance {
         if knowledge.isLeaving { problems.append("stopping") }
         if settings.hasCluster, let problem = api.silence(isWaiting: !cluster.isComplete) { problems.append(problem) }
         if knowledge.isOffline {
-            problems.append("serving the last known state: the API server has been unreachable since lbd started")
+            problems.append("serving the last known state: \(offlineCause)")
         }
         if localNetworks.isKnown, let problem = localNetworks.problem { problems.append(problem) }
         if let problem = namesakeProblem { problems.append(problem) }

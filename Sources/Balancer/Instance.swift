@@ -178,8 +178,10 @@ public struct Instance: Sendable {
         case .deleted(let kind, let key):
             deleted(kind, key, in: &turn)
         case .synced(let kind):
+            let isFirst = !cluster.isListed(kind)
             cluster.synced(kind)
             if kind == .lease { nodes.membership.synced(in: &turn) }
+            if kind == .lease, isFirst, knowledge.phase == .current { beginLeases(in: &turn) }
             if kind == .service {
                 considerPools(in: &turn)
                 allocator.synced(at: turn.now)
@@ -248,6 +250,8 @@ public struct Instance: Sendable {
             turn.changes.insert(.nodes)
         case .lease:
             allocator.vanished(key, in: &turn)
+            // It may not be possible to create it again, as when its namespace is being deleted.
+            if key == nodes.membership.ownKey, knowledge.phase == .current { nodes.lacksLease = true }
             if nodes.membership.vanished(key, in: &turn) { turn.markNodes() }
         case .configMap:
             pools.configMapVanished()
@@ -270,7 +274,9 @@ public struct Instance: Sendable {
 
     private mutating func finished(_ sent: Outbox.Sent, _ outcome: Outcome, in turn: inout Turn) {
         switch sent.errand {
-        case .nodeLease: nodes.membership.finished(sent, outcome, in: &turn)
+        case .nodeLease:
+            nodes.membership.finished(sent, outcome, in: &turn)
+            if knowledge.phase == .current { noteOwnLease(sent, outcome, in: &turn) }
         case .controllerLease, .bindings, .relist, .status:
             allocator.finished(sent, outcome, to: &cluster, in: &turn)
             if case .status(let key) = sent.errand, key == pools.blocker { considerPools(in: &turn) }

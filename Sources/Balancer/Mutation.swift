@@ -42,4 +42,6 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let ignoresStaleView = Mutation(rawValue: 32_768)
     /// A terminating endpoint counts as much as a ready one.
     package static let ignoresTermination = Mutation(rawValue: 65_536)
+    /// A daemon that may not read the ConfigMap does not go by the mirror.
+    package static let needsConfigMap = Mutation(rawValue: 1 << 20)
 }

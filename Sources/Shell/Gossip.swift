@@ -373,6 +373,7 @@ final class Gossip {
     private func learn(_ report: SWIM.Report) {
         // That may be an old address of this very host. Only an answer to `namesakes` counts.
         if case .nameTaken = report { return }
+        if case .changed(let member) = report, member.name != node, member.status == .alive { secrets.confirm() }
         if let event = rendezvous.follow(report, at: loop.now) { transport?.handle(event) }
         keep()
         meetNodes()

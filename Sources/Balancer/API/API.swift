@@ -23,7 +23,7 @@ struct API {
         if kind == .secret { gossipSecret.synced(at: turn.now) }
         // All Services are compared with what is there now.
         if Kind.announcements.contains(kind) { resourceStatuses.end() }
-        refusals.synced(kind)
+        refusals.synced(kind, at: turn.now)
         if isAnswered { reachability.restored(in: &turn) }
     }
 
@@ -38,6 +38,9 @@ struct API {
         // lbd can do without Ingresses.
         if kind != .ingress { refusals.forbidden(kind, message, at: turn.now) }
     }
+
+    /// Whether the server keeps refusing to let this daemon read `kind`.
+    func refuses(_ kind: Kind, at now: Instant) -> Bool { refusals.hasLasted(kind, at: now) }
 
     // MARK: The writes
 

@@ -56,6 +56,8 @@ struct Refusals {
     /// How long a refusal has to last until it is reported. An API server that has just started refuses for a moment
     /// what it will allow.
     private static let grace = Duration.seconds(6)
+    /// Longer than the pause before a refused list is tried again.
+    private static let retryTime = Duration.seconds(15)
     /// What to do about a permission that is missing.
     private static let mend = "grant lbd its RBAC permissions with `lbd enroll`"
 
@@ -78,8 +80,17 @@ struct Refusals {
     }
 
     /// All of `kind` is known.
-    mutating func synced(_ kind: Kind) {
-        refusals[.kind(kind)] = nil
+    mutating func synced(_ kind: Kind, at now: Instant) {
+        guard refusals.removeValue(forKey: .kind(kind)) != nil, kind == .ipAddressPool else { return }
+        // The refusals that this one implied end when their kinds are listed again.
+        for other in Kind.allCases where other.needsDefinitions && refusals[.kind(other)]?.tellAt != nil {
+            refusals[.kind(other)]?.tellAt = now.advanced(by: Self.retryTime)
+        }
+    }
+
+    /// Whether the server has refused `kind` for long enough to report it.
+    func hasLasted(_ kind: Kind, at now: Instant) -> Bool {
+        refusals[.kind(kind)].map { ($0.tellAt ?? now) <= now } ?? false
     }
 
     // MARK: Writing

@@ -3,8 +3,10 @@ import Wire
 
 /// The cluster as the watches have told it.
 struct Cluster {
-    /// The lists without which nothing is allocated and nothing is answered for.
-    static let neededKinds: Set<Kind> = [.service, .endpointSlice, .node, .lease, .configMap]
+    /// The lists that a daemon waits for before it takes part.
+    static let neededKinds = essentialKinds.union([.lease, .configMap])
+    /// Those of them that it cannot do without, even if the server refuses them.
+    static let essentialKinds: Set<Kind> = [.service, .endpointSlice, .node]
 
     private(set) var services: [ObjectKey: Service] = [:]
     /// The addresses in spec.externalIPs of Services that are no load balancers, with one of those that has each.
@@ -28,6 +30,8 @@ struct Cluster {
     private(set) var forbiddenKinds: Set<Kind> = []
     /// Whether the server has refused to list the endpoints since they were last listed.
     var isRefused = false
+    /// Whether the server refuses to write this node's Lease.
+    var areLeasesRefused = false
 
     // MARK: Freshness
 
@@ -48,8 +52,15 @@ struct Cluster {
     /// Whether for every needed kind the watch is alive, or the server has forbidden it.
     var isAnswered: Bool { Self.neededKinds.allSatisfy { isLive($0) || forbiddenKinds.contains($0) } }
 
-    /// Whether no needed kind has a live watch, and the server has forbidden none.
-    var isSilent: Bool { !Self.neededKinds.contains { isLive($0) || forbiddenKinds.contains($0) } }
+    /// Whether no needed kind has a live watch.
+    var isSilent: Bool { !Self.neededKinds.contains(where: isLive) }
+
+    /// Whether the server forbids a kind that this daemon cannot do without.
+    var isWithheld: Bool { !forbiddenKinds.isEmpty && !forbiddenKinds.isDisjoint(with: Self.essentialKinds) }
+
+    /// Whether no node can lead for long, as far as this one can tell: the server is away, or refuses what a leader
+    /// needs.
+    var allowsNoLeader: Bool { isSilent || isWithheld || areLeasesRefused || forbiddenKinds.contains(.lease) }
 
     mutating func synced(_ kind: Kind) {
         listedKinds.insert(kind)

@@ -1,7 +1,7 @@
 import ARP
 
 /// The limits of serving from memory, by what the previous daemon knew last: the lists are not complete, and the API
-/// server is silent.
+/// server is silent or forbids them.
 ///
 /// That memory is old. So this node comes after all others, and answers for no address that another host may have taken
 /// meanwhile.

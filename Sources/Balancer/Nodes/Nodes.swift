@@ -16,7 +16,8 @@ struct Nodes {
     var freshness = Freshness()
     /// Another host with this node's name.
     var namesake = Namesake()
-    /// Whether this node takes part although it may have no Lease: it began without the API server.
+    /// Whether this node takes part although it may have no Lease: it began without the API server, or the
+    /// server has deleted or refused its Lease.
     var lacksLease = false
     /// The live nodes, as of the last election.
     private(set) var live = LiveNodes()

@@ -18,6 +18,7 @@ public struct Client: Sendable {
     private var outbox = Outbox()
     private var reflectors: [Reflector]
     private var survey: Survey?
+    private var access = AccessCheck()
     private var writes: [RequestID: PendingWrite] = [:]
     /// The probe under way.
     private var probe: (request: RequestID, sentAt: Instant)?
@@ -111,6 +112,7 @@ public struct Client: Sendable {
                 reason: reason, isDeliberate: isDeliberate, at: now, using: &rng, &outbox)
         }
         survey?.loseConnection(at: now)
+        access.loseConnection()
         if !isDeliberate { isServerAway = true }
     }
 
@@ -150,6 +152,11 @@ public struct Client: Sendable {
             writes[id]?.answer.receive(status: status, retryAfter: retryAfter)
         } else if survey?.request == id {
             survey?.receiveHead(status: status)
+        } else if let kind = access.requests[id] {
+            // The list reports the refusal, and is repeated until it succeeds.
+            if status == 403, let index = reflectors.firstIndex(where: { $0.kind == kind }) {
+                reflectors[index].relist(at: now, &outbox)
+            }
         } else if let index = reflector(id) {
             reflectors[index].receiveHead(status: status, retryAfter: retryAfter, &outbox)
         }
@@ -180,6 +187,8 @@ public struct Client: Sendable {
             finish(write, failure: failure, at: now)
         } else if survey?.request == id {
             if survey?.finish(failure: failure, at: now) == true { followDefinitions(at: now) }
+        } else if access.requests[id] != nil {
+            access.finish(id)
         } else if let index = reflector(id) {
             let verdict = reflectors[index].finish(failure: failure, at: now, using: &rng, &outbox)
             if case .unreachable = verdict {
@@ -245,7 +254,8 @@ public struct Client: Sendable {
         }
         giveUpWrites(at: now)
         checkReflectors(at: now, using: &rng)
-        survey?.checkTime(at: now, &outbox)
+        // Together, so that the process wakes only once for both.
+        if survey?.checkTime(at: now, &outbox) == true { access.ask(about: reflectors, &outbox) }
         if let due = probeDeadline, due <= now {
             probe = (outbox.send(.get, "/version"), now)
         }
@@ -296,7 +306,8 @@ public struct Client: Sendable {
     }
 
     private func isUnderWay(_ id: RequestID) -> Bool {
-        probe?.request == id || writes[id] != nil || survey?.request == id || reflector(id) != nil
+        probe?.request == id || writes[id] != nil || survey?.request == id || access.requests[id] != nil
+            || reflector(id) != nil
     }
 }
 

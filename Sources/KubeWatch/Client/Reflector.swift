@@ -96,12 +96,14 @@ struct Reflector: Sendable {
     var hasListed = false
     /// The numbers of the writes that wait for the list under way.
     var listeners: [UInt64] = []
-    var backoff = Backoff(first: .milliseconds(250), longest: .seconds(8))
+    var backoff: Backoff
 
     init(_ kind: Kind, configuration: Client.Configuration) {
         self.kind = kind
         resource = configuration.resource(kind)
         isDiscovered = resource == nil
+        // Every node has to know a new gossip secret before the first one sends with it, ten seconds later.
+        backoff = Backoff(first: .milliseconds(250), longest: .seconds(kind == .secret ? 4 : 8))
     }
 
     /// The request under way.

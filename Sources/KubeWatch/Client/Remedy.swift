@@ -1,6 +1,6 @@
 /// What helps if the API server cannot be reached.
 public enum Remedy {
-    /// By words of libcurl's and OpenSSL's messages; the first that fits counts.
+    /// By words of the reason, mostly libcurl's and OpenSSL's; the first that fits counts.
     private static let known: [(words: String, remedy: String)] = [
         ("not yet valid", "this host's clock is behind: synchronize it by NTP, and check with timedatectl"),
         (
@@ -19,6 +19,7 @@ public enum Remedy {
             "resolve host",
             "that name is not in DNS or /etc/hosts: set `server` in the kubeconfig to the server's IP address"
         ),
+        (Change.unauthorized, "run `lbd enroll`, which creates lbd's token if it was deleted"),
         ("connect to 127.", ownHost), ("connect to localhost", ownHost), ("connect to ::1", ownHost),
     ]
     private static let ownHost =

@@ -17,6 +17,9 @@ struct Resource: Hashable, Sendable {
         return "\(path)?\(query)"
     }
 
+    /// Path and query of a list that selects no object. With resourceVersion 0 the server answers from its cache.
+    var emptyList: String { list(limit: 1, continuation: nil) + "&resourceVersion=0&labelSelector=lbd.io%2Fnone" }
+
     /// Path and query of a watch for everything after `resourceVersion`.
     func watch(from resourceVersion: String, timeoutSeconds: Int) -> String {
         let query =

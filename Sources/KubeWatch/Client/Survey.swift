@@ -28,16 +28,19 @@ struct Survey: Sendable {
         wait(from: now)
     }
 
-    /// Asks if that is due, and gives up an overdue request.
-    mutating func checkTime(at now: Instant, _ outbox: inout Outbox) {
-        guard let deadline, deadline <= now else { return }
+    /// Asks if that is due, and gives up an overdue request. Returns whether it has asked.
+    @discardableResult
+    mutating func checkTime(at now: Instant, _ outbox: inout Outbox) -> Bool {
+        guard let deadline, deadline <= now else { return false }
         if let request {
             outbox.append(.cancel(request))
-            return wait(from: now)
+            wait(from: now)
+            return false
         }
         answer = Answer(limitBytes: Limit.answerBytes)
         request = outbox.send(.get, Self.path)
         self.deadline = now.advanced(by: Limit.answer)
+        return true
     }
 
     mutating func receiveHead(status: Int) {

@@ -22,7 +22,8 @@ struct SecretRotation {
 
     /// The secret for sending; nil if none is known.
     private(set) var current: [UInt8]?
-    /// Whether `current` comes from the cluster or a file, and not only from the secrets kept over a boot.
+    /// Whether `current` comes from the cluster or a file, or another node uses it, and it was not only kept over a
+    /// boot.
     private var isConfirmed = false
     private var next: (secret: [UInt8], usedAt: Instant)?
     private var retired: [Retired] = []
@@ -44,6 +45,9 @@ struct SecretRotation {
     var kept: [[UInt8]] {
         [next?.secret, current].compactMap { $0 } + retired.map(\.secret)
     }
+
+    /// Another node is in the group, so the secret is in use: that node needs time to learn the next one.
+    mutating func confirm() { isConfirmed = true }
 
     /// Adopts a secret that the cluster or a file holds.
     mutating func adopt(_ secret: [UInt8], at now: Instant) {

@@ -125,20 +125,19 @@ import Wire
         #expect(rig.claims.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
     }
 
-    @Test(arguments: [Change.synced(.service), .forbidden(.service, message: "no")])
-    func aServerThatAnswersIsThere(change: Change) {
+    @Test func aServerThatAnswersIsThere() {
         var rig = rig()
-        rig.send(.change(change))
+        rig.send(.change(.synced(.service)))
         rig.pass(.seconds(60))
         #expect(rig.claims.isEmpty)
         rig.send(.change(.interrupted(.service, reason: "gone")))
         rig.pass(OfflineStart.patience)
-        #expect(rig.claims.isEmpty == (change != .synced(.service)), "it may go away again before all is told")
+        #expect(!rig.claims.isEmpty, "it may go away again before all is told")
     }
 
     @Test func aServerThatAnswersAndTellsTooLittleEndsIt() {
         var rig = server()
-        rig.send(.change(.forbidden(.lease, message: "no")))
+        rig.send(.change(.synced(.lease)))
         rig.pass(OfflineStart.listLimit - .milliseconds(1))
         #expect(rig.releases.isEmpty)
         rig.pass(.milliseconds(1))

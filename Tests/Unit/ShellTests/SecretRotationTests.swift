@@ -23,6 +23,14 @@ extension SecretRotation {
         #expect(rotation.accepted == [Self.old])
     }
 
+    /// The Secret was deleted with its namespace, the nodes have booted, and now there is a new one.
+    @Test func aKeptSecretThatOthersUseIsReplacedWithoutAGap() {
+        var rotation = SecretRotation(kept: [Self.old], at: .zero)
+        rotation.confirm()
+        rotation.adopt(Self.new, at: after(100))
+        #expect(rotation.accepted == [Self.old, Self.new])
+    }
+
     @Test func aNewSecretIsAcceptedThenUsedThenAlone() {
         var rotation = SecretRotation(kept: [], at: .zero)
         rotation.adopt(Self.old, at: .zero)
