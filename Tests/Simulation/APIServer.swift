@@ -11,6 +11,10 @@ struct APIServer {
     private(set) var pods: [ObjectKey: Pod] = [:]
     /// The ConfigMap; if custom resources are the pools, those that there are when none of them is missing.
     private(set) var pools: (metadata: ObjectMeta, pools: Pools)?
+    /// Once it is deleted, `pools` are those in the mirrors.
+    private(set) var hasConfigMap = true
+    /// The kinds that lbd may not list. A watch that is open goes on.
+    private(set) var forbiddenKinds: Set<Kind> = []
     /// The pools that the custom resources describe; nil if there are none.
     private(set) var resources: (metadata: ObjectMeta, pools: Pools)?
     private(set) var revision = 1_000
@@ -82,11 +86,20 @@ struct APIServer {
     }
 
     mutating func put(_ pools: Pools) -> Event {
-        let key = ObjectKey(namespace: "metallb-system", name: "config")
-        let metadata = next(key, uid: "config")
+        let metadata = next(Self.configMapKey, uid: "config")
         self.pools = (metadata, pools)
         return .pools(pools, from: .configMap(metadata, text: metadata.resourceVersion))
     }
+
+    /// Deletes the ConfigMap, and perhaps the Role beside it.
+    mutating func deleteConfigMap(withPermission: Bool) -> Event {
+        revision += 1
+        hasConfigMap = false
+        if withPermission { forbiddenKinds.insert(.configMap) }
+        return .change(.deleted(.configMap, Self.configMapKey))
+    }
+
+    private static let configMapKey = ObjectKey(namespace: "metallb-system", name: "config")
 
     /// The custom resources describe other pools now; nil if there are none any more.
     mutating func put(resources pools: Pools?) -> Event {
@@ -162,6 +175,7 @@ struct APIServer {
         case .endpointSlice: sorted(slices) { .change(.upserted(.endpointSlice($0))) }
         case .node: sorted(nodes) { .change(.upserted(.node($0))) }
         case .lease: sorted(leases) { .change(.upserted(.lease($0))) }
+        case .configMap where !hasConfigMap: []
         case .configMap:
             pools.map { pools in
                 [

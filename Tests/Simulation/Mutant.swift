@@ -63,6 +63,12 @@ struct Mutant: CustomTestStringConvertible {
             $0.useDHCP()
             $0.mutations.balancer = .abandonsLeases
         },
+        Mutant(name: "a daemon that may not read the ConfigMap serves nothing") {
+            // So only the restart of all daemons shows it.
+            $0.weather = .fair
+            $0.restartsAll = true
+            $0.mutations.balancer = .needsConfigMap
+        },
         Mutant(name: "that a link is down is not heeded") { $0.mutations.balancer = .ignoresLinks },
         Mutant(name: "gossip and beats are not heeded", place: .failover) {
             $0.mutations.balancer = .trustsLeasesAlone

@@ -33,6 +33,8 @@ struct Scenario {
     var hasHostAddress = false
     /// Whether the clients of each Service are shared out among the nodes.
     var hasShares = false
+    /// Whether in some runs objects are renamed, overwritten or deleted, and then all daemons restart.
+    var restartsAll = false
     /// Whether there is an API server. Without one the nodes have the host address alone.
     var hasCluster = true
     /// Whether addresses are looked for before they are given.

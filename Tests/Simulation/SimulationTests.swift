@@ -8,6 +8,8 @@ import Wire
 /// fails prints how to run it again.
 @Suite struct SimulationTests {
     private func run(_ seeds: Seeds, _ scenario: Scenario = Scenario(), test: String = #function) {
+        var scenario = scenario
+        scenario.restartsAll = true
         for seed in seeds.numbers {
             var world = World(seed: seed, scenario)
             world.run()

@@ -46,6 +46,7 @@ extension World {
             Log.line(
                 "the API server is as it was at resourceVersion \(backup.revision), not \(server.revision)", at: now)
             server.restore(backup)
+            servedBeforeRestart = [:]
             for daemon in daemons {
                 daemon.unreachableUntil = now
                 if daemon.isAlive { dropConnection(of: daemon) }

@@ -57,6 +57,9 @@ extension World {
         guard reachesAPI(daemon.index) else { return }
         guard daemon.unreachableUntil <= now else { return planList(kind, for: daemon) }
         daemon.streams[kind, default: 0] += 1
+        guard !server.forbiddenKinds.contains(kind) else {
+            return tell(.change(.forbidden(kind, message: "forbidden")), of: kind, to: daemon)
+        }
         daemon.openStreams.insert(kind)
         let objects = kind == .configMap && scenario.hasResources ? [] : server.list(kind)
         for object in objects { tell(object.event, of: kind, to: daemon) }

@@ -147,15 +147,17 @@ extension World {
             for event in server.deleteService(key) { publish(event) }
         case (7, let key?):
             // As `kubectl replace` does it: what lbd has noted is gone.
-            change(key) { [isLeased = scenario.hasDHCP] service in
+            change(key) { service in
                 service.annotations["metallb.io/note"] = "\(service.annotations.count)"
-                // lbd knows a leased address by this note alone, and cannot yet do without it after a restart.
-                if !isLeased { service.annotations[Service.poolAnnotation] = nil }
+                service.annotations[Service.poolAnnotation] = nil
+                service.annotations[Service.leaseAnnotation] = nil
             }
         case (8, let key?) where !scenario.hasDHCP:
             let wish = "192.168.1.\(Int.random(in: 128...159, using: &rng))"
+            servedBeforeRestart[key] = nil
             change(key) { $0.loadBalancerIP = $0.loadBalancerIP == nil ? wish : nil }
         case (9, let key?) where !scenario.hasResources:
+            servedBeforeRestart[key] = nil
             change(key) { $0.isLoadBalancer.toggle() }
         case (10, let key?):
             putEndpoints(key)
@@ -169,12 +171,14 @@ extension World {
         if Bool.random(using: &rng), var node = server.nodes[nodes[Int.random(in: nodes.indices, using: &rng)]] {
             node.isNetworkUnavailable.toggle()
             publish(server.put(node))
-        } else if !scenario.hasResources, let count = server.pools?.pools.pools[0].ranges.count, count < 4 {
+        } else if !scenario.hasResources, server.hasConfigMap, let count = server.pools?.pools.pools[0].ranges.count,
+            count < 4
+        {
             publish(server.put(pools(rangeCount: count + 1)))
         }
     }
 
-    private mutating func change(_ key: ObjectKey, _ edit: (inout Service) -> Void) {
+    mutating func change(_ key: ObjectKey, _ edit: (inout Service) -> Void) {
         guard var service = server.services[key] else { return }
         edit(&service)
         publish(server.put(service))

@@ -220,8 +220,12 @@ extension World {
         case .withdraw(let isWithdrawn): withdraw(isWithdrawn, daemon)
         case .heartbeat(let event): beat(event, by: daemon)
         case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
-        // The file does not have the leased addresses.
-        case .mirror: daemon.filePools = scenario.hasDHCP ? pools(rangeCount: 0) : daemon.balancer?.allocator.pools
+        case .mirror:
+            daemon.filePools = daemon.balancer?.allocator.pools
+            // The file does not have the leased addresses.
+            if scenario.hasDHCP, let name = daemon.filePools?.pools.first?.name {
+                daemon.filePools = Pools(pools: [Pool(name: name, ranges: [], isLeased: true)])
+            }
         case .fetchConnections(let request): fetchConnections(request, by: daemon)
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):

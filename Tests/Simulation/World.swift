@@ -57,6 +57,7 @@ struct World {
         /// The kernel has done its part of a handover.
         case mover(Int, process: Int, MoverShell.Event)
         case rollout(RolloutStep)
+        case restart(RestartStep)
     }
 
     /// More than any run takes: so many, and so many for each second.
@@ -112,6 +113,9 @@ struct World {
     var checker = Checker()
     var isPeaceful = false
     var lastService = 0
+    var poolName = "home"
+    /// What was served when all daemons began to restart, except for the Services that were told to move since.
+    var servedBeforeRestart: [ObjectKey: [IPAddress]] = [:]
     var metalLB = MetalLBState.absent
     /// The last backup of the API server's objects.
     var backup: APIServer?
@@ -145,6 +149,7 @@ struct World {
         if weather.hasChurn { plan(.churn, within: .seconds(5)) }
         plan(.ask, within: .seconds(1))
         planRestore(seed: seed)
+        planRestart(seed: seed)
         if scenario.hasMetalLB { plan(.metalLB(.starts), within: .seconds(10)) }
         if scenario.hasRouter {
             router = Router(nodes: daemons.count)
@@ -159,12 +164,12 @@ struct World {
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
     func pools(rangeCount: Int) -> Pools {
-        if scenario.hasDHCP { return Pools(pools: [Pool(name: "home", ranges: [], isLeased: true)]) }
+        if scenario.hasDHCP { return Pools(pools: [Pool(name: poolName, ranges: [], isLeased: true)]) }
         let ranges = (0..<rangeCount).compactMap { index in
             Prefix("192.168.1.\(128 + 16 * index)/28")?.range
         }
-        guard scenario.hasRouter else { return Pools(pools: [Pool(name: "home", ranges: ranges)]) }
-        let pool = Pool(name: "home", announcementProtocol: .bgp, ranges: ranges, advertisements: [Advertisement()])
+        guard scenario.hasRouter else { return Pools(pools: [Pool(name: poolName, ranges: ranges)]) }
+        let pool = Pool(name: poolName, announcementProtocol: .bgp, ranges: ranges, advertisements: [Advertisement()])
         return Pools(pools: [pool], peers: [Self.peer])
     }
 
@@ -175,6 +180,7 @@ struct World {
         pass(scenario.turmoil)
         makePeace()
         pass(scenario.peace)
+        checkRestart()
         if scenario.hasCluster { checker.checkConvergence(of: daemons, server, isRouted: scenario.hasRouter, at: now) }
         checkHostAddress()
         checkRoutes()
@@ -292,6 +298,7 @@ struct World {
         case .mover(let index, let process, let event):
             if daemons[index].process == process { move(event, by: daemons[index]) }
         case .rollout(let step): take(step)
+        case .restart(let step): take(step)
         case .start(let index): start(index)
         case .thaw(let index): thaw(daemons[index])
         case .link(let index, let isUp): setLink(isUp, of: daemons[index])
