@@ -4,8 +4,8 @@ import Wire
 /// How this node goes on when the API server refuses a part of what lbd needs, as after a namespace or a Role was
 /// deleted. If it refuses the Services, their endpoints or the Nodes, see `OfflineStart`.
 extension Instance {
-    /// Whether the lists are complete enough to take part. The mirror replaces the ConfigMap, and the gossip the Leases,
-    /// once the refusal has lasted: a server that has just started refuses for a moment.
+    /// Whether the lists are complete enough to take part. The mirror replaces the ConfigMap, and the gossip the
+    /// Leases, once the refusal has lasted: a server that has just started refuses for a moment.
     func knowsEnough(at now: Instant) -> Bool {
         let hasMirror = !allocator.pools.pools.isEmpty && !mutations.contains(.needsConfigMap)
         return Cluster.neededKinds.allSatisfy { kind in

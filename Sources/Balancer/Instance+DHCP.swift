@@ -7,8 +7,8 @@ extension Instance {
     /// The Service that every cluster has from its first hour. Its uid tells one cluster from another.
     private static let first = ObjectKey(namespace: "default", name: "kubernetes")
 
-    /// Whether the API server, which this daemon knew, is away: then nobody leads for long.
-    private var isDeserted: Bool { knowledge.isCurrent && cluster.isSilent }
+    /// Whether the API server, which this daemon knew, is away or refuses it: then nobody leads for long.
+    private var isDeserted: Bool { knowledge.isCurrent && cluster.allowsNoLeader }
 
     /// Tells the DHCP client where to ask, if it is this node that asks, and gives back what nobody needs.
     mutating func keepLeases(in turn: inout Turn) {
