@@ -32,7 +32,7 @@ enum Enroll {
             let file = try AdminKubeconfig.first(of: places)
             let enrollment = try Enrollment(kubeconfig: file, brief: isSummary) { Console.error($0) }
             let settings = try enrollment.locate(configuration.kubernetes)
-            try enrollment.awaitEnd(ofNamespace: settings.namespace)
+            for name in [settings.namespace, settings.leaseNamespace] { try enrollment.awaitEnd(ofNamespace: name) }
             let isNamespaceNew = try enrollment.lacksNamespace(settings)
             try enrollment.apply(for: settings)
             let programs = try enrollment.programs(settings)
