@@ -41,7 +41,9 @@ def enroll(cluster: Cluster) -> str:
 
 def wait_for_pools(cluster: Cluster, *names: str) -> None:
     for node in cluster.nodes.values():
-        eventually(f"{names} on {node.name}", lambda node=node: tuple(p["name"] for p in node.status()["pools"]) == names)
+        eventually(
+            f"{names} on {node.name}", lambda node=node: tuple(pool["name"] for pool in node.status()["pools"]) == names
+        )
 
 
 def problems(cluster: Cluster) -> list[str]:
