@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -18,6 +19,11 @@ class Web:
 
         class Handler(BaseHTTPRequestHandler):
             """Answers each GET with the page."""
+
+            def handle(self) -> None:
+                """A client may be gone before it has its page, as after Ctrl-C."""
+                with contextlib.suppress(ConnectionError):
+                    super().handle()
 
             def do_GET(self) -> None:
                 """The page."""
