@@ -27,8 +27,7 @@ enum RestartStep {
 /// The rule that a restart changes nothing: what is served before all daemons restart is served after it, at the same
 /// addresses. The other faults go on meanwhile.
 extension World {
-    /// Plans that in one of three runs, from a generator of its own. The seeds that had failed before there was this
-    /// rule are all among the other two.
+    /// Plans that in one of three runs, from a generator of its own.
     mutating func planRestart(seed: UInt64) {
         guard scenario.restartsAll, seed % 3 == 1 else { return }
         var own = PRNG(seed: seed ^ 0x4E57_A47A)

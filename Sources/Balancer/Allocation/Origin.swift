@@ -2,8 +2,8 @@ import KubeWatch
 import Wire
 
 /// The annotations by which lbd notes from where a Service has its address. Terraform, `kubectl replace` and operators
-/// remove what they have not written, and Git puts old values back. So what was removed goes on counting, and the leader
-/// notes again what is missing or wrong.
+/// remove what they have not written, and Git puts old values back. So what was removed goes on counting, and the
+/// leader notes again what is missing or wrong.
 extension Service {
     private static let origins = [poolAnnotation, leaseAnnotation]
 
