@@ -101,7 +101,7 @@ extension Allocator {
         let all = keys.sorted().compactMap { cluster.services[$0].flatMap { move(of: $0, isResuming: isResuming) } }
         let resumed = all.filter { $0.hasReleased && !swaps.includes($0.key) }
         let surplus = Set(resumed.dropFirst(Self.resumeLimit).map(\.key))
-        // Who can use any address of a pool chooses last. Who has a promise keeps it.
+        // Services that accept any address of a pool choose last. A promised address stays promised.
         let rank = { (move: Move) in
             (move.request.addresses.isEmpty ? 1 : 0, swaps.includes(move.key) ? 0 : 1, move.key)
         }
