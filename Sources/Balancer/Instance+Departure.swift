@@ -24,10 +24,12 @@ extension Instance {
         let isHeard = cluster.isLive(.lease)
         if isHeard { allocator.handOver(through: &api.outbox, in: &turn) }
         if departure.leftAt == nil, nodes.membership.hasLeft || isLate || !isHeard { departure.leftAt = turn.now }
-        knowledge.leave(departure)
+        let isDonating =
+            ownership.handovers.isDonating && turn.now < departure.startedAt.advanced(by: Departure.donationLimit)
         // If no other node would report that it has taken an address, the end of the grace period must do.
-        let isHandedOver =
-            (isLate || !isAwaitingHeir && !ownership.handovers.isDonating) && departure.silenceAt <= turn.now
+        let isHandedOver = (isLate || !isAwaitingHeir) && !isDonating && departure.silenceAt <= turn.now
+        if isHandedOver, departure.handedOverAt == nil { departure.handedOverAt = turn.now }
+        knowledge.leave(departure)
         guard isHandedOver || mutations.contains(.stopsAtOnce) else { return }
         // The farewell would end the gossip about the shutdown, which makes up for a lost direct message.
         guard departure.earliestEnd <= turn.now else { return }
@@ -37,7 +39,7 @@ extension Instance {
         nodes.gossip.leave(in: &turn)
         let isReleased = !isHeard || !allocator.leadership.holdsLease && !allocator.leadership.hasWriteUnderWay
         let isOver = isReleased && !nodes.gossip.isLeaving && speaker.hasEnded
-        guard isOver || departure.startedAt.advanced(by: Departure.releaseLimit) <= turn.now else { return }
+        guard isOver || departure.latestEnd <= turn.now else { return }
         api.tell(isEnding: true, in: &turn)
         announcer.save(atOnce: true, in: &turn)
         end(in: &turn)

@@ -25,14 +25,16 @@ struct Instance {
         case install([TrackedConnection], participants: Set<String>, isOptional: Bool)
         /// Carry out the message of this name.
         case redirect([TrackedConnection], for: String), expire([TrackedConnection], for: String)
-        /// Remove the rules that `install` and `redirect` have added: see `Ruleset.hold`.
+        /// Add the rules of `Ruleset.hold`, as `install` and `redirect` do too.
+        case hold
+        /// Remove them.
         case release
         case report(HandoverReport)
         case log(String, MessageID)
         case wake(at: Instant)
     }
 
-    /// How long the rules stay after a change of entries: longer than the pause between two rounds.
+    /// How long the rules stay after a change of entries or a `hold` message. Two of those may be lost in a row.
     private static let holdTime = Duration.milliseconds(500)
 
     private var receiver: Receiver
@@ -55,8 +57,11 @@ struct Instance {
             receiver.add(request, at: now)
         case .received(let message):
             switch message.body {
-            case .page, .done: receiver.receive(message, at: now, &directives)
+            case .page, .done, .busy: receiver.receive(message, at: now, &directives)
             case .list, .next, .redirect, .expire, .end: responder.receive(message, at: now, &directives)
+            case .hold:
+                responder.keep(message.sender, at: now)
+                hold(at: now, &directives)
             }
         case .listed(let listing, for: let name):
             responder.finish(for: name, listing: listing, &directives)
@@ -69,6 +74,8 @@ struct Instance {
         case .timer:
             wakeAt = nil
         }
+        // Before the requests, so that no node adds the rules only after a slow job.
+        if receiver.renewHold(at: now, &directives) { hold(at: now, &directives) }
         receiver.act(at: now, &directives)
         responder.act(at: now)
         if responder.isDonating != wasDonating { directives.append(.report(.donating(!wasDonating))) }
@@ -82,5 +89,10 @@ struct Instance {
             directives.append(.wake(at: next))
         }
         return directives
+    }
+
+    private mutating func hold(at now: Instant, _ directives: inout [Directive]) {
+        directives.append(.hold)
+        releaseAt = now.advanced(by: Self.holdTime)
     }
 }

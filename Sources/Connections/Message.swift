@@ -14,6 +14,8 @@ import Wire
 /// 5 expire    connections
 /// 6 done
 /// 7 end
+/// 8 busy
+/// 9 hold
 ///
 /// a connection: protocol 1 | state 1 | assured 1 | timeout 4 | client, destination, server, peer: address | port 2
 /// ```
@@ -33,6 +35,10 @@ public struct Message: Hashable, Sendable {
         case done
         /// The sender needs no further list. It has no reply.
         case end
+        /// The reply to a repeated request that is still being carried out.
+        case busy
+        /// Entries are on their way, so the rules of `Ruleset.hold` are needed for a moment. It has no reply.
+        case hold
     }
 
     static let kind: UInt8 = 12
@@ -70,6 +76,8 @@ public struct Message: Hashable, Sendable {
         case 5: body = .expire(try reader.readConnections())
         case 6: body = .done
         case 7: body = .end
+        case 8: body = .busy
+        case 9: body = .hold
         case let type: throw .invalid(field: "type", value: UInt64(type))
         }
         guard reader.remaining == 0 else { throw .invalid(field: "length", value: UInt64(bytes.count)) }
@@ -100,6 +108,8 @@ public struct Message: Hashable, Sendable {
             writer.write(connections)
         case .done: writer.write(6 as UInt8)
         case .end: writer.write(7 as UInt8)
+        case .busy: writer.write(8 as UInt8)
+        case .hold: writer.write(9 as UInt8)
         }
         return writer.bytes
     }

@@ -6,11 +6,16 @@ import Wire
 ///
 /// A round lists the owner's connections, installs them here, and has the pods' nodes redirect them. The addresses move
 /// after the first round. Later rounds fetch the connections that were opened before each client had noticed the move.
+/// A necessary move does not wait for a slow round, so all nodes drop unknown segments until the last round has ended.
 struct Receiver {
     /// The pauses before the later rounds. Most clients switch at once, and all are notified within 0.2 s.
     private static let pauses: [Duration] = [.milliseconds(30), .milliseconds(220)]
     private static let retryPeriod = Duration.milliseconds(50)
+    /// How often a request is sent to a node that does not reply.
     private static let attemptLimit = 10
+    /// How long a round may take on busy nodes. Listing a large conntrack table takes seconds there.
+    private static let roundLimit = Duration.seconds(10)
+    private static let holdPeriod = Duration.milliseconds(150)
     /// The most optional requests that wait. The Balancer repeats those that are dropped.
     private static let queueLimit = 64
 
@@ -25,6 +30,8 @@ struct Receiver {
 
         /// Whether the addresses may still stay where they are.
         var mayCancel: Bool { request.isOptional && index == 0 }
+
+        func isOverdue(at now: Instant) -> Bool { dueAt.advanced(by: Receiver.roundLimit) <= now }
     }
 
     private enum Step {
@@ -46,6 +53,8 @@ struct Receiver {
     private var waiting: [Round] = []
     private var current: (round: Round, step: Step)?
     private var call: Call?
+    /// When to renew the hold; nil while none is needed.
+    private var holdAt: Instant?
     /// The addresses that were reported as waiting for their connections to end.
     private var postponed: Set<IPAddress> = []
 
@@ -54,7 +63,9 @@ struct Receiver {
         self.number = number
     }
 
-    var nextDeadline: Instant? { current == nil ? waiting.lazy.map(\.dueAt).min() : call?.dueAt }
+    var nextDeadline: Instant? {
+        [holdAt, current == nil ? waiting.lazy.map(\.dueAt).min() : call?.dueAt].compactMap { $0 }.min()
+    }
 
     mutating func add(_ request: HandoverRequest, at now: Instant) {
         if request.isOptional {
@@ -87,6 +98,7 @@ struct Receiver {
                 install(listing, &directives)
             }
         case (.telling(let rest), .done): tell(rest, at: now, &directives)
+        case (_, .busy): if !round.isOverdue(at: now) { call?.attemptCount = 0 }
         default: break
         }
     }
@@ -112,6 +124,17 @@ struct Receiver {
         directives.append(.send(call.message, to: call.node))
         self.call?.attemptCount += 1
         self.call?.dueAt = now.advanced(by: Self.retryPeriod)
+    }
+
+    /// Sends `hold` to the participants, if that is due. Returns whether it was.
+    mutating func renewHold(at now: Instant, _ directives: inout [Instance.Directive]) -> Bool {
+        if let holdAt, now < holdAt { return false }
+        let rounds = (waiting + (current.map { [$0.round] } ?? [])).filter { !$0.mayCancel && !$0.isOverdue(at: now) }
+        holdAt = rounds.isEmpty ? nil : now.advanced(by: Self.holdPeriod)
+        for node in Set(rounds.flatMap(\.request.participants)).subtracting([nodeName]).sorted() {
+            directives.append(.send(Message(sender: nodeName, number: number, .hold), to: node))
+        }
+        return !rounds.isEmpty
     }
 
     private mutating func beginRound(at now: Instant) {

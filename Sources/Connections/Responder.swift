@@ -38,6 +38,7 @@ struct Responder {
         guard known != nil || callers.count < Self.callerLimit else { return }
         if let known, known.number == request.number || known.reply == nil {
             // One job at a time for each caller, so that none can pile up.
+            keep(name, at: now)
             if known.number == request.number { reply(to: name, &directives) }
             return
         }
@@ -51,11 +52,14 @@ struct Responder {
             caller.reply = pages[Int(page)]
         case .redirect(let connections): directives.append(.redirect(connections, for: name))
         case .expire(let connections): directives.append(.expire(connections, for: name))
-        case .page, .done, .end: return
+        case .page, .done, .end, .busy, .hold: return
         }
         callers[name] = caller
-        reply(to: name, &directives)
+        if caller.reply != nil { reply(to: name, &directives) }
     }
+
+    /// The node `name` is still at work.
+    mutating func keep(_ name: String, at now: Instant) { callers[name]?.endsAt = now.advanced(by: Self.idleTime) }
 
     /// The kernel has done the job for the node `name`. `listing` is the result of a `Directive.list`.
     mutating func finish(for name: String, listing: Listing?, _ directives: inout [Instance.Directive]) {
@@ -76,7 +80,7 @@ struct Responder {
     mutating func act(at now: Instant) { callers = callers.filter { now < $0.value.endsAt } }
 
     private func reply(to name: String, _ directives: inout [Instance.Directive]) {
-        guard let caller = callers[name], let body = caller.reply else { return }
-        directives.append(.send(Message(sender: nodeName, number: caller.number, body), to: name))
+        guard let caller = callers[name] else { return }
+        directives.append(.send(Message(sender: nodeName, number: caller.number, caller.reply ?? .busy), to: name))
     }
 }

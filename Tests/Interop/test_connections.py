@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import json
+import signal
 import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -16,6 +18,7 @@ from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.node import LbdNode
 from lab.pod_cluster import EchoPod, PodCluster, load_balancer_addresses, pod_cluster, wait_for_pods
+from lab.process import Process
 from lab.scope import in_background
 from lab.traffic import Flow, Reply, ask
 from lab.waiting import eventually
@@ -186,6 +189,45 @@ def test_connections_survive_the_exclusion_label_wherever_their_pod_is(home: Hom
     for node in home.cluster.nodes.values():
         # The entries of the old path, which would expire in a minute. This fails if there are none.
         node.host.namespace.run("conntrack", "-D", "--reply-zone", str(0x6C62))
+    site.assert_alive()
+
+
+@contextlib.contextmanager
+def _slow_kernel_work(node: LbdNode) -> Iterator[None]:
+    """Inside, each background thread of the daemon begins 0.8 s late, as on a busy node. Its loop runs as usual."""
+    # glibc makes this call once, at the start of a thread.
+    delay = ["--trace=set_robust_list", "--inject=set_robust_list:delay_enter=800ms"]
+    argv = ["strace", "--follow-forks", f"--attach={node.process.pid}", *delay]
+    tracer = Process("strace", node.host.namespace, argv, node.folder / "strace.log")
+    start = tracer.mark()
+    tracer.start()
+    try:
+        tracer.wait_for_line("attached", since=start)
+        yield
+        tracer.wait_for_line("DELAYED", since=start)
+    finally:
+        tracer.end()
+
+
+@pytest.mark.parametrize("reason", ["label", "stop"])
+def test_connections_survive_an_owner_that_is_slow_to_hand_them_over(home: Home, reason: str) -> None:
+    """The address moves first. The clients repeat their segments at each stage of the handover."""
+    site = home.site(f"slow-{reason}", home.pods)
+    site.connect(home.pods)
+    owner = site.owner()
+    streams = {each: reply for each, reply in site.open.items() if each.type == socket.SOCK_STREAM}
+    start = owner.process.mark()
+    with _slow_kernel_work(owner), ThreadPoolExecutor(len(streams)) as clients:
+        if reason == "label":
+            owner.exclude()
+        else:
+            owner.process.signal(signal.SIGTERM)
+        for address in site.addresses:
+            owner.wait_for_line(f"no longer announcing {address} ", since=start)
+        assert list(clients.map(lambda each: ask(each, 30), streams)) == list(streams.values())
+    if reason == "stop":
+        assert owner.process.wait() == 0
+    home.wait_for_moves()
     site.assert_alive()
 
 

@@ -71,7 +71,7 @@ extension World {
             }
             finish(.installed(result), of: daemon)
         case .redirect(_, for: let node), .expire(_, for: let node): finish(.changed(for: node), of: daemon)
-        case .release: break
+        case .hold, .release: break
         case .report(let report): deliver(.handover(report), to: daemon)
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .wake(at: let instant): wake(.mover, of: daemon, at: instant)

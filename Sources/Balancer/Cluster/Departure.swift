@@ -11,6 +11,10 @@ struct Departure {
     static let speakerGrace = Duration.milliseconds(300)
     /// How long to wait, in all, for the leader's Lease to be released.
     static let releaseLimit = Duration.milliseconds(2_500)
+    /// How long to stay while another node fetches connections. lbd(8) promises an end within 5 s.
+    static let donationLimit = Duration.milliseconds(4_500)
+    /// How long the last messages get if the handover has used up `releaseLimit`.
+    static let endGrace = Duration.milliseconds(400)
     /// How long the others get to bypass this node's pods before the shutdown of its host goes on.
     static let shutdownGrace = Duration.milliseconds(500)
 
@@ -21,6 +25,8 @@ struct Departure {
     var leftAt: Instant?
     /// When this node said farewell to the gossip group while it still answered.
     var farewellAt: Instant?
+    /// When the handover was complete, or was given up on.
+    var handedOverAt: Instant?
 
     /// When to stop answering.
     var silenceAt: Instant { (leftAt ?? startedAt.advanced(by: Self.limit)).advanced(by: Self.grace) }
@@ -28,9 +34,14 @@ struct Departure {
     /// The earliest time for the farewell.
     var earliestEnd: Instant { startedAt.advanced(by: isShutdown ? Self.shutdownGrace : .zero) }
 
+    /// When to end even if the last messages are still under way.
+    var latestEnd: Instant {
+        max(startedAt.advanced(by: Self.releaseLimit), (handedOverAt ?? startedAt).advanced(by: Self.endGrace))
+    }
+
     /// When there is something to do.
     var deadlines: [Instant] {
-        [silenceAt, earliestEnd, startedAt.advanced(by: Self.limit), startedAt.advanced(by: Self.releaseLimit)]
+        [silenceAt, earliestEnd, latestEnd] + [Self.limit, Self.donationLimit].map(startedAt.advanced(by:))
             + (farewellAt.map { [$0.advanced(by: Self.speakerGrace)] } ?? [])
     }
 }

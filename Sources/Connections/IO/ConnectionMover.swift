@@ -79,6 +79,7 @@ package final class ConnectionMover {
                 $0.expire(connections)
                 return .changed(for: node)
             }
+        case .hold: worker.run({ [kernel] in _ = try? kernel.hold() }, completion: { _ in })
         case .release: worker.run({ [kernel] in kernel.release() }, completion: { _ in })
         case .report(let news): deliver(news)
         case .log(let text, let id): report.notify(text, id)

@@ -93,7 +93,8 @@ final class Kernel: Sendable {
     /// Removes the table of `Ruleset.hold`, by closing its socket.
     func release() { tables.withLock { $0 = nil } }
 
-    private func hold() throws(Errno) {
+    /// Adds that table, unless it exists.
+    func hold() throws(Errno) {
         guard tables.withLock({ $0 == nil }) else { return }
         var batch = try Self.holdBatch()
         batch.end()

@@ -97,14 +97,15 @@ import Wire
         #expect(requests(rig) == [false] && rig.answered.count == 1)
     }
 
-    @Test func aStoppingOwnerStaysUntilItsConnectionsAreFetched() {
+    @Test(arguments: [true, false])
+    func aStoppingOwnerStaysForALimitedTimeUntilItsConnectionsAreFetched(areFetched: Bool) {
         var rig = Rig.owner()
         rig.send(.stop)
         rig.send(.handover(.donating(true)))
         rig.lose()
-        rig.pass(.milliseconds(400))
+        rig.pass(.milliseconds(4_400))
         #expect(rig.answered.isEmpty && !rig.directives.contains(.gossip(.leave)))
-        rig.send(.handover(.donating(false)))
+        if areFetched { rig.send(.handover(.donating(false))) } else { rig.pass(.milliseconds(100)) }
         #expect(rig.directives.contains(.gossip(.leave)))
     }
 }

@@ -17,6 +17,8 @@ private struct Group {
     /// The old owner's connections.
     var connections: [TrackedConnection]
     var isLost: (Connections.Message, _ to: String) -> Bool = { _, _ in false }
+    /// Whether the old owner's kernel takes until `finishListing` to list them.
+    var isSlow = false
     private(set) var done: [(node: String, directive: Connections.Instance.Directive)] = []
     private var instances = Dictionary(
         uniqueKeysWithValues: pods.keys.map { ($0, Connections.Instance(nodeName: $0, number: .max - 1)) })
@@ -28,6 +30,11 @@ private struct Group {
         let request = HandoverRequest(
             addresses: [Self.address], donor: "old", isOptional: isOptional, participants: participants)
         send(.fetch(request), to: "new")
+    }
+
+    mutating func finishListing() {
+        isSlow = false
+        send(.listed(Listing(connections), for: "new"), to: "old")
     }
 
     mutating func pass(_ duration: Duration) {
@@ -48,13 +55,14 @@ private struct Group {
                 switch directive {
                 case .send(let message, to: let other):
                     if !isLost(message, other) { queue.append((other, .received(message))) }
-                case .list(_, for: let other): queue.append((node, .listed(Listing(connections), for: other)))
+                case .list(_, for: let other):
+                    if !isSlow { queue.append((node, .listed(Listing(connections), for: other))) }
                 case .redirect(_, for: let other), .expire(_, for: let other):
                     queue.append((node, .changed(for: other)))
                 case .install(let all, let participants, let isOptional):
                     queue.append((node, .installed(Self.install(all, participants, isOptional: isOptional))))
                 case .wake(at: let instant): wakes[node] = instant
-                case .release, .report, .log: break
+                case .hold, .release, .report, .log: break
                 }
             }
         }
@@ -99,6 +107,11 @@ private struct Group {
         var found: [TrackedConnection] = []
         for case .install(let all, _, _) in directives(of: "new") { found += all }
         return found
+    }
+
+    /// The nodes that drop unknown segments now.
+    var holding: Set<String> {
+        Set(Self.pods.keys.filter { directives(of: $0).last { $0 == .hold || $0 == .release } == .hold })
     }
 
     var journal: [String] { done.compactMap { if case .log(let text, _) = $0.directive { text } else { nil } } }
@@ -173,7 +186,45 @@ private struct Group {
         group.fetch(isOptional: isOptional)
         group.pass(.seconds(60))
         #expect(group.reports(of: "new").isEmpty)
-        #expect(group.done.count { if case .send = $0.directive { true } else { false } } == 11)
+        #expect(
+            group.done.count { if case .send(let sent, _) = $0.directive { sent.body != .hold } else { false } } == 11)
+        #expect(group.holding.isEmpty)
+    }
+
+    @Test func allNodesDropUnknownSegmentsUntilASlowOwnerHasListedItsConnections() {
+        var group = Group(Self.everywhere)
+        group.isSlow = true
+        group.fetch()
+        #expect(group.directives(of: "old").first == .hold, "before the slow job")
+        group.pass(.seconds(5))
+        #expect(group.holding.count == 3 && !group.done.contains { $0.directive == .release })
+        #expect(group.directives(of: "old").count { if case .list = $0 { true } else { false } } == 1)
+        #expect(group.reports(of: "old") == [.donating(true)])
+        group.finishListing()
+        #expect(group.isFetched && group.installed == Self.everywhere)
+        group.pass(.seconds(1))
+        #expect(group.holding.isEmpty)
+    }
+
+    @Test func anOptionalMoveDropsNothingUntilItsConnectionsAreInstalled() {
+        var group = Group(Self.everywhere)
+        group.isSlow = true
+        group.fetch(isOptional: true)
+        group.pass(.seconds(5))
+        #expect(group.holding.isEmpty)
+        group.finishListing()
+        group.isSlow = true
+        group.pass(.seconds(5))
+        #expect(group.isFetched && group.holding.count == 3, "the second round is slow too")
+    }
+
+    @Test func anOwnerThatStaysBusyIsGivenUp() {
+        var group = Group(Self.everywhere)
+        group.isSlow = true
+        group.fetch()
+        group.pass(.seconds(11))
+        #expect(group.reports(of: "new").isEmpty && group.holding.isEmpty)
+        #expect(group.reports(of: "old").last == .donating(false))
     }
 
     @Test func anOptionalMoveWaitsUntilAllConnectionsCanGoAlong() {
