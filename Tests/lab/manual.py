@@ -9,7 +9,9 @@ from dataclasses import dataclass
 from .node import REPOSITORY
 
 _PIECE = re.compile(
-    r"^## (?P<section>[^\n]+)$|^```\n(?P<block>.*?)^```$|`(?P<span>(?:sudo|systemctl|kubectl|helm) [^`]+)`", re.M | re.S
+    r"^## (?P<section>[^\n]+)$|^```\n(?P<block>.*?)^```$|^```\w+\n.*?^```$"
+    r"|`(?P<span>(?:sudo|systemctl|kubectl|helm) [^`]+)`",
+    re.M | re.S,
 )
 
 
@@ -25,7 +27,7 @@ class Command:
 
 
 def commands(page: str) -> list[Command]:
-    """All commands of a page: those in its blocks, and those of two words or more in its text."""
+    """All commands of a page: those in its blocks that name no language, and those of two words or more in its text."""
     found, section = [], ""
     for piece in _PIECE.finditer((REPOSITORY / "docs" / page).read_text()):
         section = piece["section"] or section
