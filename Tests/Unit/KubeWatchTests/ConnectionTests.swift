@@ -114,7 +114,7 @@ import Wire
             bench.connection?.write(UInt64(number), .serviceStatus(Self.object, ingress: ["192.0.2.\(number)"]))
         }
         try bench.run { bench.outcomes.count == 100 }
-        #expect(bench.server?.requests.count == 100)
+        #expect(bench.server?.requests.filter { $0.method == "PATCH" }.count == 100)
         #expect(bench.outcomes.values.allSatisfy { if case .done = $0 { true } else { false } })
     }
 
