@@ -5,7 +5,7 @@ extension Instance {
     mutating func update(_ told: Service, in turn: inout Turn) {
         let key = told.metadata.key
         let old = cluster.services[key]
-        let service = told.keepingOrigin(of: old)
+        let service = restoringLease(of: told.keepingOrigin(of: old))
         let external = cluster.externalIPs
         guard cluster.update(service) else { return }
         turn.changes.insert(.services)

@@ -14,19 +14,45 @@ extension Instance {
     mutating func keepLeases(in turn: inout Turn) {
         guard pools.leasingPool != nil || !allocator.dhcpLeases.isEmpty, !knowledge.isLeaving else { return }
         defer { if allocator.dhcpLeases.takeAbandoned() { followLeases(in: &turn) } }
+        guard !knowledge.isOffline else { return keepSavedLeases(in: &turn) }
         guard knowledge.isCurrent else { return allocator.dhcpLeases.abandon(in: &turn) }
-        if allocator.dhcpLeases.follow(allocator.pools, and: cluster, in: turn) { followLeases(in: &turn) }
+        let clusterID = cluster.services[Self.first]?.metadata.uid ?? ""
+        allocator.dhcpLeases.clusterID = clusterID
+        if allocator.dhcpLeases.follow(allocator.pools, and: cluster, in: turn) {
+            if allocator.dhcpLeases.moveToPresentPools() { followLeases(in: &turn) }
+            let holders = allocator.dhcpLeases.history.holders
+            announcer.remember(Saved.Leases(clusterID: holders.isEmpty ? "" : clusterID, holders: holders), in: &turn)
+        }
         settleDisputes(in: &turn)
         guard allocator.isLeader || isDeserted || !allocator.dhcpLeases.disputes.isEmpty else {
             return allocator.dhcpLeases.abandon(in: &turn)
         }
-        allocator.dhcpLeases.clusterID = cluster.services[Self.first]?.metadata.uid ?? ""
-        let own = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
-        let place = localNetworks.place(of: own, gateways: Set(survey.found.keys))
-        allocator.dhcpLeases.use(place, name: place.flatMap { localNetworks.name(of: $0.interfaceIndex) }, in: &turn)
+        choosePlaceForLeases(in: &turn)
         if !allocator.isLeader { keepOwnLeases(in: &turn) }
         watchRouter(in: &turn)
         if allocator.releaseLeases(for: cluster, in: &turn) { followLeases(in: &turn) }
+    }
+
+    private mutating func choosePlaceForLeases(in turn: inout Turn) {
+        let own = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
+        let place = localNetworks.place(of: own, gateways: Set(survey.found.keys))
+        allocator.dhcpLeases.use(place, name: place.flatMap { localNetworks.name(of: $0.interfaceIndex) }, in: &turn)
+    }
+
+    /// Holds the leases of the addresses that this node answers for from its saved state.
+    private mutating func keepSavedLeases(in turn: inout Turn) {
+        let saved = announcer.saved
+        allocator.dhcpLeases.clusterID = saved.leases.clusterID
+        choosePlaceForLeases(in: &turn)
+        var keys: Set<ObjectKey> = []
+        for (address, holder) in saved.leases.holders.sorted(by: { $0.key < $1.key })
+        where announcer.current[address] != nil {
+            guard let pool = leasingPool(of: address), let key = saved.remembered[address]?.first else { continue }
+            keys.insert(key)
+            allocator.dhcpLeases.ask(for: key, as: holder, pool: pool.name, of: address)
+        }
+        allocator.dhcpLeases.abandon(allBut: keys, in: &turn)
+        watchRouter(in: &turn)
     }
 
     /// Holds the leases of addresses that this node answers for: of all while nobody can lead, else of the disputed.

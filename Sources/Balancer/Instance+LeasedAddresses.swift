@@ -37,6 +37,17 @@ extension Instance {
         return holder.isLeased ? noted ?? holder.name : pools.leasingPool == nil ? noted : nil
     }
 
+    /// `service` with the note of its lease, if that was removed before this daemon has seen it.
+    func restoringLease(of service: Service) -> Service {
+        guard !knowledge.isCurrent, service.isLoadBalancer, service.annotations[Service.leaseAnnotation] == nil else {
+            return service
+        }
+        var service = service
+        service.annotations[Service.leaseAnnotation] =
+            service.ingressAddresses.filter { !isFixed($0) }.compactMap { announcer.saved.leases.holders[$0] }.first
+        return service
+    }
+
     private func isFixed(_ address: IPAddress) -> Bool { allocator.pools.pool(holding: address)?.isLeased == false }
 
     private var leasingPools: Set<String> { Set(allocator.pools.pools.lazy.filter(\.isLeased).map(\.name)) }

@@ -52,7 +52,10 @@ final class StateFolder {
         let values = file.flatMap { try? JSONDecoder().decode([String: Value].self, from: Data($0)) }
         tables = values?.compactMapValues(\.table) ?? [:]
         let remembered = tables.removeValue(forKey: "remembered") ?? [:]
-        saved = tables.removeValue(forKey: "announced").map { Self.saved(announced: $0, remembered: remembered) }
+        var saved = tables.removeValue(forKey: "announced").map { Self.saved(announced: $0, remembered: remembered) }
+        let leases = tables.removeValue(forKey: "leases") ?? [:]
+        saved?.leases = Self.leases(leases)
+        self.saved = saved
         let bytes = try? System.File.read("\(path)/gossip.json", limit: 1 << 20)
         gossip = bytes.flatMap { KeptGossip($0) } ?? KeptGossip()
         clients = try? System.File.read("\(path)/clients", limit: 1 << 20)
@@ -63,7 +66,9 @@ final class StateFolder {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .prettyPrinted]
         let remembered = saved.remembered.map { ($0.key.description, $0.value.map(\.description)) }
-        let own = ["announced": saved.announced, "remembered": Dictionary(uniqueKeysWithValues: remembered)]
+        var own = ["announced": saved.announced, "remembered": Dictionary(uniqueKeysWithValues: remembered)]
+        let leases = saved.leases.holders.map { ($0.key.description, [saved.leases.clusterID, $0.value]) }
+        if !leases.isEmpty { own["leases"] = Dictionary(uniqueKeysWithValues: leases) }
         return (try? encoder.encode(tables.merging(own) { $1 })).map { Array($0) } ?? []
     }
 
@@ -82,6 +87,16 @@ final class StateFolder {
             return (address, keys)
         }
         return Saved(announced: announced, remembered: Dictionary(valid) { $1 })
+    }
+
+    /// `table` has the cluster's ID and the holder of each lease, by address.
+    private static func leases(_ table: [String: [String]]) -> Saved.Leases {
+        var leases = Saved.Leases()
+        for (text, fields) in table.sorted(by: { $0.key < $1.key }) where fields.count >= 2 {
+            guard let address = IPAddress(text) else { continue }
+            (leases.clusterID, leases.holders[address]) = (fields[0], fields[1])
+        }
+        return leases
     }
 
     private static func open(_ path: String) throws(Errno) -> (LockFile, String) {

@@ -68,6 +68,13 @@ def leader(cluster: Cluster) -> LbdNode:
     return cluster.nodes[eventually("a leader", cluster.leader)]
 
 
+def start_api_server(cluster: Cluster) -> None:
+    """Starts it again, and has kube-proxy look for it at once."""
+    cluster.control.start()
+    assert cluster.data_path is not None
+    cluster.data_path.renew()
+
+
 def wait_until_alone(cluster: Cluster, device: Host, address: str) -> None:
     """Waits until the device alone answers for the address."""
     cluster.sniffer.probe(address)
@@ -195,8 +202,41 @@ def test_the_owner_lets_go_without_the_api_server(cluster: Cluster, router: Dnsm
         announce(camera, address)
         wait_until_alone(cluster, camera, address)
     finally:
-        cluster.control.start()
+        start_api_server(cluster)
     wait_for_move(cluster, namespace, address)
+
+
+def test_a_lease_is_renewed_after_a_start_without_the_api_server(cluster: Cluster, router: Dnsmasq) -> None:
+    """The router gets the same request as before."""
+    serve(cluster)
+    before = router.leases()
+    for node in cluster.nodes.values():
+        assert node.stop() == 0
+    cluster.control.stop()
+    try:
+        router.restart(forgets=True)
+        for node in cluster.nodes.values():
+            node.start()
+        eventually("the same lease", lambda: router.leases() == before, 60)
+    finally:
+        start_api_server(cluster)
+    cluster.wait_settled()
+
+
+def test_a_lease_outlasts_annotations_that_are_removed_while_no_daemon_runs(cluster: Cluster, router: Dnsmasq) -> None:
+    """The lease is in the name of a sharing key, so the Service's own name would get another address."""
+    namespace, address = cluster.expose(annotations={"metallb.io/allow-shared-ip": "dns"})
+    cluster.wait_known(namespace)
+    before = router.leases()
+    for node in cluster.nodes.values():
+        assert node.stop() == 0
+    notes = ("lbd.io/lease-", "metallb.io/ip-allocated-from-pool-")
+    cluster.control.kubectl("annotate", "-n", namespace, "service", "web", *notes)
+    for node in cluster.nodes.values():
+        node.start()
+    path = f"/api/v1/namespaces/{namespace}/services/web"
+    note = eventually("the note", lambda: cluster.control.get(path)["metadata"]["annotations"].get("lbd.io/lease"))
+    assert (note, cluster.ingress(namespace, "web"), router.leases()) == ("key:dns", [address], before)
 
 
 def test_the_lease_ends_with_its_pool(cluster: Cluster, router: Dnsmasq) -> None:

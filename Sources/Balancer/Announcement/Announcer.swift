@@ -120,6 +120,13 @@ struct Announcer {
         change(in: &turn)
     }
 
+    /// Remembers the DHCP leases of the Services.
+    mutating func remember(_ leases: Saved.Leases, in turn: inout Turn) {
+        guard leases != saved.leases else { return }
+        saved.leases = leases
+        change(in: &turn)
+    }
+
     private mutating func change(in turn: inout Turn) {
         hasUnsaved = true
         if saveDue == nil { saveDue = turn.now.advanced(by: Self.saveDelay) }

@@ -51,7 +51,7 @@ struct DHCPLeases {
     private var reviewDue: Instant?
     /// The pools that the leases were last compared with.
     private var pools: [Pool] = []
-    private var history = LeaseHistory()
+    private(set) var history = LeaseHistory()
     private var hasAbandoned = false
     var gateway = GatewayWatch()
     var disputes = LeaseDisputes()
@@ -201,15 +201,19 @@ struct DHCPLeases {
         return true
     }
 
-    /// Follows the pools, and the Services if they have changed. Returns whether a lease is of another pool now.
+    /// Follows the pools and the Services, if they have changed. Returns whether either has.
     mutating func follow(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
         let isChanged = new.pools != pools || turn.changes.contains(.services)
         pools = new.pools
         guard isChanged else { return false }
         history.follow(cluster, leasedFrom: new, at: turn.now)
         review(at: turn.now)
-        // A pool may have been renamed.
-        let names = new.pools.filter(\.isLeased).map(\.name)
+        return true
+    }
+
+    /// Gives the leases of a pool that was renamed to the first leased pool. Returns whether there were any.
+    mutating func moveToPresentPools() -> Bool {
+        let names = pools.filter(\.isLeased).map(\.name)
         guard let heir = names.first else { return false }
         let moved = entries.filter { !names.contains($0.value.pool) }.keys
         let movedFormer = former.filter { !names.contains($0.value.pool) }.keys

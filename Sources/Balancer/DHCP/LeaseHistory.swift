@@ -13,6 +13,9 @@ struct LeaseHistory {
 
     var isEmpty: Bool { current.isEmpty && ended.isEmpty }
 
+    /// In whose name the Services have their addresses.
+    var holders: [IPAddress: DHCPLeases.Holder] { Dictionary(current.map { (.v4($1), $0) }, uniquingKeysWith: min) }
+
     /// Whether a lease has ended that may not have been given back.
     var hasEnded: Bool { !ended.isEmpty }
 

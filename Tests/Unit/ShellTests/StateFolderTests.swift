@@ -27,6 +27,16 @@ import Wire
         #expect(try saved(folder([]).encode(kept)) == kept)
     }
 
+    @Test func leasesAreKeptInATableOfTheirOwn() throws {
+        let text =
+            #"{"announced": {}, "leases": {"192.168.1.60": ["uid", "key:dns"], "192.168.1.61": [], "a": ["", ""]}}"#
+        var expected = Saved()
+        expected.leases = Saved.Leases(clusterID: "uid", holders: [try #require(IPAddress("192.168.1.60")): "key:dns"])
+        let state = try folder(Array(text.utf8))
+        #expect(state.saved == expected && state.tables.isEmpty)
+        #expect(try saved(state.encode(expected)) == expected)
+    }
+
     /// So a feature that is switched off for a while loses nothing.
     @Test func theTablesOfFeaturesSurviveASaveOfTheBalancer() throws {
         let first = try folder(Array(#"{"announced": {}, "names": {"web.local": ["192.168.1.240"]}}"#.utf8))
