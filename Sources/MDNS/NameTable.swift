@@ -25,7 +25,7 @@ struct NameTable {
     private(set) var entries: [ObjectKey: [Entry]] = [:]
     /// The addresses of each name; none while its Service waits for one.
     private(set) var addresses: [String: [IPAddress]] = [:]
-    /// The objects that do not get all their names for want of room, as messages name them.
+    /// The objects that lose names because the table is full, as messages name them.
     private(set) var cut: [String] = []
     /// The namespaces whose Services get no names, because they are too many.
     private(set) var crowded: [String] = []
@@ -40,7 +40,7 @@ struct NameTable {
         let all = uncrowded(services).sorted { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }
         let named = all.filter { Self.wantsNames($0.annotations) }
         let hosts = Wish.of(ingresses.filter { Self.wantsNames($0.annotations) }, controllers: all)
-        // Own names first: they get what room there is in a namespace with more objects than names.
+        // Default names first, so that they win when a namespace exceeds its share.
         let wishes =
             named.map { Wish(ownNameOf: $0, taken: taken) } + named.compactMap { Wish(annotationsOf: $0) } + hosts
         let granted = Array(zip(wishes, Wish.grants(wishes)))

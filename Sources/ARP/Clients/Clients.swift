@@ -31,11 +31,11 @@ struct Clients {
     /// By the address that they use, and by their own.
     private var entries: [IPAddress: [IPAddress: Entry]] = [:]
     private var count = 0
-    /// By the address that they use, and by their Ethernet address: of a host's entries, the one that was told last.
+    /// The most recently notified entry of each host, by Service address and MAC address.
     private var stations: [IPAddress: [MACAddress: Client]] = [:]
-    /// How many `stations` there are: more than entries, if a host's address comes with ever new Ethernet addresses.
+    /// The size of `stations`. It exceeds the number of entries if a host keeps changing its MAC address.
     private(set) var stationCount = 0
-    /// How many entries were gone through: the work that grows with the table.
+    /// How many entries were visited, as a measure of the work that grows with the table.
     private(set) var visitCount = 0
     /// The clients that the other nodes are to be told of.
     private var news: Set<Client.ID> = []
@@ -56,8 +56,8 @@ struct Clients {
         return (entries[address] ?? [:]).values.lazy.map(\.client).filter { !Self.isOutdated($0, at: now) }
     }
 
-    /// Of the entries of the host at `station` for `address`, the one that was told last. It takes no search, since
-    /// each question for a shared address needs it.
+    /// The most recently notified entry of the host at `station` for `address`. It is indexed, because every ARP
+    /// request for a shared address needs it.
     func lastTold(of address: IPAddress, at station: MACAddress, now: Instant) -> Client? {
         stations[address]?[station].flatMap { Self.isOutdated($0, at: now) ? nil : $0 }
     }

@@ -62,14 +62,14 @@ public struct Share: Hashable, Sendable {
 }
 
 extension Sequence<Client> {
-    /// Of the entries of the host at `station`, the one that was told last.
+    /// The most recently notified entry of the host at `station`.
     func lastTold(at station: MACAddress) -> Client? {
         lazy.filter { $0.hardwareAddress == station }.max(by: Client.isToldEarlier)
     }
 }
 
 extension Client {
-    /// Whether `left` was told before `right` where its address is.
+    /// Whether `left` was notified before `right`.
     static func isToldEarlier(_ left: Client, _ right: Client) -> Bool {
         (left.toldAt, left.id) < (right.toldAt, right.id)
     }

@@ -58,8 +58,7 @@ struct Cluster {
     /// Whether the server forbids a kind that this daemon cannot do without.
     var isWithheld: Bool { !forbiddenKinds.isEmpty && !forbiddenKinds.isDisjoint(with: Self.essentialKinds) }
 
-    /// Whether no node can lead for long, as far as this one can tell: the server is away, or refuses what a leader
-    /// needs.
+    /// Whether there can be no leader, because the API server is unreachable or refuses what a leader needs.
     var allowsNoLeader: Bool { isSilent || isWithheld || areLeasesRefused || forbiddenKinds.contains(.lease) }
 
     mutating func synced(_ kind: Kind) {
