@@ -119,3 +119,17 @@ def test_nobody_can_lead(cluster: Cluster, control: KubeControlPlane, path: str)
     reboot_and_fail_over(cluster, address)
     enroll(cluster, control, address)
     assert cluster.addresses(namespace) == {"web": address}
+
+
+def test_a_refused_event_is_no_problem_after_the_cure(cluster: Cluster, control: KubeControlPlane) -> None:
+    """The node has no further Event to write, which would show that it may."""
+    _, address = serve(cluster)
+    delete(cluster, f"{RBAC}/clusterrolebindings/lbd", address)
+    with cluster.sniffer.move(address, returns=True):
+        owner = cluster.owner(address)
+        owner.kill()
+        cluster.sniffer.wait_for_answer(address, 30, other_than=owner.host.mac)
+        others = [node for node in cluster.nodes.values() if node is not owner]
+        eventually("the refusal", lambda: "cannot write Events" in str([node.status()["problems"] for node in others]))
+        owner.start()
+    enroll(cluster, control, address)

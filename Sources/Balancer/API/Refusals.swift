@@ -81,7 +81,9 @@ struct Refusals {
 
     /// All of `kind` is known.
     mutating func synced(_ kind: Kind, at now: Instant) {
-        guard refusals.removeValue(forKey: .kind(kind)) != nil, kind == .ipAddressPool else { return }
+        guard refusals.removeValue(forKey: .kind(kind)) != nil else { return }
+        forgetRareWrites()
+        guard kind == .ipAddressPool else { return }
         // The refusals that this one implied end when their kinds are listed again.
         for other in Kind.allCases where other.needsDefinitions && refusals[.kind(other)]?.tellAt != nil {
             refusals[.kind(other)]?.tellAt = now.advanced(by: Self.retryTime)
@@ -99,7 +101,7 @@ struct Refusals {
         guard let subject = Subject(errand) else { return }
         switch outcome {
         case .done:
-            refusals[subject] = nil
+            if refusals.removeValue(forKey: subject) != nil, subject == .nodeLease { forgetRareWrites() }
         // Nothing can be made any more in a namespace that is being deleted.
         case .forbidden(let message) where message.contains("is being terminated"): break
         case .forbidden(let message):
@@ -111,6 +113,15 @@ struct Refusals {
             note(subject, .noNamespace, reason, .writeRefused, at: now)
         case .rejected, .notFound, .conflict, .busy, .unanswered:
             break
+        }
+    }
+
+    /// A permission is back, and `lbd enroll` restores them all at once. These writes may not be tried again for days,
+    /// so their refusals end now. One that still holds is reported again at the next attempt.
+    private mutating func forgetRareWrites() {
+        for subject in [Subject.statuses, .controllerLease, .secret, .events, .resourceStatuses]
+        where refusals[subject]?.cause != .rejected {
+            refusals[subject] = nil
         }
     }
 

@@ -56,6 +56,24 @@ import Wire
         #expect(rig.releases.isEmpty)
     }
 
+    @Test(arguments: [true, false]) func refusalsOfRareWritesEndWhenAPermissionIsBack(isRead: Bool) {
+        var refusals = Refusals(Settings(nodeName: "pi1", installationID: "a"))
+        for errand in [Errand.event, .controllerLease, .secret, .resourceStatus(of: nil), .status(.named("a"))] {
+            refusals.note(errand, .forbidden(message: "no"), at: .zero)
+        }
+        refusals.synced(.node, at: .zero)
+        refusals.note(.nodeLease, .done(nil), at: .zero)
+        #expect(refusals.nextDeadline != nil, "these were never refused")
+        if isRead {
+            refusals.forbidden(.node, "no", at: .zero)
+            refusals.synced(.node, at: .zero)
+        } else {
+            refusals.note(.nodeLease, .forbidden(message: "no"), at: .zero)
+            refusals.note(.nodeLease, .done(nil), at: .zero)
+        }
+        #expect(refusals.nextDeadline == nil)
+    }
+
     @Test func aNodeThatMayNotCreateItsLeaseAnnounces() {
         var rig = rig(refused: [], answersLeases: false)
         rig.pass(.seconds(1))
