@@ -52,6 +52,8 @@ def test_who_was_cut_off_takes_nothing(
         time.sleep(0.1)
     assert not [line for line in node.process.lines(lines) if " announcing " in f" {line}" and " on eth0" in line]
     cluster.wait_settled()
+    # Its watches may still be stalled, so it could miss the next test's Services. The fixture starts a new one.
+    cluster.data_path.kill(node.name)
 
 
 def test_an_owner_that_nobody_hears_is_replaced(cluster: Cluster) -> None:
