@@ -93,7 +93,7 @@ def wait_for_move(cluster: Cluster, namespace: str, old: str) -> None:
     eventually("the page", lambda: cluster.curl(new))
 
 
-def defences(cluster: Cluster, address: str, since: float) -> int:
+def announcements(cluster: Cluster, address: str, since: float) -> int:
     """How often nodes have announced the address to all hosts."""
     nodes = {node.host.mac for node in cluster.nodes.values()}
     answers = cluster.sniffer.answers_for(address, since)
@@ -102,7 +102,13 @@ def defences(cluster: Cluster, address: str, since: float) -> int:
 
 def wait_until_announced(cluster: Cluster, address: str) -> None:
     """Waits until the owner has stopped repeating its first announcement."""
-    eventually("the announcements end", lambda: defences(cluster, address, time.monotonic() - 6) == 0)
+    eventually("the announcements end", lambda: announcements(cluster, address, time.monotonic() - 6) == 0)
+
+
+def was_defended(cluster: Cluster, address: str) -> bool:
+    """By the logs, since the frames do not tell: a daemon that was paused announces all its addresses again."""
+    lines = [line for node in cluster.nodes.values() for line in node.process.lines()]
+    return any(f"{address} of " in line and "is also used by another host" in line for line in lines)
 
 
 def test_a_router_that_forgot_gives_a_device_a_free_address(cluster: Cluster, router: Dnsmasq, camera: Host) -> None:
@@ -157,7 +163,7 @@ def test_the_router_decides_a_conflict(cluster: Cluster, router: Dnsmasq, camera
     if is_authoritative:
         since = time.monotonic()
         announce(camera, address)
-        eventually("the defence", lambda: defences(cluster, address, since), 30)
+        eventually("the defence", lambda: announcements(cluster, address, since) and was_defended(cluster, address), 30)
         assert router.leases() == before and cluster.ingress(namespace, "web") == [address]
         # lbd asks about one address twice a minute at most.
         cluster.delete_all()
@@ -165,12 +171,11 @@ def test_the_router_decides_a_conflict(cluster: Cluster, router: Dnsmasq, camera
         wait_until_announced(cluster, address)
         router.restart(forgets=True)
     assert ask(camera, address) == address
-    since = time.monotonic()
     use(camera, address)
     announce(camera, address)
     wait_until_alone(cluster, camera, address)
     wait_for_move(cluster, namespace, address)
-    assert defences(cluster, address, since) == 0
+    assert not was_defended(cluster, address)
 
 
 def test_after_a_power_cut_a_silent_device_has_the_address(cluster: Cluster, router: Dnsmasq, camera: Host) -> None:
