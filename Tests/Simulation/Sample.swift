@@ -32,7 +32,7 @@ struct Sample {
     static let shares = Sample(first: 80_000, few: 15, many: 75)
     static let pods = Sample(first: 110_000, few: 8, many: 50, onceFailed: [110_012, 110_017, 110_019, 110_028])
     static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
-    static let rollouts = Sample(first: 170_000, few: 10, many: 50, onceFailed: [170_026, 170_097, 170_109])
+    static let rollouts = Sample(first: 170_000, few: 10, many: 50, onceFailed: [170_026, 170_030, 170_097, 170_109])
     static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25)
 
     // One fault in a healthy cluster.

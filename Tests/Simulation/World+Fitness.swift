@@ -9,6 +9,7 @@ struct History {
     struct Tenure {
         var owner: Int
         var since: Instant
+        var epoch: UInt64?
         var releasedAt: Instant?
     }
 
@@ -57,7 +58,7 @@ extension World {
 
     /// Judges that `daemon` begins to answer for `address`.
     mutating func checkMove(of address: IPAddress, to daemon: Daemon) {
-        let tenure = History.Tenure(owner: daemon.index, since: now)
+        let tenure = History.Tenure(owner: daemon.index, since: now, epoch: daemon.epoch(of: address))
         guard let last = history.tenures.updateValue(tenure, forKey: address), last.owner != daemon.index,
             calmSince != nil, !scenario.hasShares
         else { return }
@@ -71,8 +72,10 @@ extension World {
         }
         guard orderlySince != nil, let outage = apiOutages[daemon.index] else { return }
         let hasMissedIt = outage.since.advanced(by: Self.slack) < last.since
+        // Two nodes whose views differ may claim a free address at once. Neither takes it from the other.
+        let isTie = tenure.epoch != nil && tenure.epoch == last.epoch
         checker.require(
-            !hasMissedIt || currentSince(old).map { $0 > last.since } ?? true,
+            isTie || !hasMissedIt || currentSince(old).map { $0 > last.since } ?? true,
             "\(daemon.name) has a stale view and takes \(address) from \(old.name), which has a current one", at: now)
         // A node does not know at once that it is stale.
         let limit = Freshness.silenceLimit + Self.slack
@@ -86,7 +89,8 @@ extension World {
         guard history.tenures[address]?.owner == daemon.index else { return }
         history.tenures[address]?.releasedAt = now
         // A node that takes an address back at once has never released it.
-        if let other = daemons.first(where: { $0.claims.keys.contains { $0.address == address } }) {
+        let others = daemons.filter { $0.claims.keys.contains { $0.address == address } }
+        if let other = others.max(by: { $0.epoch(of: address) ?? 0 < $1.epoch(of: address) ?? 0 }) {
             checkMove(of: address, to: other)
         }
     }
@@ -169,5 +173,12 @@ extension World {
     private func isReady(_ service: ObjectKey, on daemon: Daemon) -> Bool {
         server.slices[service]?.endpoints.contains { $0.nodeName == daemon.name && $0.isServing && !$0.isDraining }
             ?? false
+    }
+}
+
+extension Daemon {
+    /// The epoch at which it has taken `address`; nil if its register names another node.
+    fileprivate func epoch(of address: IPAddress) -> UInt64? {
+        balancer?.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
     }
 }
