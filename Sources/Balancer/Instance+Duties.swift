@@ -40,6 +40,7 @@ extension Instance {
         Duty(
             { if $0.nodes.gossip.forgetStrangers(at: $1.now) { $1.markNodes() } },
             at: { [$0.nodes.gossip.nextDeadline] }),
+        Duty({ if $0.nodes.gossip.reviewBlocked(at: $1.now) { $1.markNodes() } }),
         // The steps above may have changed what this node tells the others, so elect again.
         Duty({ $0.elect(in: &$1) }),
         Duty({ $0.recheck(in: &$1) }, at: { [$0.ownership.synchronization.dueAt, $0.ownership.firstDueAt] }),

@@ -40,7 +40,9 @@ extension Instance {
     mutating func hear(_ report: Heartbeat.Report, in turn: inout Turn) {
         if !mutations.contains(.trustsLeasesAlone) { nodes.gossip.hear(report, in: &turn) }
         switch report {
-        case .silent: loseOthersIfSilent(in: &turn)
+        case .silent:
+            loseOthersIfSilent(in: &turn)
+            nodes.isolation.loseOwner()
         case .heard, .alone(false): hearSomebody(in: &turn)
         case .alone(true): loseOthers(in: &turn)
         case .differs(let name): ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)

@@ -70,6 +70,14 @@ import Wire
         #expect(findings.isEmpty)
     }
 
+    /// The old owner may reply by TCP or ARP just before its first heartbeat arrives, as it would behind a firewall.
+    @Test(arguments: Seeds.batches(of: .briefOutages)) func aBriefOutageMovesAnAddressOnlyOnce(seeds: Seeds) {
+        for seed in seeds.numbers {
+            let again = Seeds.command(for: seed, test: #function, suite: "FailoverTests")
+            #expect(Trial.flapAfterABriefOutage(seed: seed) == nil, "Again: \(again)")
+        }
+    }
+
     /// An owner that nobody can hear is replaced, though it beats: by and by, since it is asked for one address at a
     /// time.
     @Test(arguments: [0, 5]) func aSilentOwnerIsReplaced(lossPercent: Int) {

@@ -44,6 +44,8 @@ struct Sample {
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_366, 71_419, 72_218, 101_924, 107_051, 107_057])
     static let closedPorts = Sample(first: 75_000, few: 10, many: 50)
+    static let briefOutages = Sample(
+        first: 76_000, few: 5, many: 50, onceFailed: [76_006, 76_018, 76_043, 76_340])
     static let deaths = Sample(few: 60, many: 120)
     static let deathsAfterReturns = Sample(few: 25, many: 80)
     static let deathsAfterCables = Sample(few: 15, many: 80)

@@ -148,6 +148,39 @@ enum Trial {
         return nil
     }
 
+    /// Cuts an owner off, or freezes its daemon, for just long enough to cause a failover. Returns which address then
+    /// has no owner, or moves again, after its successor has taken it; nil if none does.
+    static func flapAfterABriefOutage(seed: UInt64) -> String? {
+        var world = world(seed: seed, .fair, .nothing)
+        world.isPeaceful = true
+        for round in 0..<8 {
+            guard let owner = world.anOwner else { return nil }
+            let addresses = Set(owner.claims.keys.map(\.address))
+            let outage = Duration.milliseconds(300) + world.duration(within: .milliseconds(400))
+            if round.isMultiple(of: 2) {
+                world.isolate(owner.index, until: world.now.advanced(by: outage))
+            } else {
+                world.freeze(owner.index, for: outage)
+            }
+            let end = world.now.advanced(by: .seconds(5))
+            var successors: [IPAddress: String] = [:]
+            var before: [IPAddress: [String]] = [:]
+            while world.owners != before {
+                before = world.owners
+                world.pass(until: end) { $0.owners != before }
+                if let violation = world.checker.violation { return violation }
+                for address in addresses.sorted() {
+                    let owners = world.owners[address] ?? []
+                    if let successor = successors[address], !owners.contains(successor) {
+                        return "\(successor) has lost \(address) again at \(Double(world.now.nanoseconds) / 1e9) s"
+                    }
+                    successors[address] = successors[address] ?? owners.first { $0 != owner.name }
+                }
+            }
+        }
+        return nil
+    }
+
     /// A firewall on one node begins to drop all datagrams, and the other daemons stall briefly just when it misses
     /// them. Then the port opens again. Returns when an address changes its owner; nil if none does.
     static func changeAtAClosedPort(seed: UInt64) -> String? {

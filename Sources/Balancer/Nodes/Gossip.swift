@@ -117,6 +117,7 @@ struct Gossip {
     var isPortOpen = true
     /// The nodes that still answer for an address on the network, of those that are not heard.
     var answering: Set<String> = []
+    private var blocked = BlockedNodes()
 
     init(nodeName: String) {
         self.nodeName = nodeName
@@ -268,6 +269,9 @@ struct Gossip {
         return true
     }
 
+    /// Returns whether a node that replies but sends no heartbeats has just begun to count as blocked.
+    mutating func reviewBlocked(at now: Instant) -> Bool { blocked.review(replying: replyingPresences.keys, at: now) }
+
     /// Notes what the member `name` has told directly about itself. Returns whether that is news.
     mutating func hear(metadata bytes: [UInt8], from name: String) -> Bool {
         guard let new = Metadata(bytes), let known = members[name]?.metadata, new.instance == known.instance,
@@ -325,8 +329,8 @@ struct Gossip {
         turn.record(.info, .gossipPace, "gossip: \(text)", node: pace.foreigner)
     }
 
-    /// When the pace may change, or a daemon that is no member is forgotten.
-    var nextDeadline: Instant? { ([pace.nextDeadline].compactMap { $0 } + strangers.values).min() }
+    /// When the pace may change, a node counts as blocked, or a daemon that is no member is forgotten.
+    var nextDeadline: Instant? { .earlier(.earlier(pace.nextDeadline, blocked.nextDeadline), strangers.values.min()) }
 
     // MARK: What follows from it
 
@@ -356,11 +360,23 @@ struct Gossip {
         members.merging(former) { $1 }.compactMapValues { $0.metadata?.presence }.filter { $0.key != nodeName }
     }
 
-    /// The same of those that are alive although the gossip brings no news of them.
-    var unheardPresences: [String: Presence] {
+    /// The same of those that reply by TCP, ARP or NDP although the gossip brings no news of them.
+    var replyingPresences: [String: Presence] {
         // Asked after each event, and nearly always there are none.
         guard !answering.isEmpty || members.contains(where: { $0.value.answersByStream }) else { return [:] }
-        return lastPresences.filter { name, _ in if case .unheard = verdict(on: name) { true } else { false } }
+        return lastPresences.filter { name, _ in (members[name] ?? former[name]).map(onlyReplies) == true }
+    }
+
+    /// The same of those among them that have had time to send a heartbeat.
+    var unheardPresences: [String: Presence] {
+        blocked.names.isEmpty ? [:] : replyingPresences.filter { blocked.names.contains($0.key) }
+    }
+
+    /// Whether a node is not heard, but replies. One that has said farewell is gone, even if its addresses are answered
+    /// for: another program does that.
+    private func onlyReplies(_ known: Known) -> Bool {
+        !known.isHeard && known.member.status != .left && known.metadata != nil
+            && (known.answersByStream || answering.contains(known.member.name))
     }
 
     /// Whether a member has told that it does not hear some other.
@@ -387,17 +403,12 @@ struct Gossip {
     /// What is known of the node `name`. A member that says nothing about itself is a speaker of MetalLB's.
     func verdict(on name: String) -> Verdict {
         guard let known = members[name] ?? former[name] else { return strangers[name] == nil ? .unknown : .met }
-        guard known.isHeard else {
-            // A node that has said farewell is gone, even if its addresses are answered for: another program does that.
+        guard known.isHeard || onlyReplies(known) else {
             // The farewell of a speaker of MetalLB says nothing of the lbd that follows on its node.
-            guard known.member.status != .left else {
-                return known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
-            }
-            let isThere = known.answersByStream || answering.contains(name)
-            let presence = isThere ? known.metadata?.presence : nil
-            return presence.map(Verdict.unheard) ?? .dead(since: known.since)
+            return known.member.status == .left && known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
         }
         if let metadata = known.metadata {
+            if !known.isHeard, blocked.names.contains(name) { return .unheard(metadata.presence) }
             return metadata.takesPart ? .alive(metadata.presence, knowsRegisters: true) : .away
         }
         if known.member.metadata.isEmpty { return .alive(.anywhere, knowsRegisters: false) }

@@ -23,6 +23,8 @@ struct Isolation {
         case inCompany
         /// No other node is heard, and it is not known yet whether a gateway is.
         case inDoubt
+        /// The same, and an owner has been declared unreachable since, although the fault may be this node's.
+        case inDoubtAboutOwners
         /// Neither another node nor a gateway is heard.
         case cutOff
         /// A gateway is heard, or none is known.
@@ -66,7 +68,7 @@ struct Isolation {
     var isHolding: Bool { heldUntil != nil }
 
     /// Whether this node is to take nothing over for now.
-    var isHeldBack: Bool { state == .inDoubt || state == .cutOff || isHolding || silentNodes.isAwaited }
+    var isHeldBack: Bool { isInDoubtOrCutOff || isHolding || silentNodes.isAwaited }
 
     /// Lets `takesNothingOver` follow. Returns whether it has changed: then the others are to be told before anything
     /// is taken.
@@ -81,6 +83,11 @@ struct Isolation {
         state = .inDoubt
         takesNothingOver = true
         return true
+    }
+
+    /// An owner has been declared unreachable.
+    mutating func loseOwner() {
+        if state == .inDoubt { state = .inDoubtAboutOwners }
     }
 
     /// Another node is heard.
@@ -159,13 +166,13 @@ struct Isolation {
     }
 
     /// Whether no other node is heard, and it is not known yet whether a gateway is.
-    var isInDoubt: Bool { state == .inDoubt }
+    var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutOwners }
 
     /// Whether no other node is heard although, as far as this node can tell, it is not cut off.
     var isAlone: Bool { state == .alone }
 
     /// Whether the gateways are asked to find out if this node is cut off.
-    var isInDoubtOrCutOff: Bool { state == .inDoubt || state == .cutOff }
+    var isInDoubtOrCutOff: Bool { isInDoubt || state == .cutOff }
 
     private mutating func hearNobody(at now: Instant) -> Consequence {
         askAt = now.advanced(by: Self.askPeriod)
@@ -180,6 +187,10 @@ struct Isolation {
         askAt = nil
         switch old {
         case .inDoubt: return .servesOn
+        case .inDoubtAboutOwners:
+            // The outage was brief. The other owners' next heartbeats may be yet to come.
+            if new == .inCompany, !isHolding { heldUntil = now.advanced(by: Self.informedHoldTime) }
+            return .servesOn
         case .cutOff:
             hold(at: now)
             returnsUntil = heldUntil

@@ -100,7 +100,7 @@ struct Nodes {
     /// all that have it in their settings. `own` is what this node tells of itself; nil if it cannot answer.
     func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: Presence?) -> Candidates {
         let unheard = gossip.unheardPresences
-        var presences = gossip.presences.merging(unheard) { $1 }
+        var presences = gossip.presences.merging(gossip.replyingPresences) { $1 }
         presences[ownName] = own
         let able = presences.filter { $0.value.hostAddresses[address] != nil }.map { name, presence in
             Election.Voter(

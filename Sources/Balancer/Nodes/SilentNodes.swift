@@ -61,7 +61,8 @@ struct SilentNodes {
     ) {
         guard !subjects.contains(where: { $0.isRival && $0.name == name && $0.question == question }) else { return }
         let delay = mayLetGo ? Self.agreementTime : isBorne ? max(.zero, Self.afterlife - silence) : .zero
-        begin(name, question, isRival: true, after: delay, at: now)
+        // A node that is just back from an outage lets go as soon as it hears of this node's claim.
+        begin(name, question, isRival: true, after: max(delay, Self.reunionTime), at: now)
     }
 
     private mutating func begin(

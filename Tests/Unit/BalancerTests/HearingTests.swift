@@ -42,6 +42,8 @@ import Wire
         rig.send(.asked(.answered(question, by: Self.station)))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
         #expect(rig.answered == share)
+        rig.pass(.milliseconds(300))
+        #expect(rig.answered == share)
         #expect(rig.status?.contains("UDP port 7946, although \"pi2\" is alive: check this node's firewall") == true)
         #expect(rig.node.presence.text.contains(",-"), "the others are told that this node hears nobody")
         // It is asked on, and dies.
@@ -94,7 +96,20 @@ import Wire
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
         #expect(rig.answered == Set(addresses))
         rig.send(.gossip(.answeredByStreamAlone("pi2")))
+        #expect(rig.answered == Set(addresses))
+        rig.pass(.milliseconds(300))
         #expect(rig.answered == share, "the order alone decides, for both")
+    }
+
+    @Test func aReplyByTCPJustBeforeAHeartbeatMovesNothing() {
+        var rig = pair()
+        rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
+        rig.send(.gossip(.answeredByStreamAlone("pi2")))
+        rig.pass(.milliseconds(80))
+        #expect(rig.answered == Set(addresses) && rig.node.presence.unheard.isEmpty)
+        rig.send(.heartbeat(.heard("pi2")))
+        rig.pass(.seconds(1))
+        #expect(rig.answered == Set(addresses) && rig.node.presence.unheard.isEmpty)
     }
 
     /// It goes by the order alone with this node, since it hears of no registers. So does this node with it.
@@ -134,9 +149,9 @@ import Wire
     /// Beside speakers of MetalLB's the first address of a Service decides about all of them.
     @Test func ofTwoThatAnswerTheOrderOfTheGivenAddressDecides() throws {
         let question = ScopedAddress(try #require(IPAddress("fd00::10")), on: 2)
-        let now = Instant.zero.advanced(by: .seconds(100))
+        let now = Instant.zero.advanced(by: .seconds(1))
         var nodes = SilentNodes()
-        nodes.begin(rival: "pi2", question, mayLetGo: false, deadFor: .zero, isBorne: false, at: now)
+        nodes.begin(rival: "pi2", question, mayLetGo: false, deadFor: .zero, isBorne: false, at: .zero)
         _ = nodes.hear(.answered(question, by: Self.station), at: now)
         var left: Set<Bool> = []
         for subject in addresses {
@@ -170,7 +185,7 @@ import Wire
             if isRival { rig.send(.asked(.answered(question, by: Self.station))) }
             rig.send(.asked(.ended(question, answers: isRival ? [Self.station] : [])))
         }
-        rig.pass(.milliseconds(1))
+        rig.pass(.milliseconds(300))
     }
 
     @Test func theLastAnswersOfASpeakerTakeNoAddressFromItsHeir() throws {
