@@ -218,6 +218,16 @@ def outage(request: pytest.FixtureRequest, shared_outage: Outage) -> Outage:
     return shared_outage
 
 
+def unanswered(cluster: PodCluster) -> list[str]:
+    """The living nodes' conntrack entries of unfinished handshakes, which show where a lost connection was sent."""
+    return [
+        f"{name}: {line}"
+        for name in (NEAR, FAR)
+        for line in cluster.lan.nodes[name].namespace.run("conntrack", "--dump").stdout.splitlines()
+        if " SYN_" in line
+    ]
+
+
 def test_the_tables_exist_only_during_the_outage(outage: Outage) -> None:
     assert not any(outage.tables_before.values()), outage.tables_before
     assert outage.cluster.tables(NEAR) == outage.cluster.tables(FAR) == {"ip", "ip6"}
@@ -240,7 +250,7 @@ def test_new_connections_reach_the_living_pods(outage: Outage) -> None:
             except AssertionError as error:
                 failures.append(f"{name}: {error}")
                 break
-    assert not failures, "\n".join(failures)
+    assert not failures, "\n".join(failures + unanswered(outage.cluster))
 
 
 def test_a_pod_keeps_its_source_address(outage: Outage) -> None:
