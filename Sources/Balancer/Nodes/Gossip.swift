@@ -372,8 +372,7 @@ struct Gossip {
         blocked.names.isEmpty ? [:] : replyingPresences.filter { blocked.names.contains($0.key) }
     }
 
-    /// Whether a node is not heard, but replies. One that has said farewell is gone, even if its addresses are answered
-    /// for: another program does that.
+    /// Whether a node sends no datagrams, but replies. After it has left the group, replies come from another program.
     private func onlyReplies(_ known: Known) -> Bool {
         !known.isHeard && known.member.status != .left && known.metadata != nil
             && (known.answersByStream || answering.contains(known.member.name))
