@@ -41,7 +41,7 @@ struct Instance {
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         switch event {
         case .targets(let fresh):
-            replies.note(liveNodes: fresh.liveNodes, after: targets.liveNodes, at: now)
+            replies.note(fresh, after: targets, at: now)
             targets = fresh
             missingRoutes = missingRoutes.filter { fresh.liveNodes.contains($0.key.node) }
             return []

@@ -45,6 +45,8 @@ struct Replies {
     private static let attemptLimit = 2
     /// How long a node that is back may take to start its pod network, while Kubernetes still lists its old pods.
     private static let bootTime = Duration.seconds(120)
+    /// How long kube-proxy may take to write the rules for a new address or port.
+    private static let syncTime = Duration.seconds(10)
 
     private let nodeName: String
     private var evidence: [Symptom: Evidence] = [:]
@@ -54,6 +56,8 @@ struct Replies {
     private var routedByDefault: Set<AddressFamily> = []
     /// The nodes that have failed, and since when they are back.
     private var returns: [String: Instant] = [:]
+    /// The addresses whose rules kube-proxy may still be writing, and until when.
+    private var syncing: [IPAddress: Instant] = [:]
 
     init(nodeName: String) { self.nodeName = nodeName }
 
@@ -61,10 +65,13 @@ struct Replies {
 
     mutating func forgetEvidence() { evidence = [:] }
 
-    mutating func note(liveNodes: Set<String>, after before: Set<String>, at now: Instant) {
-        for node in before.subtracting(liveNodes) { returns[node] = now }
-        for node in liveNodes.subtracting(before) where returns[node] != nil { returns[node] = now }
+    mutating func note(_ fresh: Targets, after old: Targets, at now: Instant) {
+        for node in old.liveNodes.subtracting(fresh.liveNodes) { returns[node] = now }
+        for node in fresh.liveNodes.subtracting(old.liveNodes) where returns[node] != nil { returns[node] = now }
         returns = returns.filter { now < $0.value.advanced(by: Self.probation * 24) }
+        for frontend in fresh.frontends.subtracting(old.frontends) {
+            syncing[frontend.address.address] = now.advanced(by: Self.syncTime)
+        }
     }
 
     /// Returns the addresses to connect to.
@@ -77,7 +84,9 @@ struct Replies {
             refute(.unanswered(path), at: now)
             if reading.routes[path] == nil { routedByDefault.insert(path.family) }
         }
+        syncing = syncing.filter { now < $0.value }
         let untranslated = reading.asked.intersection(targets.addresses).subtracting(targets.restricted)
+            .subtracting(syncing.keys)
         if !reading.answered.isEmpty {
             refute(.untranslated, at: now)
         } else if !untranslated.isEmpty, count(.untranslated, at: now) {

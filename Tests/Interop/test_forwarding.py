@@ -171,6 +171,38 @@ def test_no_node_is_blamed_for_what_no_node_delivers(site: PodCluster) -> None:
     assert site.owner(silent[0]).name == IPTABLES
 
 
+@contextlib.contextmanager
+def _slow_proxy(cluster: PodCluster) -> Iterator[None]:
+    """Inside, kube-proxy on the node `LEGACY` is healthy, but its updates wait, for 30 s at most."""
+    program, hold = cluster.folder / "legacy/iptables-restore", cluster.folder / "hold"
+    script = cluster.folder / "slow-restore"
+    script.write_text(
+        f"#!/bin/sh\nfor _ in $(seq 300); do [ -e {hold} ] || break; sleep 0.1; done\n"
+        f'exec {shutil.which("xtables-legacy-multi")} iptables-restore "$@"\n'
+    )
+    script.chmod(0o755)
+    hold.touch()
+    script.replace(program)
+    try:
+        yield
+    finally:
+        hold.unlink()
+
+
+def test_no_node_is_blamed_for_clients_that_come_before_the_rules(site: PodCluster) -> None:
+    """kube-proxy can take some seconds for a new Service. The node's other addresses must not move for that."""
+    marks, behind = site.marks(), _others(site, LEGACY)
+    with _slow_proxy(site):
+        address = load_balancer_addresses(site.add_service("new", behind, LEGACY))[0]
+        flow = Flow(site.lan.client.namespace, address)
+        _wait_for_table(site, LEGACY, address)
+        for _ in range(6):
+            assert not connected([flow], 1)
+    wait_for_pods(flow, behind)
+    assert not _complaints(site, marks)
+    assert _owner(site, flow).name == LEGACY
+
+
 @pytest.mark.parametrize(
     ("key", "family", "where"),
     [

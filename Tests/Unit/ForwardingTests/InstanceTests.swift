@@ -117,6 +117,22 @@ private final class Rig {
         #expect(rig.read(3) == .noRules)
     }
 
+    @Test func kubeProxyHasTimeToWriteTheRulesOfANewService() {
+        rig.reading.asked = [Cluster.address]
+        #expect(rig.read(7) == nil)
+        #expect(rig.read() == .noRules)
+    }
+
+    @Test func kubeProxyHasTimeToWriteTheRulesForAFirstPod() {
+        let endpoints = rig.cluster.endpoints
+        rig.read(10)
+        rig.cluster.endpoints = []
+        rig.read()
+        (rig.cluster.endpoints, rig.reading.asked) = (endpoints, [Cluster.address])
+        #expect(rig.read(7) == nil)
+        #expect(rig.read() == .noRules)
+    }
+
     @Test func sourceRangesAreNoFault() {
         rig.cluster.service.proxying.sourceRanges = []
         rig.reading.asked = [Cluster.address]
