@@ -22,7 +22,7 @@ PROGRAM := $(RELEASE)
 # The demo needs no Swift on this machine: without it, it runs the program of the package, which `make install` then uses.
 DEMO_PROGRAM := $(if $(shell command -v swift),$(RELEASE),$(PACKAGED))
 # Most of what the interop tests do is to wait: so many of them run side by side, each in networks of its own.
-WORKERS := 8
+WORKERS := 6
 # These look for gaps of tenths of a second, so they run when the others are done.
 UNDISTURBED := test_moving.py test_moving_page.py
 # What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass.
