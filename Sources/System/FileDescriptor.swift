@@ -4,6 +4,8 @@ internal import Glibc
 public struct FileDescriptor: ~Copyable, Sendable {
     /// The kernel's number, for calls that borrow the descriptor.
     public let rawValue: Int32
+    /// Whether close(2) blocks for this kind of descriptor, so that a background thread calls it.
+    var isSlowToClose = false
 
     /// Takes ownership of an open descriptor.
     public init(owning rawValue: Int32) {
@@ -19,6 +21,8 @@ public struct FileDescriptor: ~Copyable, Sendable {
     }
 
     deinit {
-        _ = close(rawValue)
+        let number = rawValue
+        if isSlowToClose, (try? BackgroundThread.start("close a descriptor") { _ = close(number) }) != nil { return }
+        _ = close(number)
     }
 }

@@ -5,7 +5,8 @@ public import Wire
 /// A non-blocking packet(7) socket for whole Ethernet frames of one type on one interface.
 ///
 /// It is opened without a protocol, gets its filter, and is bound last, so that no frame the filter refuses is ever
-/// queued.
+/// queued. A background thread closes it: the kernel waits for an RCU grace period, which on a busy machine can be
+/// longer than the heartbeat timeout.
 public struct PacketSocket: ~Copyable, Sendable {
     /// How the kernel sorted a frame by its destination (sll_pkttype of packet(7)).
     public struct PacketType: RawRepresentable, Hashable, Sendable {
@@ -58,7 +59,12 @@ public struct PacketSocket: ~Copyable, Sendable {
             }
         }
         guard result == 0 else { throw Errno.last("bind a packet socket to interface \(interfaceIndex)") }
-        descriptor = opened
+        self.init(opened)
+    }
+
+    private init(_ descriptor: consuming FileDescriptor) {
+        descriptor.isSlowToClose = true
+        self.descriptor = descriptor
     }
 
     /// A socket that another process has opened and bound. It keeps its filter and the frames that wait in it.
@@ -80,7 +86,7 @@ public struct PacketSocket: ~Copyable, Sendable {
         guard flags >= 0, fcntl(adopted.rawValue, F_SETFL, flags | O_NONBLOCK) == 0 else {
             throw Errno.last("adopt a packet socket")
         }
-        descriptor = adopted
+        self.init(adopted)
     }
 
     /// The kernel's number, for an event loop that borrows it.

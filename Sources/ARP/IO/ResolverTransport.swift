@@ -5,7 +5,7 @@ public import Wire
 /// Carries out a `Resolver`'s directives. It has a packet socket for each interface and address family with a question,
 /// open until no question has been asked for a while.
 public final class ResolverTransport {
-    /// Closing a packet socket blocks for some milliseconds, so it is kept for a question that recurs each second.
+    /// Closing a packet socket takes a thread, so it is kept for a question that recurs each second.
     private static let lingerTime = Duration.seconds(2)
 
     private let loop: Loop

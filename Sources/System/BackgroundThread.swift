@@ -1,9 +1,8 @@
 internal import Glibc
-internal import System
 
-/// A thread for work that may wait for the disk. It takes no signals, because the loop handles them, and it is never
-/// joined.
-enum BackgroundThread {
+/// A thread for work that may wait for the disk or the kernel. It takes no signals, because the loop handles them, and
+/// it is never joined.
+package enum BackgroundThread {
     private final class Body: Sendable {
         let run: @Sendable () -> Void
 
@@ -15,7 +14,7 @@ enum BackgroundThread {
     /// Starts a thread that ends when `run` returns. `action` tells its purpose, in words that complete "cannot …".
     ///
     /// - Throws: `Errno` if the kernel gives no thread.
-    static func start(_ action: String, _ run: @escaping @Sendable () -> Void) throws(Errno) {
+    package static func start(_ action: String, _ run: @escaping @Sendable () -> Void) throws(Errno) {
         var all = sigset_t()
         var previous = sigset_t()
         sigfillset(&all)
