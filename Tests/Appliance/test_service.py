@@ -108,10 +108,6 @@ def test_a_busy_machine_does_not_keep_it_waiting(served: Served) -> None:
     the unit sets, so that the right comes by a capability here; the unit's filter of system calls is in force."""
     owner = served.owner
     assert "LimitRTPRIO=1\n" in owner.machine.run("systemctl", "cat", "lbd.service").stdout
-    drop_in = owner.machine.path("/run/systemd/system/lbd.service.d/nice.conf")
-    drop_in.parent.mkdir(exist_ok=True)
-    drop_in.write_text("[Service]\nAmbientCapabilities=CAP_SYS_NICE\nCapabilityBoundingSet=CAP_SYS_NICE\n")
-    owner.systemctl("daemon-reload")
     owner.systemctl("restart", "lbd")
     # Worker threads end when they are done, so one may be gone between the listing and the reading.
     stats = eventually("the threads", lambda: owner.machine.shell(f"cat /proc/{owner.pid}/task/*/stat")).splitlines()
@@ -119,9 +115,6 @@ def test_a_busy_machine_does_not_keep_it_waiting(served: Served) -> None:
     policies = {int(line.split()[0]): tuple(map(int, line.rpartition(")")[2].split()[37:39])) for line in stats}
     assert policies.pop(owner.pid) == (1, os.SCHED_RR)
     assert set(policies.values()) == {(0, os.SCHED_OTHER)}
-    drop_in.unlink()
-    owner.systemctl("daemon-reload")
-    owner.systemctl("restart", "lbd")
     _is_as_it_was(served)
 
 

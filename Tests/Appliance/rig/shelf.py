@@ -25,6 +25,9 @@ from .user_data import EXAMPLE, edited
 SPARE = "cloudberry"
 """The fourth node's name."""
 
+_REAL_TIME = "[Service]\nAmbientCapabilities=CAP_SYS_NICE\nCapabilityBoundingSet=CAP_SYS_NICE\n"
+"""On a Pi, LimitRTPRIO= gives lbd real-time scheduling. A container may not raise that limit, so it needs this."""
+
 
 @dataclass(frozen=True)
 class Served:
@@ -80,6 +83,7 @@ class Shelf(Fleet[Pi]):
             node.join(self.kube)
             # Most tests have no pools in the cluster.
             node.machine.write("/etc/lbd/pools.yaml", POOL)
+            node.machine.write("/etc/systemd/system/lbd.service.d/real-time.conf", _REAL_TIME)
         self._each(lambda node: node.machine.boot())
         self._each(lambda node: node.wait_provisioned())
         self.wait_settled()
