@@ -213,6 +213,9 @@ def test_a_hundred_thousand_clients_of_a_shared_address(six: Cluster) -> None:
         wait_for_carriers(six, address)
     inventor, macs = six.lan.add_client("inventor", 51), {node.host.mac for node in six.nodes.values()}
     eventually("its link", lambda: resolve(inventor, shared[0]))
+    # The bridge forgets a MAC address after 1 s. Removing 100,000 at the end would block a CPU for 0.7 s, and with it
+    # the daemons of other tests.
+    six.lan.switch.ip("link", "set", "lan", "type", "bridge", "ageing_time", "100")
     with undisturbed(six.nodes.values(), six.lan.client, own), contextlib.closing(open_socket(inventor)) as opened:
         opened.settimeout(HANG_SECONDS)
         for number in range(1, 100_001):
