@@ -1,3 +1,4 @@
+import Balancer
 import KubeWatch
 import NetLink
 import Wire
@@ -10,8 +11,12 @@ struct Plan: Hashable, Sendable {
     /// How many open ones cannot: their endpoint is on none of the participating nodes, or is not listed any more.
     var strandedCount = 0
 
-    /// `participants` are the nodes that can rewrite connections, this one included.
-    init(_ all: [TrackedConnection], slices: some Sequence<EndpointSlice>, participants: Set<String>) {
+    /// `participants` are the nodes that can rewrite connections, this one included. `signals` show which nodes are
+    /// shutting down.
+    init(
+        _ all: [TrackedConnection], slices: some Sequence<EndpointSlice>, participants: Set<String>,
+        signals: [String: NodeSignal]
+    ) {
         guard !all.isEmpty else { return }
         var nodes: [IPAddress: String] = [:]
         for endpoint in slices.lazy.flatMap(\.endpoints) {
@@ -23,6 +28,8 @@ struct Plan: Hashable, Sendable {
         }
         for connection in all {
             if let node = nodes[connection.server.address], participants.contains(node) {
+                // An entry would pin the flow to a pod that is about to end. Without one, the bypass picks another.
+                if connection.transport == TrackedConnection.udp, signals[node] == .shuttingDown { continue }
                 connections[node, default: []].append(connection)
             } else if connection.isOpen {
                 strandedCount += 1

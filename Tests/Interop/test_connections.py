@@ -266,6 +266,25 @@ def test_connections_survive_a_stop_and_no_longer_need_the_old_owner(home: Home)
     site.owner().wait_for_line(rf'took over \d+ open connections to .* from "{FIRST}"$')
 
 
+def test_udp_flows_leave_the_pod_of_an_owner_that_shuts_down(home: Home) -> None:
+    """The handover comes after the bypass, and must not lead them back there. All other connections go along."""
+    site = home.site("shutdown", home.pods)
+    site.connect(home.pods)
+    owner, (ending, *living) = home.cluster.nodes[FIRST], home.pods
+    flows = [each for each, reply in site.open.items() if (each.type, reply.pod) == (socket.SOCK_DGRAM, ending.name)]
+    start = owner.process.mark()
+    with _slow_kernel_work(owner):
+        owner.process.signal(signal.SIGUSR2)
+        home.cluster.wait_for_bypass([SECOND, THIRD], FIRST, site.name, cause="shutting-down")
+        owner.wait_for_line("no longer announcing", since=start)
+    assert owner.process.wait() == 0
+    home.wait_for_moves()
+    for flow in flows:
+        site.keep(flow)
+        assert site.open[flow].pod in {pod.name for pod in living}
+    site.assert_alive()
+
+
 def test_a_terminating_pod_keeps_its_connections_and_sees_the_clients_address(home: Home) -> None:
     old = home.cluster.add_pod("old", FIRST)
     site = home.site("local", [old, home.pods[1]], externalTrafficPolicy="Local")

@@ -60,8 +60,9 @@ extension World {
         case .list(let addresses, for: let node):
             finish(.listed(Connections.Listing(connections(to: addresses)), for: node), of: daemon)
         case .install(let connections, let participants, let isOptional):
-            guard let slices = daemon.balancer.map(ClusterView.init)?.routing.slices else { return }
-            let plan = Connections.Plan(connections, slices: slices.values, participants: participants)
+            guard let view = daemon.balancer.map(ClusterView.init) else { return }
+            let plan = Connections.Plan(
+                connections, slices: view.routing.slices.values, participants: participants, signals: view.signals)
             var result = Installation(strandedCount: plan.strandedCount)
             for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
             where !isOptional || plan.strandedCount == 0 {

@@ -65,8 +65,8 @@ package final class ConnectionMover {
         case .list(let addresses, for: let node):
             run { [uplinks = Set(view().interfaces.keys)] in .listed($0.list(addresses, uplinks: uplinks), for: node) }
         case .install(let connections, let participants, let isOptional):
-            run { [slices = view().routing.slices, name = view().nodeName] kernel in
-                let plan = Plan(connections, slices: slices.values, participants: participants)
+            run { [slices = view().routing.slices, signals = view().signals, name = view().nodeName] kernel in
+                let plan = Plan(connections, slices: slices.values, participants: participants, signals: signals)
                 return .installed(kernel.install(plan, on: name, isOptional: isOptional))
             }
         case .redirect(let connections, for: let node):
