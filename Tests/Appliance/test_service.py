@@ -58,7 +58,7 @@ def test_a_stop_hands_over_and_a_start_takes_nothing_back(served: Served) -> Non
     with shelf.without_bypass(), shelf.sniffer.move():
         with served.probed(stays=False) as probe:
             owner.systemctl("stop", "lbd")
-        probe.assert_nothing_lost()
+        probe.assert_handed_over()
         assert owner.show("ActiveState") == "inactive"
         assert owner.show("Result") == "success"
         served.assert_answered_by_another()
@@ -75,7 +75,7 @@ def test_a_reboot_hands_over_and_takes_nothing_back(served: Served) -> None:
     with shelf.sniffer.move():
         with served.probed(stays=False) as probe:
             owner.machine.halt("reboot")
-        probe.assert_nothing_lost()
+        probe.assert_handed_over()
         shelf.lan.set_link(owner.name, False)
         served.assert_answered_by_another()
         shelf.lan.set_link(owner.name, True)

@@ -153,6 +153,12 @@ class Probe(Scope):
         lost = [str(count) for count in self.counts if count.lost]
         assert not lost, f"lost: {', '.join(lost)}"
 
+    def assert_handed_over(self) -> None:
+        """The same across a move of the address. The kernel cannot replace a conntrack entry atomically, so the one
+        datagram that passes at that moment may be lost."""
+        lost = [str(count) for count in self.counts if len(count.lost) > (1 if count is self.datagrams else 0)]
+        assert not lost, f"lost: {', '.join(lost)}"
+
     # The thread that asks every 5 ms
 
     def _ask(self) -> None:
