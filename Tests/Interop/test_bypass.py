@@ -71,9 +71,9 @@ class Outage:
         # The route that a router would learn by BGP, and one for the externalIP.
         commands.append(f"route add 10.9.0.0/16 via {self.cluster.lan.nodes[NEAR].address}")
         self.client.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
-        # Like a NetworkPolicy: only the caller may reach port 8081 of the pods.
+        # Like a NetworkPolicy: only the caller may connect to port 8081 of the pods, and replies always pass.
         rules = "".join(
-            f"{family} saddr != {address} tcp dport 8081 drop\n"
+            f"{family} saddr != {address} tcp dport 8081 ct direction original drop\n"
             for family, address in zip(("ip", "ip6"), self.caller.addresses)
         )
         table = f"table inet guard {{\nchain forward {{\ntype filter hook forward priority -5\n{rules}}}\n}}\n"
@@ -262,6 +262,12 @@ def test_a_network_policy_still_applies(outage: Outage) -> None:
     for flow in outage.guarded:
         assert flow.pods() == LIVING, flow
     assert not connected([replace(flow, client=outage.web[0].namespace) for flow in outage.guarded])
+
+
+def test_the_network_policy_lets_replies_through(outage: Outage) -> None:
+    """Masquerading chooses source ports at random, so any connection in this file may come from the guarded port."""
+    for flow, address in zip(outage.external_local, lan_addresses(outage.cluster.lan.client)):
+        assert replace(flow, source=address, source_port=8081).ask().pod in LIVING, flow
 
 
 def test_udp_from_a_fixed_port_moves_to_a_living_pod(outage: Outage) -> None:
