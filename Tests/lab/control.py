@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tempfile
 import urllib.parse
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
@@ -22,6 +23,15 @@ _COLLECTIONS = {
     "ConfigMap": "/api/v1/namespaces/{namespace}/configmaps",
     "Pod": "/api/v1/namespaces/{namespace}/pods",
 }
+
+
+def write_kubeconfig(path: Path, text: str) -> Path:
+    """Replaces the file atomically, since a program that was just started may be reading it. Returns `path`."""
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, delete=False) as file:
+        file.write(text)
+    written = Path(file.name)
+    written.chmod(0o640)
+    return written.replace(path)
 
 
 class APIError(Exception):

@@ -22,7 +22,7 @@ from typing import Any
 
 import yaml
 
-from .control import APIError, ControlPlane
+from .control import APIError, ControlPlane, write_kubeconfig
 from .lan import CONTROL_ADDRESS, Lan
 from .namespace import Namespace
 from .node import REPOSITORY, lbd_binary
@@ -170,9 +170,7 @@ class KubeControlPlane(ControlPlane):
         path = self.folder / f"{user}{'-elsewhere' if server else ''}.kubeconfig"
         if user == "lbd":
             assert self.enrollment is not None, "the control plane was not started"
-            path.write_text(self.enrollment.stdout)
-            path.chmod(0o640)
-            return path
+            return write_kubeconfig(path, self.enrollment.stdout)
         authority = base64.b64encode((self.folder / "ca.crt").read_bytes()).decode()
         cluster = {"server": server or self.url, "certificate-authority-data": authority}
         config = {
@@ -183,9 +181,7 @@ class KubeControlPlane(ControlPlane):
             "contexts": [{"name": "lab", "context": {"cluster": "lab", "user": user}}],
             "current-context": "lab",
         }
-        path.write_text(yaml.safe_dump(config, sort_keys=False))
-        path.chmod(0o640)
-        return path
+        return write_kubeconfig(path, yaml.safe_dump(config, sort_keys=False))
 
     def kubelet_kubeconfig(self, certificate: str) -> str:
         """What each kubelet has, as kubeadm writes it; `certificate` is the file with its certificate and key."""
@@ -205,7 +201,11 @@ class KubeControlPlane(ControlPlane):
     def kubectl(self, *args: str, stdin: str | None = None, check: bool = True) -> str:
         """What kubectl prints on standard output, as admin; on standard error too, unless `check`."""
         kubectl = (str(self.programs / "kubectl"), "--kubeconfig", str(self.kubeconfig_for("admin")))
-        done = self.namespace.run(*kubectl, *args, stdin=stdin, check=check, timeout=60)
+        try:
+            done = self.namespace.run(*kubectl, *args, stdin=stdin, check=check, timeout=60)
+        except subprocess.TimeoutExpired:
+            print(self.tail(10))
+            raise
         return done.stdout if check else done.stdout + done.stderr
 
     def request(

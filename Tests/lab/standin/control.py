@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from ..control import APIError, ControlPlane
+from ..control import APIError, ControlPlane, write_kubeconfig
 from ..lan import CONTROL_ADDRESS, Lan
 from ..namespace import Namespace
 from .controllers import Controllers
@@ -39,10 +39,7 @@ class StandInControlPlane(ControlPlane):
 
     def kubeconfig_for(self, user: str) -> Path:
         """A kubeconfig file; `user` names the file only."""
-        path = self.folder / f"{user}.kubeconfig"
-        path.write_text(self.standin.kubeconfig())
-        path.chmod(0o640)
-        return path
+        return write_kubeconfig(self.folder / f"{user}.kubeconfig", self.standin.kubeconfig())
 
     def kubectl(self, *args: str, stdin: str | None = None, check: bool = True) -> str:
         """What kubectl prints on standard output; on standard error too, unless `check`."""
