@@ -20,11 +20,16 @@ extension Ingress {
     }
 
     private struct Path: Decodable {
+        let path: String?
         let backend: BackendSpec?
     }
 
     private struct BackendSpec: Decodable {
         let service: ServiceSpec?
+
+        var backend: Backend? {
+            service.map { Backend(service: $0.name, port: $0.port?.name ?? "\($0.port?.number ?? 0)") }
+        }
     }
 
     private struct ServiceSpec: Decodable {
@@ -49,10 +54,15 @@ extension Ingress {
             addresses: members.status?.loadBalancer?.ingress?.compactMap(\.ip) ?? [])
         createdAt = metadata.createdAt
         annotations = metadata.annotations
-        tlsHosts = members.spec?.tls?.flatMap { $0.hosts ?? [] } ?? []
+        tlsHosts = members.spec?.tls?.flatMap { $0.hosts ?? ["*"] } ?? []
+        hasStatus = members.status?.loadBalancer?.ingress?.isEmpty == false
+        let fallback = members.spec?.defaultBackend
         let paths = members.spec?.rules?.flatMap { $0.http?.paths ?? [] } ?? []
-        backends = ([members.spec?.defaultBackend] + paths.map(\.backend)).compactMap { $0?.service }.map { service in
-            Backend(service: service.name, port: service.port?.name ?? "\(service.port?.number ?? 0)")
+        backends = ([fallback] + paths.map(\.backend)).compactMap { $0?.backend }
+        routes = (members.spec?.rules ?? [Rule(host: nil, http: nil)]).flatMap { rule in
+            (rule.http?.paths ?? [Path(path: nil, backend: fallback)]).map {
+                Route(host: rule.host, path: $0.path ?? "/", backend: $0.backend?.backend)
+            }
         }
     }
 }

@@ -20,6 +20,7 @@ struct Metadata: Decodable {
             "metallb", Service.leaseAnnotation, CustomResource.dhcpAnnotation, "kube-vip.io/loadbalancerIPs",
             "lbipam.cilium.io/", "io.cilium/lb-ipam-", "purelb.io/addresses",
             Lease.addressesAnnotation, Service.namesAnnotation, Service.shareAnnotation,
+            Service.titleAnnotation, Service.tileAnnotation, WebPort.annotation,
         ] + Service.hostNameAnnotations
     /// The labels that lbd reads.
     static let labelKeys = Pod.labelKeys.union([EndpointSlice.serviceLabel, Node.exclusionLabel])

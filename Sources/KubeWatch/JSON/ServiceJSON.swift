@@ -72,8 +72,8 @@ extension Service {
         if let spec { proxying = Self.proxying(spec, ports: ports) }
         let web = (spec?.ports ?? []).filter { $0.protocol ?? "TCP" == "TCP" }
             .compactMap { WebPort($0.port, name: $0.name, appProtocol: $0.appProtocol) }
-        // No certificate is valid for an address at home.
-        webPort = web.first { !$0.isSecure } ?? web.first
+        let chosen = annotations[WebPort.annotation].flatMap { WebPort(chosen: $0, among: proxying.ports) }
+        webPort = chosen ?? WebPort.best(of: web)
     }
 
     private static func proxying(_ spec: Spec, ports: [Port]) -> Proxying {

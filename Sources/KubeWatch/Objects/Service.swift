@@ -60,6 +60,10 @@ public struct Service: Hashable, Sendable {
     public static let namesAnnotation = "lbd.io/names"
     /// The annotation by which a Service has its clients shared out among the nodes: `clients`.
     public static let shareAnnotation = "lbd.io/share"
+    /// The annotation with the title of a Service or an Ingress on the web page.
+    public static let titleAnnotation = "lbd.io/title"
+    /// The annotation that hides a Service's or an Ingress's tile on the web page: `"false"`.
+    public static let tileAnnotation = "lbd.io/tile"
 
     /// The annotations in which external-dns looks for names, separated by commas: since 0.22, and before.
     public static let hostNameAnnotations = [
