@@ -51,7 +51,7 @@ APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
 CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-xdist procps rsync jq conntrack strace \
-  arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
+  arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs

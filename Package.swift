@@ -39,6 +39,7 @@ let package = Package(
         .library(name: "Connections", targets: ["Connections"]),
         .library(name: "Heartbeat", targets: ["Heartbeat"]),
         .library(name: "KubeWatch", targets: ["KubeWatch"]),
+        .library(name: "MDNS", targets: ["MDNS"]),
         .library(name: "NetLink", targets: ["NetLink"]),
         .library(name: "SWIM", targets: ["SWIM"]),
         .library(name: "Varlink", targets: ["Varlink"]),
@@ -78,7 +79,7 @@ let package = Package(
         .target(name: "FeatureAPI", dependencies: ["EventLoop", "KubeWatch", "Balancer", "Reporting"]),
         .target(
             name: "MDNS",
-            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"]),
+            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"]),
         .target(
             name: "Bypass",
             dependencies: [

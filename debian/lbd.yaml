@@ -11,7 +11,7 @@
 # MetalLB's controller is running).
 #allocate: auto
 
-# Whether this node publishes the names of Services in .local (mDNS). Needs Avahi.
+# Whether this node publishes the names of Services in .local (mDNS).
 #names: true
 
 # Whether this node redirects connections away from the pods of a failed node. Needs kube-proxy.

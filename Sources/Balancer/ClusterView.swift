@@ -10,6 +10,7 @@ package final class ClusterView {
     /// The parts that an event can change. One may be reported although it is the same as before.
     package enum Part {
         case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks, announced
+        case namesLease
     }
 
     /// A stage of the daemon's life cycle.
@@ -48,6 +49,13 @@ package final class ClusterView {
     /// Whether they are out of date because the API server refuses lbd's requests, or is unreachable from this node
     /// alone. Part of `phase`.
     package var isRefused: Bool { instance.isLockedOut }
+    /// Whether other nodes have kept up with the cluster while this one has not. Part of `phase`.
+    package var isOutdated: Bool { instance.nodes.freshness.isOutdated }
+    /// When the watches last proved to be alive, which they do every few seconds; nil while one is broken. No part
+    /// reports its changes.
+    package var confirmedAt: Instant? { isUpToDate ? instance.nodes.membership.heardAt : nil }
+    /// The Lease `lbd-names`; nil if there is none.
+    package var namesLease: Lease? { instance.api.namesLease.lease }
     /// Whether this node assigns the addresses.
     package var isLeader: Bool { instance.allocator.isLeader }
     /// The Services that lbd serves, in no order. This goes through all of them.
@@ -82,6 +90,12 @@ package final class ClusterView {
     package var networks: [Prefix] { instance.localNetworks.all.map(\.prefix) }
     /// The default gateways of those interfaces, by interface index.
     package var gateways: [UInt32: Set<IPAddress>] { instance.survey.found }
+
+    /// Whether a Service has `address`, or is remembered to have had it.
+    package func isServiceAddress(_ address: IPAddress) -> Bool {
+        let book = instance.allocator.book
+        return !book.occupants(of: address).isEmpty || book.bindings.isRemembered(address)
+    }
 
     /// The index of this node's interface in the subnet of `address`.
     package func interface(near address: IPAddress) -> UInt32? {

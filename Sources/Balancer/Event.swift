@@ -104,6 +104,8 @@ public enum Event: Hashable, Sendable {
     case checked(CheckResult, entry: Int)
     /// A feature wants a Kubernetes Event of the type Warning about this Service.
     case warning(about: ObjectKey, reason: String, message: String)
+    /// A feature wants this text in the Lease `lbd-names`.
+    case storeNames(String)
     /// The instant asked for by the last `Directive.wake` has come; also harmless at any other time.
     case timer
     /// SIGTERM: hand over and end.

@@ -62,7 +62,8 @@ public struct Instance: Sendable {
     ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)
-        let (wasLeader, phase) = (allocator.isLeader, (knowledge.phase, isViewCurrent, isLockedOut))
+        let wasLeader = allocator.isLeader
+        let phase = (knowledge.phase, isViewCurrent, isLockedOut, nodes.freshness.isOutdated)
         allocator.leadership.enforceDeadline(in: &turn)
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
@@ -72,7 +73,7 @@ public struct Instance: Sendable {
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !knowledge.isOver { report(in: &turn) }
         if allocator.isLeader != wasLeader { changes.insert(.leadership) }
-        if (knowledge.phase, isViewCurrent, isLockedOut) != phase { changes.insert(.phase) }
+        if (knowledge.phase, isViewCurrent, isLockedOut, nodes.freshness.isOutdated) != phase { changes.insert(.phase) }
         changes.formUnion(turn.changes)
         rng = turn.rng
         return turn.directives
@@ -158,6 +159,8 @@ public struct Instance: Sendable {
             announcer.backlog.resume()
         case .warning(about: let key, let reason, let message):
             if let service = cluster.services[key] { turn.tell(service, .warning, reason, message) }
+        case .storeNames(let text):
+            api.storeNames(text, in: &turn)
         case .stop:
             beginDeparture(isShutdown: false, in: &turn)
         case .shutdown:
@@ -219,6 +222,7 @@ public struct Instance: Sendable {
             if node.metadata.key.name == settings.nodeName { choosePeers(in: &turn) }
         case .lease(let lease):
             allocator.observe(lease, in: &turn)
+            api.namesLease.observe(lease, at: lease.metadata.key, in: &turn)
             nodes.membership.observe(lease, in: &turn)
             hearNamesake(in: lease, at: turn.now)
             // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
@@ -250,6 +254,7 @@ public struct Instance: Sendable {
             turn.changes.insert(.nodes)
         case .lease:
             allocator.vanished(key, in: &turn)
+            api.namesLease.observe(nil, at: key, in: &turn)
             // It may not be possible to create it again, as when its namespace is being deleted.
             if key == nodes.membership.ownKey, knowledge.phase == .current { nodes.lacksLease = true }
             if nodes.membership.vanished(key, in: &turn) { turn.markNodes() }
@@ -280,7 +285,7 @@ public struct Instance: Sendable {
         case .controllerLease, .bindings, .relist, .status:
             allocator.finished(sent, outcome, to: &cluster, in: &turn)
             if case .status(let key) = sent.errand, key == pools.blocker { considerPools(in: &turn) }
-        case .secret, .resourceStatus, .event, .leaseList, .firstList: break
+        case .secret, .resourceStatus, .event, .leaseList, .firstList, .names: break
         }
     }
 

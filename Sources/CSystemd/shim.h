@@ -1,6 +1,5 @@
-// libsystemd: sd-event, sd-bus, sd-daemon (sd_notify), sd-hwdb and sd-journal, as Swift sees them.
+// libsystemd: sd-event, sd-daemon (sd_notify), sd-hwdb and sd-journal, as Swift sees them.
 #pragma once
-#include <systemd/sd-bus.h>
 #include <systemd/sd-daemon.h>
 #include <systemd/sd-event.h>
 #include <systemd/sd-hwdb.h>

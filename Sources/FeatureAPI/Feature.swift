@@ -31,6 +31,9 @@ package protocol FeatureHost: AnyObject {
     /// Has a Kubernetes Event of the type Warning written about a Service.
     func warn(about service: ObjectKey, reason: String, message: String)
 
+    /// Tries once to write `text` into the view's `namesLease`.
+    func storeNames(_ text: String)
+
     /// The folder for what the next daemon needs after a restart. A boot or a stop empties it.
     var runtimeFolder: String { get }
 

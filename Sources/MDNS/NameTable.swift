@@ -2,12 +2,13 @@ import Balancer
 import KubeWatch
 import Wire
 
-/// Which name in `.local` leads to which Service. Every node comes to the same table from the same objects.
+/// Which name in `.local` leads to which Service. Every node comes to the same table from the same objects and
+/// `Reservations`.
 ///
 /// Names that people have written down, in an annotation or an Ingress, come before those made of a Service's own name.
-/// Among equals the older object has the name.
+/// Among equals a name stays with its holder, and a free one goes to the older object.
 struct NameTable {
-    /// The most names: Avahi lets one program have 1,024 objects.
+    /// The most names: the table is made on the loop.
     static let limit = 1_000
     /// The most names in one Service's annotations, or in one Ingress.
     static let objectLimit = 200
@@ -29,32 +30,52 @@ struct NameTable {
     private(set) var cut: [String] = []
     /// The namespaces whose Services get no names, because they are too many.
     private(set) var crowded: [String] = []
-    private var reserved: Set<String> = []
+    /// The names that are left out for another reason, up to `limit`.
+    private(set) var omissions: [Omission] = []
+    /// The reservations after these decisions.
+    private(set) var reservations: Reservations
+    /// The object that got each name, as messages name it.
+    private var winners: [String: String] = [:]
+    private let nodeNames: Set<String>
 
-    init() {}
+    /// The names that are left to devices.
+    var taken: [Omission] { omissions.filter { if case .device = $0.reason { true } else { false } } }
 
-    /// The table for the `services` that lbd serves. The `nodes` keep their names, also while they are switched off. A
-    /// Service whose name is `taken` by another host gets its long name besides.
-    init(services: [Service], ingresses: [Ingress], nodes: [String], taken: Set<String>) {
-        reserved = Set(nodes.map { "\($0.prefix { $0 != "." }).local" })
+    /// The table for the `services` that lbd serves. The `nodes` keep their names, also while they are switched off,
+    /// and so do the devices that this node has `heard`.
+    init(
+        services: [Service], ingresses: [Ingress], nodes: [String], reservations: Reservations = Reservations(),
+        heard: [String: Reservations.Device] = [:], today: Int = 0
+    ) {
+        self.reservations = reservations
+        nodeNames = Set(nodes.map { "\($0.prefix { $0 != "." }).local" })
         let all = uncrowded(services).sorted { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }
         let named = all.filter { Self.wantsNames($0.annotations) }
-        let hosts = Wish.of(ingresses.filter { Self.wantsNames($0.annotations) }, controllers: all)
+        let (hosts, orphans) = Wish.of(ingresses.filter { Self.wantsNames($0.annotations) }, controllers: all)
         // Default names first, so that they win when a namespace exceeds its share.
-        let wishes =
-            named.map { Wish(ownNameOf: $0, taken: taken) } + named.compactMap { Wish(annotationsOf: $0) } + hosts
-        let granted = Array(zip(wishes, Wish.grants(wishes)))
+        let wishes = fitted(named.map(Wish.init(ownNameOf:)) + named.compactMap(Wish.init(annotationsOf:)) + hosts)
+        let written = wishes.dropFirst(named.count).flatMap { wish in wish.names.map { Claim($0, wish) } }
+        let own = wishes.prefix(named.count).filter { !$0.names.isEmpty }.map {
+            (short: Claim(Wish.shortName(of: $0.service), $0), long: Claim(Wish.longName(of: $0.service), $0))
+        }
+        // A reinstalled Ingress is still away until it has its address again.
+        let present = Set(all.map(\.metadata.key) + ingresses.filter(\.hasStatus).map(\.metadata.key))
+        updateReservations(written + own.flatMap { [$0.short, $0.long] }, present: present, heard: heard, today: today)
+        for claim in written.filter(isHeld) + written.filter({ !isHeld($0) }) { grant(claim) }
+        grantOwnNames(own)
+        for ingress in orphans {
+            for host in Wish.localHosts(of: ingress).prefix(min(Self.objectLimit, Self.limit - omissions.count)) {
+                omit(host, of: "Ingress \(ingress.metadata.key)", .noController(hasStatus: ingress.hasStatus))
+            }
+        }
+    }
+
+    /// The `wishes` with as many names as there is room for.
+    private mutating func fitted(_ wishes: [Wish]) -> [Wish] {
+        let fitted = zip(wishes, Wish.grants(wishes)).map { $0.limited(to: $1) }
         var told: Set<String> = []
-        cut = granted.filter { $0.1 < $0.0.names.count || $0.0.isCut }.map(\.0.title).filter {
-            told.insert($0).inserted
-        }
-        for (wish, count) in granted.dropFirst(named.count) {
-            for name in wish.names.prefix(count) { insert(name, for: wish.service, ingressURL: wish.ingressURL(name)) }
-        }
-        let others = granted.prefix(named.count).filter { wish, count in
-            count > 0 && (!insert(Wish.shortName(of: wish.service), for: wish.service) || count > 1)
-        }
-        for (wish, _) in others { insert(Wish.longName(of: wish.service), for: wish.service) }
+        cut = fitted.filter(\.isCut).map(\.title).filter { told.insert($0).inserted }
+        return fitted
     }
 
     /// At most `limit` of the `services`, since going through more at each change would delay the beats. The
@@ -72,19 +93,93 @@ struct NameTable {
         return services.filter { !without.contains($0.metadata.key.namespace) }
     }
 
-    /// Gives `service` the name in `text`, if that is one and it is free. Returns whether the Service has it now.
+    /// One name of a `Wish`.
+    private struct Claim {
+        let name: String
+        let isValid: Bool
+        let wish: Wish
+
+        init(_ text: String, _ wish: Wish) {
+            let valid = NameTable.localName(text)
+            (name, isValid, self.wish) = (valid ?? Service.trimmed(text) ?? text, valid != nil, wish)
+        }
+    }
+
+    /// Notes which holders are away, and the devices with wanted names. An object that is `present` and no longer asks
+    /// for its name gives it up.
+    private mutating func updateReservations(
+        _ claims: [Claim], present: Set<ObjectKey>, heard: [String: Reservations.Device], today: Int
+    ) {
+        let wanted = Set(claims.filter(isHeld).map(\.name))
+        for (name, holder) in reservations.holders {
+            reservations.holders[name]?.goneDay = wanted.contains(name) ? nil : holder.goneDay ?? today
+            if !wanted.contains(name), present.contains(holder.key) { reservations.holders[name] = nil }
+        }
+        for claim in claims where claim.isValid && !nodeNames.contains(claim.name) {
+            guard let device = heard[claim.name], device.seenDay > reservations.devices[claim.name]?.seenDay ?? .min
+            else { continue }
+            reservations.devices[claim.name] = device
+        }
+        reservations.expire(today: today)
+    }
+
+    private func isHeld(_ claim: Claim) -> Bool { reservations.holders[claim.name]?.key == claim.wish.key }
+
+    /// Gives each Service its short name, or else its long one. A long name stays for good, since people use it.
+    private mutating func grantOwnNames(_ own: [(short: Claim, long: Claim)]) {
+        for (short, long) in own.filter({ isHeld($0.short) }) + own.filter({ !isHeld($0.short) }) {
+            var hasShortName = false
+            if let reason = reservation(against: short, hasLongName: isHeld(long)) {
+                omit(short.name, of: short.wish.title, reason)
+            } else {
+                hasShortName = grant(short)
+            }
+            if !hasShortName || isHeld(long) { grant(long) }
+        }
+    }
+
+    /// Why a Service must leave a free short name to its holder.
+    ///
+    /// A deleted holder's name is lent to a Service that is new or in the same namespace: that is most likely the same
+    /// application, moved. One that already has its long name has lived beside the holder, and is another.
+    private func reservation(against claim: Claim, hasLongName: Bool) -> Omission.Reason? {
+        guard winners[claim.name] == nil, let holder = reservations.holders[claim.name], !isHeld(claim),
+            reservations.devices[claim.name] == nil
+        else { return nil }
+        guard holder.goneDay != nil else { return .held(by: "\(holder.key)") }
+        return hasLongName && holder.key.namespace != claim.wish.key.namespace ? .reserved(for: holder.key) : nil
+    }
+
+    /// Gives the name to the claim's Service, or notes why not. Returns whether the Service has it now.
     @discardableResult
-    private mutating func insert(_ text: String, for service: Service, ingressURL: String? = nil) -> Bool {
-        let key = service.metadata.key
-        guard let name = Self.localName(text), !reserved.contains(name) else { return false }
-        guard addresses[name] == nil, addresses.count < Self.limit else {
-            return entries[key]?.contains { $0.name == name } ?? false
+    private mutating func grant(_ claim: Claim) -> Bool {
+        let (name, wish, service) = (claim.name, claim.wish, claim.wish.service)
+        if let reason = obstacle(to: claim) {
+            if entries[service.metadata.key]?.contains(where: { $0.name == name }) == true { return true }
+            omit(name, of: wish.title, reason)
+            return false
         }
         // A second address of a family is one that the Service is leaving.
         let all = service.ingressAddresses
         addresses[name] = [AddressFamily.ipv4, .ipv6].compactMap { family in all.first { $0.family == family } }
-        entries[key, default: []].append(Entry(name: name, ingressURL: ingressURL, url: service.webPort?.url(at: name)))
+        entries[service.metadata.key, default: []].append(
+            Entry(name: name, ingressURL: wish.ingressURL(name), url: service.webPort?.url(at: name)))
+        winners[name] = wish.title
+        // A deleted holder stays, so that it gets the name back.
+        if reservations.holders[name]?.goneDay == nil { reservations.holders[name] = .init(key: wish.key) }
         return true
+    }
+
+    private func obstacle(to claim: Claim) -> Omission.Reason? {
+        guard claim.isValid else { return claim.name.hasPrefix("*") ? .wildcard : .invalid }
+        if nodeNames.contains(claim.name) { return .node }
+        if let device = reservations.devices[claim.name] { return .device(device.address) }
+        if let winner = winners[claim.name] { return .held(by: winner) }
+        return addresses.count < Self.limit ? nil : .tableFull
+    }
+
+    private mutating func omit(_ name: String, of object: String, _ reason: Omission.Reason) {
+        if omissions.count < Self.limit { omissions.append(Omission(name: name, object: object, reason: reason)) }
     }
 
     private static func wantsNames(_ annotations: [String: String]) -> Bool {

@@ -2,161 +2,138 @@ import Balancer
 import KubeWatch
 import Wire
 
-/// The names of Services in `.local`, which the host's mDNS responder publishes.
-///
-/// Every node publishes every name, not the owner of its address alone. Equal records do not conflict, and a responder
-/// contradicts another's goodbye for a record that it has too (RFC 6762 sections 9 and 6.6). So no name is away for a
-/// moment when an address moves, or a node dies or restarts.
+/// The names of Services in `.local`: keeps the `Responder` in step with the cluster.
 struct Names {
-    /// How long changes are collected.
+    /// How long changes are collected, and how often suspended names look for a confirmation.
     private static let delay = Duration.milliseconds(500)
-
-    private enum Responder: Hashable {
-        case unknown
-        case available
-        case unavailable(String)
-    }
+    /// How often reservations expire, and the devices that have one are asked whether they are still there.
+    private static let upkeepPeriod = Duration.seconds(3_600)
 
     enum Event {
         /// These parts of the view have changed.
         case changed(Set<ClusterView.Part>)
-        case responder(ResponderReport)
-        /// The instant of the last `Directive.wake` has come.
-        case timer(ClusterView)
+        case received(Message, from: SocketAddress, on: Channel)
+        /// The sockets of these channels are open now, and the others not.
+        case listening([Channel: [Prefix]])
+        /// The instant of the last `Directive.wake` has come. `today` counts days from 1970.
+        case timer(ClusterView, today: Int)
     }
 
     enum Directive: Hashable {
         case wake(at: Instant)
         case watchIngresses
-        /// Have the responder answer for these names and no others.
-        case publish([String: NameRecord])
+        case send(Message, to: SocketAddress, on: Channel)
         /// Keep the addresses of each name for the next daemon.
         case save([String: [String]])
-        /// Log that another host has a name.
+        /// Write the Lease `lbd-names`.
+        case store(String)
+        /// Log that a device has a name.
         case logTaken(String)
     }
 
-    private var responder = Responder.unknown
-    private var table = NameTable()
-    /// The addresses of each name. Until all lists are complete, they are those of the previous daemon.
+    let leaseNamespace: String
+    private(set) var responder = Responder()
+    /// nil until all lists are complete.
+    private(set) var table: NameTable?
+    private(set) var isOutdated = false
+    private(set) var areIngressesForbidden = false
+    /// The addresses of each name. Until there is a `table`, they are those of the previous daemon.
     private var addresses: [String: [IPAddress]]
-    private var records: [String: NameRecord] = [:]
-    private var published: Set<String> = []
-    private var taken: Set<String> = []
-    private var watchesIngresses = false
-    private var areIngressesForbidden = false
-    private var isReviewDue = false
+    private var store = ReservationStore()
+    private var sightings = Sightings()
+    private var reviewAt: Instant?
+    private var upkeepAt = Instant.zero
+    private var wakeAt: Instant?
 
     /// `saved` is from the last `Directive.save`; invalid entries are left out.
-    init(saved: [String: [String]]) {
-        addresses = saved.mapValues { $0.compactMap { IPAddress($0) } }
+    init(saved: [String: [String]], leaseNamespace: String) {
+        self.leaseNamespace = leaseNamespace
+        addresses = saved.mapValues { $0.prefix(2).compactMap { IPAddress($0) } }
             .filter { NameTable.localName($0.key) == $0.key && !$0.value.isEmpty }
     }
 
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        let soon = now.advanced(by: Self.delay)
         switch event {
         case .changed(let parts):
-            return parts.isSubset(of: [.leadership, .liveNodes]) ? [] : review(at: now)
-        case .responder(.available):
-            (responder, records, published, isReviewDue) = (.available, [:], [], true)
-            return [.wake(at: now)]
-        case .responder(.unavailable(let reason)):
-            (responder, published, taken, isReviewDue) = (.unavailable(reason), [], [], false)
-            return []
-        case .responder(.published(let name)):
-            published.insert(name)
-            return taken.remove(name) == nil ? [] : review(at: now)
-        case .responder(.taken(let name)):
-            published.remove(name)
-            return taken.insert(name).inserted ? [.logTaken(Self.text(taken: [name]))] + review(at: now) : []
-        case .timer(let view):
-            guard isReviewDue, view.phase != .leaving else { return [] }
-            isReviewDue = false
-            return (view.phase == .current ? assign(in: view) : []) + publish(in: view)
+            let matters = table == nil || !parts.isDisjoint(with: [.phase, .services, .ingresses, .nodes, .namesLease])
+            if matters { reviewAt = min(reviewAt ?? soon, soon) }
+        case .received(let message, from: let source, on: let channel):
+            directives = respond(to: .received(message, from: source, on: channel), at: now)
+        case .listening(let channels):
+            directives = respond(to: .channels(channels), at: now)
+        case .timer(let view, let today):
+            wakeAt = nil
+            let confirmedAt = view.confirmedAt
+            let isConfirmed = responder.suspended.values.contains { $0 < confirmedAt ?? $0 }
+            if isConfirmed || reviewAt.map({ $0 <= now }) == true { directives = review(view, today: today, at: now) }
+            directives += respond(to: .timer, at: now)
         }
+        let due = [wakeAt, reviewAt, responder.deadline, responder.suspended.isEmpty ? nil : soon].compactMap { $0 }
+        guard let next = due.min(), next != wakeAt else { return directives }
+        wakeAt = next
+        // First, since carrying out another directive may cause an event that asks for an earlier instant.
+        return [.wake(at: next)] + directives
     }
 
-    /// Something has changed that names depend on. Without a responder nothing follows.
-    private mutating func review(at now: Instant) -> [Directive] {
-        guard responder == .available, !isReviewDue else { return [] }
-        isReviewDue = true
-        return [.wake(at: now.advanced(by: Self.delay))]
+    private mutating func respond(to event: Responder.Event, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        for directive in responder.handle(event, at: now) {
+            switch directive {
+            case .send(let message, to: let target, on: let channel):
+                directives.append(.send(message, to: target, on: channel))
+            case .heard(let name, let address):
+                if !isOutdated { sightings.note(name, address, at: now) }
+            }
+        }
+        return directives
     }
 
-    /// Gives out the names anew, once the Ingresses are known.
-    private mutating func assign(in view: ClusterView) -> [Directive] {
-        guard let ingresses = view.ingresses else {
-            defer { watchesIngresses = true }
-            return watchesIngresses ? [] : [.watchIngresses]
+    /// Decides anew which names this node answers for.
+    private mutating func review(_ view: ClusterView, today: Int, at now: Instant) -> [Directive] {
+        reviewAt = nil
+        guard view.phase != .leaving else { return [] }
+        (isOutdated, areIngressesForbidden) = (view.isOutdated, view.areIngressesForbidden)
+        var directives: [Directive] = []
+        if view.phase == .current {
+            directives = view.ingresses.map { assign(view, $0, today: today, at: now) } ?? [.watchIngresses]
         }
-        areIngressesForbidden = view.areIngressesForbidden
-        table = NameTable(
-            services: view.services, ingresses: ingresses, nodes: Array(view.nodes.keys),
-            taken: taken)
-        let new = table.addresses.filter { !$0.value.isEmpty }
-        guard new != addresses else { return [] }
+        let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
+        if new != addresses { directives.append(.save(new.mapValues { $0.map(\.description) })) }
         addresses = new
-        return [.save(new.mapValues { $0.map(\.description) })]
+        // A saved address may be another Service's by now, unless this node still announces it.
+        let names = table == nil ? addresses.filter { !view.announced.isDisjoint(with: $0.value) } : addresses
+        let confirmedAt = table == nil || isOutdated ? nil : view.confirmedAt
+        directives += respond(
+            to: .publish(view.phase == .aside ? [:] : names, withdrawing: confirmedAt != nil), at: now)
+        guard let confirmedAt else { return directives }
+        return directives + respond(to: .confirmed(confirmedAt), at: now) + keepReservations(view, at: now)
     }
 
-    /// Has each name published in the network of its address; if this node is not in it, in that of the node's own
-    /// addresses. Not on all interfaces: each pod has one.
-    private mutating func publish(in view: ClusterView) -> [Directive] {
-        let own = view.nodes[view.nodeName] ?? []
-        let new = (view.phase == .aside ? [:] : addresses).compactMapValues { addresses in
-            (addresses + own).compactMap(view.interface).first
-                .map { NameRecord(addresses: addresses, interfaceIndex: $0) }
-        }
-        guard new != records else { return [] }
-        records = new
-        published.formIntersection(new.keys)
-        taken.formIntersection(new.keys)
-        return [.publish(new)]
+    /// Makes the table anew.
+    private mutating func assign(_ view: ClusterView, _ ingresses: [Ingress], today: Int, at now: Instant)
+        -> [Directive]
+    {
+        if store.adopt(view.namesLease) { sightings = Sightings() }
+        sightings.forget(where: view.isServiceAddress)
+        store.reservations.devices = store.reservations.devices.filter { !view.isServiceAddress($0.value.address) }
+        let new = NameTable(
+            services: view.services, ingresses: ingresses, nodes: Array(view.nodes.keys),
+            reservations: store.reservations,
+            heard: view.confirmedAt.map { sightings.devices(before: $0, today: today, at: now) } ?? [:], today: today)
+        let logged = Set(table?.taken.map(\.name) ?? [])
+        (table, store.reservations) = (new, new.reservations)
+        return new.taken.filter { !logged.contains($0.name) }.map { .logTaken($0.text(leaseNamespace: leaseNamespace)) }
     }
 
-    // MARK: For people
-
-    /// Adds the names of `service` that are answered for, and has its links use them.
-    func describe(_ service: inout Overview.Service) {
-        let key = ObjectKey(namespace: service.namespace, name: service.name)
-        let entries = (table.entries[key] ?? []).filter { published.contains($0.name) }
-        guard let first = entries.first else { return }
-        service.names = entries.map(\.name)
-        let link = { (name: String, url: String?) in
-            url.map { Overview.Link(title: String(name.dropLast(".local".count)), url: $0) }
+    private mutating func keepReservations(_ view: ClusterView, at now: Instant) -> [Directive] {
+        var directives: [Directive] = store.takeWrite(isLeader: view.isLeader, at: now).map { [.store($0)] } ?? []
+        if upkeepAt <= now {
+            upkeepAt = now.advanced(by: Self.upkeepPeriod)
+            directives += respond(to: .lookUp(table?.taken.map(\.name) ?? []), at: now)
         }
-        // An Ingress controller has no page under its own name.
-        let hosts = entries.compactMap { link($0.name, $0.ingressURL) }
-        service.links = hosts.isEmpty ? link(first.name, first.url).map { [$0] } : hosts
-    }
-
-    /// Why names are missing. These are no problems: the Services work without.
-    var notes: [String] {
-        if case .unavailable(let reason) = responder { return ["this node publishes no .local names: \(reason)"] }
-        var notes = taken.isEmpty ? [] : [Self.text(taken: taken.sorted())]
-        if !table.crowded.isEmpty {
-            notes.append(
-                "no .local names in the namespace \(Self.list(table.crowded)): there are more than "
-                    + "\(NameTable.limit) Services")
-        }
-        if !table.cut.isEmpty {
-            notes.append(
-                "not all .local names of \(Self.list(table.cut)) are published: the limit is "
-                    + "\(NameTable.objectLimit) for a Service or an Ingress, and \(NameTable.limit) in all; remove some"
-            )
-        }
-        if areIngressesForbidden {
-            notes.append(
-                "Ingresses have no .local names, because lbd has no permission to read them: run `sudo lbd enroll`")
-        }
-        return notes
-    }
-
-    private static func text(taken names: [String]) -> String {
-        "not published, since another host has the name: \(list(names))"
-    }
-
-    private static func list(_ names: [String]) -> String {
-        names.prefix(3).joined(separator: ", ") + (names.count > 3 ? " and \(names.count - 3) more" : "")
+        reviewAt = min(store.writeAt ?? upkeepAt, upkeepAt)
+        return directives
     }
 }

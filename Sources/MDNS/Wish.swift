@@ -19,11 +19,13 @@ struct Wish {
     /// The object, as messages name it.
     var title: String { ingress.map { "Ingress \($0.key)" } ?? "Service \(service.metadata.key)" }
 
-    /// The short name of `service`, and the long one besides if the short one is `taken` by another host.
-    init(ownNameOf service: Service, taken: Set<String>) {
+    /// The object that asks.
+    var key: ObjectKey { ingress?.key ?? service.metadata.key }
+
+    /// The short name of `service`.
+    init(ownNameOf service: Service) {
         self.service = service
-        let name = Self.shortName(of: service)
-        names = taken.contains(name) ? [name, Self.longName(of: service)] : [name]
+        names = [Self.shortName(of: service)]
     }
 
     /// The names in the annotations of `service`; nil if there are none.
@@ -42,22 +44,39 @@ struct Wish {
 
     private init(_ ingress: Ingress, controller: Service) {
         service = controller
-        add(ingress.hosts.lazy.filter { Self.isLocal($0.utf8) })
+        add(Self.localHosts(of: ingress))
         self.ingress = (ingress.metadata.key, Set(names).intersection(ingress.tlsHosts))
     }
 
-    /// The wishes of those `ingresses` whose address one of `controllers` has, the oldest first.
-    static func of(_ ingresses: [Ingress], controllers: [Service]) -> [Wish] {
-        guard !ingresses.isEmpty else { return [] }
+    /// The wishes of those `ingresses` whose address one of `controllers` has, and the others; the oldest first.
+    static func of(_ ingresses: [Ingress], controllers: [Service]) -> (wishes: [Wish], orphans: [Ingress]) {
+        guard !ingresses.isEmpty else { return ([], []) }
         // Of Services that share an address, the controller is the one that speaks HTTP.
         let byAddress = Dictionary(controllers.flatMap { service in service.ingressAddresses.map { ($0, service) } }) {
             $0.webPort == nil ? $1 : $0
         }
-        return ingresses.sorted { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }
-            .compactMap { ingress in
-                let found = ingress.addresses.compactMap { text in IPAddress(text).flatMap { byAddress[$0] } }
-                return found.first.map { Wish(ingress, controller: $0) }
+        var (wishes, orphans): ([Wish], [Ingress]) = ([], [])
+        for ingress in ingresses.sorted(by: { ($0.createdAt, $0.metadata.key) < ($1.createdAt, $1.metadata.key) }) {
+            let found = ingress.addresses.compactMap { text in IPAddress(text).flatMap { byAddress[$0] } }
+            if let first = found.first {
+                wishes.append(Wish(ingress, controller: first))
+            } else {
+                orphans.append(ingress)
             }
+        }
+        return (wishes, orphans)
+    }
+
+    /// The hosts of `ingress` in `.local`.
+    static func localHosts(of ingress: Ingress) -> some Sequence<String> {
+        ingress.hosts.lazy.filter { isLocal($0.utf8) }
+    }
+
+    /// The same with at most `count` names.
+    func limited(to count: Int) -> Wish {
+        var wish = self
+        if count < names.count { (wish.names, wish.isCut) = (Array(names.prefix(count)), true) }
+        return wish
     }
 
     private mutating func add(_ more: some Sequence<String>) {
@@ -70,10 +89,10 @@ struct Wish {
         }
     }
 
-    /// Whether `text` ends in "local" in any case, but for blanks and a dot.
+    /// Whether `text` ends in ".local" in any case, but for blanks and a dot.
     private static func isLocal(_ text: some BidirectionalCollection<UInt8>) -> Bool {
         let letters = text.reversed().lazy.drop { !(UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0 | 0x20) }
-        return letters.map { $0 | 0x20 }.starts(with: "local".utf8.reversed())
+        return letters.map { $0 | 0x20 }.starts(with: ".local".utf8.reversed())
     }
 
     /// `SERVICE.local`.
@@ -98,7 +117,7 @@ struct Wish {
     static func grants(_ wishes: [Wish]) -> [Int] {
         var grants = wishes.map(\.names.count)
         guard grants.reduce(0, +) > NameTable.limit else { return grants }
-        let namespaces = wishes.map { ($0.ingress?.key ?? $0.service.metadata.key).namespace }
+        let namespaces = wishes.map(\.key.namespace)
         let groups = Dictionary(grouping: wishes.indices) { namespaces[$0] }.sorted { $0.key < $1.key }.map(\.value)
         let demands = groups.map { group in group.map { grants[$0] } }
         let rooms = shares(of: NameTable.limit, for: demands.map { $0.reduce(0, +) })

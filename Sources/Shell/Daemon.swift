@@ -154,6 +154,7 @@ package final class Daemon: FeatureHost {
         let dropped = [
             "arp": network?.announcer.droppedCount, "bfd": peers?.droppedCount, "gossip": gossip?.droppedCount,
             "kubernetes": cluster?.droppedCount,
+            "mdns": features.compactMap { $0 as? NamePublisher }.first?.droppedCount,
         ].compactMapValues { $0 }
         return {
             var figures = Figures(status: status())
@@ -222,7 +223,9 @@ package final class Daemon: FeatureHost {
             })
         self.cluster = cluster
         cluster.read()
-        if configuration.publishesNames { features.append(try NamePublisher(host: self)) }
+        if configuration.publishesNames {
+            features.append(try NamePublisher(host: self, leaseNamespace: balancer.settings.leaseNamespace))
+        }
     }
 
     /// SIGHUP: reads all files again. Of the settings only `interfaces` takes effect at once, and the others at the
@@ -365,6 +368,8 @@ package final class Daemon: FeatureHost {
     package func warn(about service: ObjectKey, reason: String, message: String) {
         handle(.warning(about: service, reason: reason, message: message))
     }
+
+    package func storeNames(_ text: String) { handle(.storeNames(text)) }
 
     package var runtimeFolder: String { configuration.runtime }
 

@@ -52,6 +52,25 @@ public struct UDPSocket: ~Copyable, Sendable {
         descriptor = opened
     }
 
+    /// Listens at the link-local multicast `group` on one interface, once it has joined it. It sends only there, and
+    /// its multicast has a hop limit of 255. Other programs may share the port: they hear that multicast, and keep all
+    /// unicast to the port.
+    ///
+    /// - Throws: `Errno`: EADDRINUSE if a program does not share the port, ENODEV if the interface is gone.
+    public init(group: SocketAddress, on interfaceIndex: UInt32) throws(Errno) {
+        let opened = try FileDescriptor.internetSocket(group.address.family, SOCK_DGRAM)
+        let action = "listen on \(group)"
+        try opened.set(SOL_SOCKET, SO_REUSEADDR, 1 as Int32, action)
+        try opened.set(SOL_SOCKET, SO_BINDTOIFINDEX, interfaceIndex, action)
+        try opened.bindInternet(group)
+        switch group.address.family {
+        case .ipv4: try opened.set(Int32(IPPROTO_IP), IP_MULTICAST_TTL, 255 as Int32, action)
+        case .ipv6: try opened.set(Int32(IPPROTO_IPV6), IPV6_MULTICAST_HOPS, 255 as Int32, action)
+        }
+        address = group
+        descriptor = opened
+    }
+
     /// The kernel's number, for an event loop that borrows it.
     public var rawValue: Int32 { descriptor.rawValue }
 

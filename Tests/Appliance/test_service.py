@@ -43,12 +43,13 @@ def test_an_upgrade_moves_nothing_and_loses_nothing(served: Served, package: Pat
 
 
 def test_the_confined_daemon_may_publish_names(served: Served, tmp_path: Path) -> None:
-    """By the system's own bus and Avahi, as the user lbd."""
+    """As the user lbd, beside the system's own Avahi."""
     units = ("avahi-daemon.socket", "avahi-daemon.service")
     served.owner.systemctl("unmask", *units)
     served.owner.systemctl("start", *units)
     with Avahi(served.shelf.lan.client, tmp_path) as client:
-        eventually("the name", lambda: client.resolve(["web.local"]) == {"web.local": served.address}, 40)
+        both = {"web.local": served.address, f"{served.owner.name}.local": served.owner.host.address}
+        eventually("the names", lambda: client.resolve(both) == both, 40)
     served.owner.systemctl("mask", "--now", *units)
 
 

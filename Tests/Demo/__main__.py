@@ -172,8 +172,7 @@ class Demo(Scope):
         kubeconfig = self.directory / "kubeconfig"
         kubeconfig.touch(0o600)
         kubeconfig.write_text(enrolled.stdout)
-        # The nodes have no Avahi to publish names.
-        options = {"kubernetes": {"kubeconfig": str(kubeconfig)}, "names": False}
+        options = {"kubernetes": {"kubeconfig": str(kubeconfig)}}
         for name in self.lan.nodes:
             node = LbdNode(self.lan, name, self.control, self.directory, options)
             self._open.callback(node.kill)

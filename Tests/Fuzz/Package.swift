@@ -21,6 +21,7 @@ let package = Package(
         fuzzer("FuzzDHCP", over: "DHCP"),
         fuzzer("FuzzHeartbeat", over: "Heartbeat"),
         fuzzer("FuzzJSON", over: "KubeWatch"),
+        fuzzer("FuzzMDNS", over: "MDNS"),
         fuzzer("FuzzNetLink", over: "NetLink"),
         fuzzer("FuzzSWIM", over: "SWIM"),
         fuzzer("FuzzVarlink", over: "Varlink"),

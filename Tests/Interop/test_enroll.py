@@ -300,7 +300,7 @@ def test_the_rights_are_where_lbd_yaml_needs_them(lone: Lone, tmp_path: Path) ->
 
 def permissions() -> Iterator[Any]:
     """Each verb on each resource that the manifest allows; test_metallb.py has the custom resources.
-    Ingresses are read only where Avahi runs, and lbd can do without them."""
+    lbd can do without Ingresses."""
     for role in (obj for obj in OBJECTS if "rules" in obj):
         for rule in (rule for rule in role["rules"] if rule["apiGroups"][0] not in ("metallb.io", "networking.k8s.io")):
             for resource in rule["resources"]:

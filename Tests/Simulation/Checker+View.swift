@@ -16,6 +16,7 @@ extension Checker {
         check(.phase) { $0.phase }
         check(.phase) { $0.isUpToDate }
         check(.phase) { $0.isRefused }
+        check(.phase) { $0.isOutdated }
         check(.leadership) { $0.isLeader }
         check(.services) { Set($0.services) }
         check(.services) { $0.routing.services }

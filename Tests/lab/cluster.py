@@ -135,6 +135,21 @@ class Fleet(abc.ABC, Generic[AnyNode]):
         service = objects.service(name, namespace, **{"selector": {"app": app or name}, **spec})
         self.control.api("POST", f"/api/v1/namespaces/{namespace}/services", service)
 
+    def route(
+        self, namespace: str, name: str, hosts: Iterable[str], address: str | None, backend: str | None = None,
+        annotations: dict[str, str] | None = None, **spec: Any,
+    ) -> None:
+        """An Ingress from these hosts to port 80 of the Service `backend`, or of its own name. Its status has the
+        controller's `address`."""
+        target = {"service": {"name": backend or name, "port": {"number": 80}}}
+        paths = {"paths": [{"path": "/", "pathType": "Prefix", "backend": target}]}
+        spec = {"rules": [{"host": host, "http": paths} for host in hosts], **spec}
+        path = f"/apis/networking.k8s.io/v1/namespaces/{namespace}/ingresses"
+        self.control.api("POST", path, {"metadata": {"name": name, "annotations": annotations or {}}, "spec": spec})
+        if address:
+            status = {"loadBalancer": {"ingress": [{"ip": address}]}}
+            self.control.api("PATCH", f"{path}/{name}/status", {"status": status})
+
     def services(self, namespace: str, names: Iterable[str], timeout: float = 60) -> dict[str, str]:
         """The only Services of a namespace, made all at once for the pods labelled `web`: their addresses, once all
         have one."""

@@ -155,6 +155,7 @@ class ControlPlane(ABC):
             if error.status != 409:
                 raise
         self.delete(f"{LEASES}/lbd-bindings")
+        self.delete(f"{LEASES}/lbd-names")
 
     def events(self, namespace: str, name: str | None = None) -> list[dict[str, Any]]:
         """The Events about an object, or about everything in a namespace, oldest first."""

@@ -6,6 +6,7 @@ struct API {
     var outbox = Outbox()
     var resourceStatuses = ResourceStatuses()
     var gossipSecret: GossipSecret
+    var namesLease: NamesLease
     private var events = EventQueue()
     private var reachability = ServerReachability()
     private var refusals: Refusals
@@ -13,6 +14,7 @@ struct API {
 
     init(_ settings: Settings) {
         gossipSecret = GossipSecret(settings.gossipSecret)
+        namesLease = NamesLease(settings)
         refusals = Refusals(settings)
     }
 
@@ -56,6 +58,11 @@ struct API {
         default: break
         }
         return sent
+    }
+
+    /// Writes the Lease `lbd-names`.
+    mutating func storeNames(_ text: String, in turn: inout Turn) {
+        namesLease.write(text, through: &outbox, in: &turn)
     }
 
     /// Sends the Kubernetes Events that may leave now.

@@ -1,45 +1,85 @@
+import ARP
 import Balancer
 import EventLoop
 import FeatureAPI
 import Reporting
 import System
+import Wire
 
-/// The feature that gives Services names in `.local`: it carries out the directives of `Names` with Avahi.
+/// The feature that gives Services names in `.local`: it has the sockets and timers of `Names`.
 package final class NamePublisher: Feature {
     private static let stateKey = "names"
 
     private unowned let host: any FeatureHost
     private var names: Names
     private var timer: Timer?
-    private var avahi: Avahi?
+    private var sockets: [Channel: ChannelSocket] = [:]
+    /// Why a socket is missing.
+    private var failure: String?
+    private var listenTimer: Timer?
+    private var backoff = Backoff(first: .seconds(1), longest: .seconds(30))
+    /// How many datagrams were malformed.
+    package private(set) var droppedCount: UInt64 = 0
 
-    /// Looks for Avahi, and publishes the saved names once it is found.
-    package init(host: any FeatureHost) throws(Errno) {
+    /// Listens on the interfaces that lbd uses. `leaseNamespace` is for messages.
+    package init(host: any FeatureHost, leaseNamespace: String) throws(Errno) {
         self.host = host
-        names = Names(saved: host.savedTable(Self.stateKey))
-        timer = try host.loop.timer { [unowned self] in handle(.timer(self.host.view)) }
-        avahi = try Avahi(loop: host.loop) { [unowned self] in handle(.responder($0)) }
+        names = Names(saved: host.savedTable(Self.stateKey), leaseNamespace: leaseNamespace)
+        timer = try host.loop.timer { [unowned self] in handle(.timer(self.host.view, today: WallClock.now / 86_400)) }
+        listenTimer = try host.loop.timer { [unowned self] in listen() }
+        update([.networks])
     }
 
-    package func update(_ changes: Set<ClusterView.Part>) { handle(.changed(changes)) }
+    package func update(_ changes: Set<ClusterView.Part>) {
+        if changes.contains(.networks) { listenTimer?.arm(at: host.loop.now) }
+        handle(.changed(changes))
+    }
 
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
-        { [names] status in
+        { [names, failure, now = host.loop.now] status in
             for index in status.services.indices { names.describe(&status.services[index]) }
-            if !names.notes.isEmpty { status.notes = (status.notes ?? []) + names.notes }
+            let notes = (failure.map { [$0] } ?? []) + names.notes(at: now)
+            if !notes.isEmpty { status.notes = (status.notes ?? []) + notes }
         }
     }
 
-    /// Avahi withdraws the names by itself when the connection closes.
+    /// Sends no goodbye: the names stay valid, and the other nodes answer for them.
     package func stop(isRestart: Bool) {}
+
+    /// Has one socket for each family in which an interface has an address.
+    private func listen() {
+        var channels: [Channel: [Prefix]] = [:]
+        for (index, interface) in host.view.interfaces {
+            for prefix in interface.addresses {
+                channels[Channel(interfaceIndex: index, family: prefix.address.family), default: []].append(prefix)
+            }
+        }
+        sockets = sockets.filter { channels[$0.key] != nil }
+        failure = nil
+        for channel in channels.keys where sockets[channel] == nil {
+            do throws(Errno) {
+                sockets[channel] = try ChannelSocket(channel, loop: host.loop) { [unowned self] bytes, source in
+                    guard let message = try? Message(bytes) else { return droppedCount += 1 }
+                    handle(.received(message, from: source, on: channel))
+                }
+            } catch {
+                failure =
+                    "this node cannot publish .local names: \(error); `sudo ss -lunp 'sport = 5353'` shows who has "
+                    + "the port, and Avahi shares it only with disallow-other-stacks=no"
+            }
+        }
+        if failure == nil { backoff.reset() } else { listenTimer?.arm(at: host.loop.now.advanced(by: backoff.next())) }
+        handle(.listening(channels.filter { sockets[$0.key] != nil }))
+    }
 
     private func handle(_ event: Names.Event) {
         for directive in names.handle(event, at: host.loop.now) {
             switch directive {
             case .wake(at: let instant): timer?.arm(at: instant)
             case .watchIngresses: host.watchIngresses()
-            case .publish(let records): avahi?.publish(records)
+            case .send(let message, to: let target, on: let channel): sockets[channel]?.send(message, to: target)
             case .save(let table): host.save(table, as: Self.stateKey)
+            case .store(let text): host.storeNames(text)
             case .logTaken(let text): host.report.notify(text, .localNameTaken)
             }
         }

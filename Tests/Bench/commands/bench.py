@@ -18,7 +18,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from Bench import allocation, arp, avahi, bgp, bypass, coldstart, cost, shares, startup, usage
+from Bench import allocation, arp, bgp, bypass, coldstart, cost, names, shares, startup, usage
 from Bench.bed import Bed
 from Bench.failover import report, run
 from Bench.failover.trials import Sample
@@ -75,15 +75,15 @@ def measure(services: int, trials: int, package: Path) -> Results:
         row, samples = allocation.one_a_second(bed)
         results.add("one_a_second", [row], samples)
 
-        names = bed.services.ensure(FEW)
-        arp_rows, samples = arp.answer(bed, names[0])
+        services = bed.services.ensure(FEW)
+        arp_rows, samples = arp.answer(bed, services[0])
         results.add("arp_answer", arp_rows, samples)
 
         eventually("the bypass is active", bed.whole_statuses)
         few = usage.idle(bed, FEW)
         aims = {"anonymous_mb": "5 MB", "resident_mb": "20 MB", "core_percent": "0.2 %"}
         results.add_usage("few", few, usage.rows(few, FEW, aims))
-        results.rows += avahi.rows(bed, FEW)
+        results.rows += names.rows(bed, FEW)
 
         one_more = allocation.one_more(bed)
 

@@ -26,7 +26,7 @@ import Testing
         "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
         "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
         "FeatureAPI": ["EventLoop", "KubeWatch", "Balancer", "Reporting"],
-        "MDNS": ["Wire", "System", "EventLoop", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
+        "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
         "Bypass": [
             "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
             "Netfilter",

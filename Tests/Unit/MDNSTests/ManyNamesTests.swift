@@ -27,7 +27,7 @@ import Wire
         var web = Self.service("home", "web", names: ["www.local"])
         web.ingress = [.ip("192.168.1.2")]
         let photos = Self.ingress("home", "photos", hosts: ["photos.local"])
-        let table = NameTable(services: services + [web], ingresses: ingresses + [photos], nodes: [], taken: [])
+        let table = NameTable(services: services + [web], ingresses: ingresses + [photos], nodes: [])
         #expect(table.entries[web.metadata.key]?.count(where: { !$0.name.contains("-") }) == 3)
         return table
     }

@@ -16,7 +16,9 @@ import Wire
     }
 
     private func names(_ services: Service..., ingresses: [Ingress] = [], taken: Set<String> = []) -> [[String]] {
-        let table = NameTable(services: services, ingresses: ingresses, nodes: ["pi1.lan"], taken: taken)
+        let device = Reservations.Device(address: laptop.address, seenDay: 0)
+        let heard = Dictionary(uniqueKeysWithValues: taken.map { ($0, device) })
+        let table = NameTable(services: services, ingresses: ingresses, nodes: ["pi1.lan"], heard: heard)
         return services.map { table.entries[$0.metadata.key]?.map(\.name) ?? [] }
     }
 
@@ -41,7 +43,7 @@ import Wire
         let found = try names(
             Self.service("a/pi1"), Self.service("a/nas"), Self.service("a/db", annotations: ["lbd.io/names": "false"]),
             taken: ["nas.local"])
-        #expect(found == [["pi1-a.local"], ["nas.local", "nas-a.local"], []])
+        #expect(found == [["pi1-a.local"], ["nas-a.local"], []])
     }
 
     @Test(arguments: [

@@ -17,12 +17,13 @@ private struct Rig: Clocked {
     private var rng = PRNG(seed: 1)
 
     init(saved: [String: [String]] = [:]) {
-        names = Names(saved: saved)
+        names = Names(saved: saved, leaseNamespace: "lbd-system")
         let interface = Interface(
             index: 2, name: "eth0", macAddress: MACAddress(rawValue: 0x0242_0000_0002), isUp: true,
             addresses: Prefix("192.168.1.11/24").map { [$0] } ?? [])
         send(.started(saved: nil, handover: nil))
         send(.links([Link(interface)]))
+        handle(.listening(channels))
     }
 
     mutating func send(_ event: Event) {
@@ -33,7 +34,11 @@ private struct Rig: Clocked {
 
     mutating func handle(_ event: Names.Event) {
         for directive in names.handle(event, at: now) {
-            if case .wake(let instant) = directive { wakeAt = instant } else { directives.append(directive) }
+            switch directive {
+            case .wake(let instant): wakeAt = instant
+            case .send: break
+            default: directives.append(directive)
+            }
         }
     }
 
@@ -45,14 +50,26 @@ private struct Rig: Clocked {
         send(.change(.upserted(.service(service))))
     }
 
+    /// The watch delivers a Lease.
+    mutating func putLease(_ name: String, _ text: String? = nil) {
+        let metadata = ObjectMeta(key: ObjectKey(namespace: "lbd-system", name: name))
+        send(.change(.upserted(.lease(Lease(metadata: metadata, addresses: text)))))
+    }
+
+    /// Another host answers for web.local.
+    mutating func hear(_ text: String) {
+        let message = Message(isResponse: true, answers: ResourceRecord.set("web.local", [address(text)]))
+        handle(.received(message, from: laptop, on: lan))
+    }
+
     /// Completes the lists that the Balancer needs.
     mutating func sync() {
         for kind in [Kind.service, .endpointSlice, .node, .lease, .configMap] { send(.change(.synced(kind))) }
     }
 
-    /// The directives until a second from now.
-    mutating func settle() -> [Names.Directive] {
-        pass(.seconds(1)) { $0.handle(.timer(ClusterView($0.balancer))) }
+    /// The directives of the next `seconds`, except for packets.
+    mutating func settle(seconds: Int = 2) -> [Names.Directive] {
+        pass(.seconds(seconds)) { $0.handle(.timer(ClusterView($0.balancer), today: 100)) }
         defer { directives = [] }
         return directives
     }
@@ -65,18 +82,14 @@ private struct Rig: Clocked {
 }
 
 @Suite struct PublishingTests {
-    private func publish(_ address: String) -> Names.Directive {
-        .publish(["web.local": NameRecord(addresses: IPAddress(address).map { [$0] } ?? [], interfaceIndex: 2)])
-    }
-
-    /// A rig in which web.local is to be published at 192.168.1.240.
-    private func served() -> Rig {
+    /// A rig in which web.local is published at 192.168.1.240.
+    private func served(isStored: Bool = true) -> Rig {
         var rig = Rig()
         rig.put("192.168.1.240")
+        if isStored { rig.putLease("lbd-names", "web.local default/web") }
         rig.sync()
-        rig.handle(.responder(.available))
         rig.send(.change(.synced(.ingress)))
-        #expect(rig.settle().last == publish("192.168.1.240"))
+        #expect(rig.settle() == [.save(["web.local": ["192.168.1.240"]])])
         return rig
     }
 
@@ -84,44 +97,60 @@ private struct Rig: Clocked {
         var rig = Rig()
         rig.put("192.168.1.240")
         rig.sync()
-        #expect(rig.wakeAt == nil && rig.settle().isEmpty, "without a responder nothing is asked for")
-        rig.handle(.responder(.available))
         #expect(rig.settle() == [.watchIngresses])
         rig.send(.change(.forbidden(.ingress, message: "no")))
-        #expect(rig.settle() == [.save(["web.local": ["192.168.1.240"]]), publish("192.168.1.240")])
+        #expect(rig.settle(seconds: 1) == [.save(["web.local": ["192.168.1.240"]])])
         #expect(rig.url == "http://192.168.1.240:8080/")
-        rig.handle(.responder(.published("web.local")))
+        _ = rig.settle()
         #expect(rig.url == "http://web.local:8080/")
-        #expect(rig.names.notes.count == 1, "Ingresses are not needed")
-        rig.handle(.responder(.unavailable("it has stopped")))
+        #expect(rig.names.notes(at: rig.now).count == 1, "Ingresses are not needed")
+        rig.handle(.listening([:]))
         #expect(rig.url == "http://192.168.1.240:8080/")
     }
 
-    @Test func savedNamesArePublishedUntilTheListsAreComplete() {
+    @Test func aSavedNameIsNotPublishedUnlessItsAddressIsAnnounced() {
         var rig = Rig(saved: ["web.local": ["192.168.1.240", "x"], "not a name": ["192.168.1.241"], "a.local": []])
-        rig.handle(.responder(.available))
-        #expect(rig.settle() == [publish("192.168.1.240")])
+        #expect(rig.settle().isEmpty && !rig.names.responder.answers("web.local"))
         rig.sync()
         #expect(rig.settle() == [.watchIngresses])
         rig.send(.change(.synced(.ingress)))
-        #expect(rig.settle() == [.save([:]), .publish([:])])
+        #expect(rig.settle() == [.save([:])])
     }
 
     @Test func aBurstOfChangesIsPublishedOnce() {
         var rig = served()
         for last in 241...245 { rig.put("192.168.1.\(last)") }
-        #expect(rig.settle() == [.save(["web.local": ["192.168.1.245"]]), publish("192.168.1.245")])
+        #expect(rig.settle() == [.save(["web.local": ["192.168.1.245"]])])
     }
 
     @Test func aTakenNameIsLoggedOnceAndTheServiceGetsItsLongName() {
         var rig = served()
-        rig.handle(.responder(.taken("web.local")))
-        rig.handle(.responder(.taken("web.local")))
-        #expect(
-            rig.settle().dropLast() == [
-                .logTaken("not published, since another host has the name: web.local"),
-                .save(["web.local": ["192.168.1.240"], "web-default.local": ["192.168.1.240"]]),
-            ])
+        rig.hear("192.168.1.50")
+        #expect(rig.settle().isEmpty, "it may be a node that knows more")
+        rig.putLease("lbd-controller")
+        let directives = rig.settle()
+        let note = rig.names.notes(at: rig.now).joined()
+        #expect(directives == [.logTaken(note), .save(["web-default.local": ["192.168.1.240"]])])
+        rig.hear("192.168.1.50")
+        let text = "web.local 192.168.1.50 100,web-default.local default/web,web.local default/web"
+        #expect(rig.settle(seconds: 5) == [.store(text)])
+    }
+
+    @Test func aNodeThatKnowsTheNewAddressFirstIsNoDevice() {
+        var rig = served()
+        rig.hear("192.168.1.241")
+        #expect(rig.settle().isEmpty && !rig.names.responder.answers("web.local"))
+        rig.put("192.168.1.241")
+        rig.putLease("lbd-controller")
+        #expect(rig.settle() == [.save(["web.local": ["192.168.1.241"]])])
+        #expect(rig.names.responder.answers("web.local") && rig.names.notes(at: rig.now).isEmpty)
+    }
+
+    @Test func aWriteIsRetriedUntilTheWatchShowsItAndThenNothingWakesForAnHour() {
+        var rig = served(isStored: false)
+        #expect(rig.settle(seconds: 30) == Array(repeating: .store("web.local default/web"), count: 3))
+        rig.putLease("lbd-names", "web.local default/web")
+        #expect(rig.settle().isEmpty && rig.wakeAt.map { rig.now.duration(to: $0) > .seconds(3_500) } == true)
     }
 
     @Test func aDaemonThatStopsChangesNoName() {
