@@ -97,7 +97,8 @@ struct Names {
         (isOutdated, areIngressesForbidden) = (view.isOutdated, view.areIngressesForbidden)
         var directives: [Directive] = []
         if view.phase == .current {
-            directives = view.ingresses.map { assign(view, $0, today: today, at: now) } ?? [.watchIngresses]
+            guard let ingresses = view.ingresses else { return [.watchIngresses] }
+            directives = assign(view, ingresses, today: today, at: now)
         }
         let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
         if new != addresses { directives.append(.save(new.mapValues { $0.map(\.description) })) }

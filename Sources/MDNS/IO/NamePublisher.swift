@@ -59,7 +59,10 @@ package final class NamePublisher: Feature {
         for channel in channels.keys where sockets[channel] == nil {
             do throws(Errno) {
                 sockets[channel] = try ChannelSocket(channel, loop: host.loop) { [unowned self] bytes, source in
-                    guard let message = try? Message(bytes) else { return droppedCount += 1 }
+                    guard let message = try? Message(bytes) else {
+                        droppedCount += 1
+                        return
+                    }
                     handle(.received(message, from: source, on: channel))
                 }
             } catch {
