@@ -57,7 +57,7 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -117,6 +117,9 @@ demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: 
 	@scripts/install-packages $(DEMO_PACKAGES)
 	@$(MAKE) --no-print-directory --silent $(DEMO_PROGRAM)
 	@LBD_BINARY=$(CURDIR)/$(DEMO_PROGRAM) $(RUN_MODULE) Demo
+
+screenshots: root packages-check build ## the web page in several states and sizes, into dist/screenshots; renews README's docs/page.png
+	$(RUN_MODULE) Demo.screenshots dist/screenshots docs/page.png
 
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)

@@ -33,6 +33,13 @@ package final class ClusterView {
         package var slices: [ObjectKey: EndpointSlice]
         /// The Ingresses, once a feature has asked for them.
         package var ingresses: [ObjectKey: Ingress]
+
+        package init(
+            services: [ObjectKey: Service] = [:], slices: [ObjectKey: EndpointSlice] = [:],
+            ingresses: [ObjectKey: Ingress] = [:]
+        ) {
+            (self.services, self.slices, self.ingresses) = (services, slices, ingresses)
+        }
     }
 
     private let instance: Instance

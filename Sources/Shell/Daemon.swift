@@ -162,6 +162,7 @@ package final class Daemon: FeatureHost {
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
             (figures.bgpUpdates, figures.missedBeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
+            figures.routing = ClusterView(balancer).routing
             return figures
         }
     }
@@ -169,7 +170,9 @@ package final class Daemon: FeatureHost {
     private func startWeb(_ metrics: Configuration.Metrics) throws(Errno) {
         monitor.web = try WebServer(
             metrics, node: configuration.node, loop: loop, worker: monitor.worker, report: report,
-            networks: { [unowned self] in (own: network?.networks ?? [], pods: balancer.podNetworks) },
+            networks: { [unowned self] in
+                (own: network?.networks ?? [], pods: balancer.podNetworks, mdns: view.networks)
+            },
             served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
             figures: { [unowned self] in figures }, history: { [history = monitor.history] in history.entries })
         monitor.web?.ownAddress = balancer.ownAddress
@@ -284,6 +287,8 @@ package final class Daemon: FeatureHost {
         }
         // Last, so that no feature delays a failover.
         guard !changes.isEmpty else { return }
+        // The page has tiles for them.
+        if changes.contains(.phase), monitor.web != nil, view.phase == .current { watchIngresses() }
         dataPath?.forwarding.update(changes)
         for feature in features { feature.update(changes) }
     }

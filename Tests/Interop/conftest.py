@@ -26,9 +26,9 @@ from lab.uml import move_inside
 
 _LONGEST = (
     "bypass", "bypass_lifecycle", "fitness", "connections", "forwarding", "namesakes", "large_input",
-    "dhcp_device", "deleted", "recipes",
+    "dhcp_device", "deleted", "recipes", "names",
     "gossip", "enroll", "dhcp", "placement", "outage", "doctor", "unreachable", "host_addresses", "takeover",
-    "interfaces", "names", "bgp_peers", "isolation", "alertmanager", "bgp", "other_servers", "shares", "ndp",
+    "interfaces", "tiles", "bgp_peers", "isolation", "alertmanager", "bgp", "other_servers", "shares", "ndp",
     "server_changes", "files", "conflicts", "page", "one_way", "data_path", "prefix", "leader", "demo", "samples", "k3s",
 )
 """The files that take longest: they begin first, so that no worker is left with one at the end."""

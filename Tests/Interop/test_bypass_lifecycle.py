@@ -140,8 +140,8 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     assert outages["web"] is None
     assert (outages["single"]["kind"], outages["single"]["state"]) == ("node-down", "down")
     assert "Kubernetes replaces them in about" in outages["single"]["advice"]
-    page = html.unescape(re.sub(r"<[^>]*>", "", get(near, "/").partition("<main")[2].partition("</section>")[0]))
-    assert f'default/web bypasses its pods on node "{DEAD}" (unreachable)' in page
+    page = html.unescape(re.sub(r"<[^>]*>", "", get(near, "/").partition("<main")[2].partition("Address pools")[0]))
+    assert re.search(f"Traffic avoids the pods on {DEAD}, which is unreachable[^.]*\\. [^.]*default/web", page), page
     assert "default/single" in page and "Kubernetes replaces them in about" in page, page
     assert f'lbd_bypass{{service="default/web",node="{DEAD}",state="bypassed"}} 1' in get(near, "/metrics")
 

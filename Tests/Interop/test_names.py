@@ -190,7 +190,7 @@ def test_a_node_without_the_api_server_gives_no_stale_address(home: Home, hears_
     home.wait_for("web.local", "after-web.local", "after-old.local")
     eventually("all nodes", lambda: _answers(cluster, "web.local") == dict.fromkeys(cluster.nodes, "192.168.2.200"))
     for node in cluster.nodes.values():
-        assert "is not published" not in node.tail(1000), "another node is no device"
+        assert "not published" not in node.tail(1000), "another node is no device"
 
 
 def test_a_device_keeps_its_name_while_it_is_off(home: Home, tmp_path: Path) -> None:
@@ -231,13 +231,14 @@ def test_a_name_stays_with_its_service_over_a_reinstall(home: Home) -> None:
     expected = {"wiki.local": cluster.address("home", "wiki"), "wiki-staging.local": cluster.address("staging", "wiki")}
     home.wait_for(*expected)
     cluster.delete_services("home/wiki")
-    home.wait_for("wiki-staging.local")
+    cluster.service("home", "later")
+    home.wait_for("wiki-staging.local", "later.local")
     _replace_daemons(cluster, "wiki.local home/wiki ")
-    home.wait_for("wiki-staging.local")
+    home.wait_for("wiki-staging.local", "later.local")
     assert _answers(cluster, "wiki.local") == {}
     assert "in case home/wiki is reinstalled" in _notes(cluster.nodes["raspberry"])
     cluster.service("home", "wiki")
-    home.wait_for(*expected)
+    home.wait_for(*expected, "later.local")
     assert home.client.resolve(expected) == expected | {"wiki.local": cluster.address("home", "wiki")}
 
 
@@ -323,12 +324,21 @@ def test_the_page_opens_a_service_by_its_name(home: Home, tmp_path: Path) -> Non
     with Browser(cluster.lan.client, tmp_path, hosts=hosts) as browser:
         for name in (*routers, "raspberry.local"):
             browser.open(f"http://{name}:7472/")
-            assert "Photos is down: it has no ready pods" in browser.text("#summary")
+            assert "Photos is down: it has no ready pods" in browser.text("#problems")
         browser.picture(tmp_path / "door.png")
-        browser.click("Open pihole")
+        browser.click("Pihole")
         is_there = "location.href === 'http://pihole.local/' && document.readyState === 'complete'"
         eventually("the Service", lambda: browser.evaluate(is_there))
         assert browser.text().startswith("hello from web-")
+
+
+def test_the_page_opens_by_the_name_that_avahi_gave_the_node(single: LbdNode, tmp_path: Path) -> None:
+    single.start()
+    name = f"{single.name}-2.local"
+    with Avahi(single.lan.client, tmp_path, single.name) as client, Avahi(single.host, tmp_path):
+        address = client.resolve([name])[name]
+    argv = ("curl", "-s", "--noproxy", "*", "--resolve", f"{name}:7472:{address}", f"http://{name}:7472/")
+    eventually("the page", lambda: "<h1>" in single.lan.client.namespace.run(*argv, check=False).stdout, 30)
 
 
 def test_three_hundred_names(home: Home) -> None:

@@ -68,10 +68,10 @@ def test_a_failover_shows_while_the_page_is_open(home: Cluster, tmp_path: Path) 
         start = time.monotonic()
         eventually(
             "the failover on the page",
-            lambda: f': "{owner.name}" is unreachable' in browser.text("#past"), 5,
+            lambda: f"failed over from {owner.name} to " in browser.text("#past"), 5,
         )
         assert time.monotonic() - start < 3.5, "a takeover, a second to learn why, and one until the page asks again"
-        eventually("the dead node", lambda: f"Node {owner.name} is unreachable" in browser.text("#summary"), 5)
+        eventually("the dead node", lambda: f"Node {owner.name} is unreachable" in browser.text(), 5)
         browser.picture(tmp_path / "failover.png")
         assert browser.errors() == []
         assert browser.evaluate(_IS_LOST) is False
@@ -100,7 +100,7 @@ def test_an_empty_cluster_and_a_full_one(standin_cluster: Callable[..., Cluster]
     node = cluster.nodes["raspberry"]
     with Browser(cluster.lan.client, tmp_path) as browser:
         browser.open(url(node))
-        assert "0 Services, 0 addresses in use." in browser.text("#summary")
+        assert "0 Services, 0 addresses in use." in browser.text("#admin")
         for number, each in enumerate(cluster.nodes.values(), 1):
             each.host.namespace.ip("address", "add", f"10.80.255.{number}/16", "dev", "eth0")
         cluster.pools(
@@ -110,7 +110,7 @@ def test_an_empty_cluster_and_a_full_one(standin_cluster: Callable[..., Cluster]
         namespace = cluster.namespace()
         cluster.pods(namespace, "web", list(cluster.nodes))
         cluster.services(namespace, [f"app-{number}" for number in range(500)])
-        eventually("all of them", lambda: "500 Services, 500 addresses in use." in browser.text("#summary"), 10)
+        eventually("all of them", lambda: "500 Services, 500 addresses in use." in browser.text("#admin"), 10)
         assert "<b>large</b>" in browser.text("#pools")
         assert browser.errors() == []
         browser.picture(tmp_path / "full.png")

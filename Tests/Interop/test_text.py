@@ -141,7 +141,7 @@ def test_metrics(node: LbdNode) -> None:
 
 def test_the_page(node: LbdNode) -> None:
     text = plain(get(node, "/"), 50_000)
-    assert f"<h3>{SHOWN}</h3>" in text and "yythe end" in text
+    assert f"<b>{SHOWN}</b>" in text and "yythe end" in text
 
 
 def varlink(node: LbdNode) -> bytes:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from pathlib import Path
 
 from selenium import webdriver
+from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
 from selenium.webdriver.common.options import ArgOptions
 
 from .lan import Host
@@ -53,7 +55,8 @@ class Browser(Scope):
     def _connect(self) -> webdriver.Remote:
         options: ArgOptions = self._options
         try:
-            return webdriver.Remote(f"http://127.0.0.1:{_PORT}", options=options)
+            connection = ChromiumRemoteConnection(f"http://127.0.0.1:{_PORT}", "goog", "chrome")
+            return webdriver.Remote(connection, options=options)
         except OSError as error:
             raise AssertionError(error) from error
         except Exception as error:
@@ -66,6 +69,19 @@ class Browser(Scope):
         self._page.get(url)
         there = f"location.href === {json.dumps(url)} && document.readyState === 'complete'"
         eventually(url, lambda: self.evaluate(there), 10)
+
+    def show_as(self, width: int, is_dark: bool = False) -> None:
+        """Becomes a screen of this width, which may be narrower than any window."""
+        self._devtools("Emulation.setDeviceMetricsOverride", width=width, height=800, deviceScaleFactor=1, mobile=False)
+        scheme = {"name": "prefers-color-scheme", "value": "dark" if is_dark else "light"}
+        self._devtools("Emulation.setEmulatedMedia", features=[scheme])
+
+    def _devtools(self, command: str, **parameters: object) -> dict[str, str]:
+        return dict(self._page.execute("executeCdpCommand", {"cmd": command, "params": parameters})["value"])
+
+    def press(self, *keys: str) -> None:
+        """Presses keys, by their names in Selenium: TAB, ENTER."""
+        webdriver.ActionChains(self._page).send_keys(*(getattr(webdriver.Keys, key) for key in keys)).perform()
 
     def click(self, text: str) -> None:
         """Follows the link that has this text."""
@@ -89,9 +105,9 @@ class Browser(Scope):
         """What the browser has complained about on the page since the last call."""
         return [entry["message"] for entry in self._page.get_log("browser") if entry["level"] == "SEVERE"]
 
-    def picture(self, path: Path) -> None:
-        """Keeps the page as it looks, whole."""
-        height = int(str(self.evaluate("document.documentElement.scrollHeight")))
-        width = int(str(self.evaluate("window.innerWidth")))
-        self._page.set_window_size(width, max(height, 400))
-        assert self._page.save_screenshot(str(path))
+    def picture(self, path: Path, until: str = "html") -> None:
+        """Keeps the page as it looks, down to the end of an element."""
+        height = self.evaluate(f"document.querySelector({until!r}).getBoundingClientRect().bottom + scrollY + 20")
+        clip = {"x": 0, "y": 0, "width": self.evaluate("innerWidth"), "height": height, "scale": 1}
+        shot = self._devtools("Page.captureScreenshot", clip=clip, captureBeyondViewport=True)
+        path.write_bytes(base64.b64decode(shot["data"]))

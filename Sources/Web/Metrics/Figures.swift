@@ -1,4 +1,5 @@
 import ARP
+import Balancer
 import KubeWatch
 import Reporting
 import System
@@ -33,6 +34,8 @@ package struct Figures {
     var usage = ProcessUsage()
     /// The entry of `status.problems` that counts the Services that wait for a free address.
     package var shortage: String?
+    /// The objects that the page's tiles are made of.
+    package var routing = ClusterView.Routing()
 
     package init(status: NodeStatus) { self.status = status }
 }

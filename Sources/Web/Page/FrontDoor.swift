@@ -1,76 +1,61 @@
-import Balancer
+import KubeWatch
+import Reporting
 
-/// The Services as people at home see them: what they can open, and what does not work.
+/// The first screen, for the household: whether all is well, and what can be opened.
 struct FrontDoor {
-    /// How many links are shown at once, and how many at all.
-    private static let (fewLinks, linkLimit) = (12, 1_000)
+    /// How many tiles are shown before the rest is folded.
+    private static let fewTiles = 30
 
-    /// What a Service's problem means to those who use it, the worst first.
-    private enum Effect: Comparable {
-        case notRunning, noAddress, unanswered, slight
+    var status: NodeStatus
+    var tiles: [Tile]
+    var problemCount: Int
 
-        init(_ service: Overview.Service) {
-            if service.addresses.isEmpty {
-                self = .noAddress
-            } else if service.addresses.contains(where: { $0.owner != nil || !$0.advertisers.isEmpty }) {
-                // Kubernetes may still count the pods of an unreachable node as ready.
-                let isDown =
-                    service.outage?.nodes != nil && service.outage?.state == Overview.Outage.State.down.rawValue
-                self = isDown && service.problem == nil ? .notRunning : .slight
-            } else {
-                self = service.readyEndpoints == 0 ? .notRunning : .unanswered
-            }
-        }
+    private var down: [Tile] { tiles.filter(\.state.isDown) }
 
-        /// The words after the name of one Service, or of several.
-        func words(isOne: Bool) -> String {
-            switch self {
-            case .notRunning:
-                isOne ? "is down: it has no ready pods" : "are down: they have no ready pods"
-            case .noAddress: "cannot be reached: \(isOne ? "it has" : "they have") no address"
-            case .unanswered: "cannot be reached: no node announces \(isOne ? "its address" : "their addresses")"
-            case .slight: "can be reached, but with a warning"
-            }
+    /// The state in a few words.
+    var headline: String {
+        let names = Set(down.map(\.title.text)).sorted()
+        return switch names.count {
+        case 0 where problemCount == 0: "All is well"
+        case 0 where tiles.isEmpty || isStale || tiles.contains { $0.state != .up }: "The cluster needs attention"
+        case 0: "All apps are up"
+        case 1: "\(names[0]) is down"
+        case 2: "\(names[0]) and \(names[1]) are down"
+        default: "\(names.count) apps are down"
         }
     }
 
-    var services: [Overview.Service]
+    private var isStale: Bool { status.cluster != false && status.servicesCurrent == false }
 
-    /// The part of the page with the links.
-    var section: Markup {
-        let links = services.flatMap { service in
-            (service.links ?? []).map { (link: $0, isUp: Effect(service) == .slight) }
-        }
-        guard !links.isEmpty else { return .none }
-        let items = links.sorted { $0.link.title < $1.link.title }.prefix(Self.linkLimit).map { link, isUp -> Markup in
-            let place = link.url.split(separator: "/").dropFirst().joined()
-            return """
-                <li class="\(isUp ? "up" : "down")"><a href="\(link.url)"><b>Open \(link.title)</b> \
-                <span>\(isUp ? place : "currently down")</span></a></li>
-                """
-        }
-        let rest = Array(items.dropFirst(Self.fewLinks))
-        let more: Markup =
-            rest.isEmpty ? .none : "<details><summary>and \(rest.count) more</summary><ul>\(rest)</ul></details>"
-        return
-            "<section id=\"open\"><h2>Web apps</h2><ul>\(Array(items.prefix(Self.fewLinks)))</ul>\(more)</section>"
+    /// The parts of the page.
+    var sections: Markup {
+        let (style, sign) = !down.isEmpty ? ("trouble", "!") : problemCount > 0 ? ("warning", "!") : ("well", "✓")
+        let link: Markup =
+            problemCount > 0
+            ? "<a href=\"#problems\">\(Page.count(problemCount, "problem")) for the admin</a>"
+            : "<a href=\"#admin\">Cluster details</a>"
+        let doubt: Markup =
+            isStale ? "<p>This node cannot reach Kubernetes, so the list may be out of date.</p>" : .none
+        return """
+            <header id="summary" class="\(style)"><h1><span aria-hidden="true">\(sign)</span> \(headline)</h1>\
+            \(link)\(doubt)</header>\(status.cluster == false ? .none : apps)
+            """
     }
 
-    /// The problems: what each means, then its cause. Alike ones are one line.
-    var troubles: [Markup] {
-        let groups = Dictionary(grouping: services.filter { $0.problem != nil }) {
-            "\(Effect($0)) \(Likeness.pattern(of: $0.problem ?? ""))"
-        }
-        return groups.sorted { (Effect($0.value[0]), $0.key) < (Effect($1.value[0]), $1.key) }.map { _, group in
-            let (first, effect) = (group[0], Effect(group[0]))
-            let names = group.prefix(3).map { $0.name.prefix(1).uppercased() + $0.name.dropFirst() }.joined(
-                separator: ", ")
-            let more = group.count > 3 ? " and \(Page.count(group.count - 3, "other"))" : ""
-            let hint = effect == .notRunning ? "; see `kubectl get pods -n \(first.namespace)`" : ""
-            return """
-                <b>\(names)\(more) \(effect.words(isOne: group.count == 1)).</b> \
-                <small>\(first.namespace)/\(first.name): \(first.problem ?? "")\(hint)</small>
-                """
-        }
+    /// If some tiles are folded, those of the largest namespaces come last, so that they do not bury the others.
+    private var ordered: [Tile] {
+        guard tiles.count > Self.fewTiles else { return tiles }
+        let counts = Dictionary(tiles.map { ($0.key.namespace, 1) }, uniquingKeysWith: +)
+        let rank = { (tile: Tile) in max(counts[tile.key.namespace] ?? 0, Self.fewTiles) }
+        return tiles.sorted { rank($0) < rank($1) }
+    }
+
+    private var apps: Markup {
+        let empty: Markup = """
+            <p class="empty">Nothing to open yet. Each Ingress, and each LoadBalancer Service with a web port, gets a \
+            tile here.</p>
+            """
+        let list = Markup.list(ordered.map(\.markup), few: Self.fewTiles, id: "more-apps")
+        return "<nav id=\"open\" aria-label=\"Apps\">\(tiles.isEmpty ? empty : list)</nav>"
     }
 }

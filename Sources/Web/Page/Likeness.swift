@@ -7,10 +7,10 @@ enum Likeness {
     /// The longest pause between two alike events that belong together.
     private static let pauseSeconds = 60
 
-    /// `text` without its digits and what it has in quotes.
+    /// `text` with only the letters that are not in quotes.
     static func pattern(of text: String) -> String {
         let parts = text.split(separator: "\"", omittingEmptySubsequences: false)
-        return stride(from: 0, to: parts.count, by: 2).map { parts[$0] }.joined().filter { !$0.isNumber }
+        return stride(from: 0, to: parts.count, by: 2).map { parts[$0] }.joined().filter(\.isLetter)
     }
 
     /// The `entries`, the newest first. Of a burst of alike ones only the newest is left, with the number of the

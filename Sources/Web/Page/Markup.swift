@@ -16,6 +16,12 @@ struct Markup: Hashable, ExpressibleByStringInterpolation {
         mutating func appendInterpolation(_ number: Int) { html += "\(number)" }
         mutating func appendInterpolation(_ markup: Markup) { html += markup.html }
         mutating func appendInterpolation(_ list: [Markup]) { for markup in list { html += markup.html } }
+
+        /// A message of lbd's: what it has in backticks is shown as code.
+        mutating func appendInterpolation(message: String) {
+            let parts = Markup.escaped(message).split(separator: "`", omittingEmptySubsequences: false)
+            for (index, part) in parts.enumerated() { html += index.isMultiple(of: 2) ? part : "<code>\(part)</code>" }
+        }
     }
 
     init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
@@ -27,6 +33,18 @@ struct Markup: Hashable, ExpressibleByStringInterpolation {
 
     /// Nothing.
     static let none: Markup = ""
+
+    /// A list of `items`, of which all but the first `few` are folded.
+    static func list(_ items: [Markup], few: Int, id: String) -> Markup {
+        guard items.count > few else { return "<ul>\(items)</ul>" }
+        return """
+            <ul>\(Array(items.prefix(few)))</ul><details id="\(id)" class="more">\
+            <summary>\(items.count - few) more</summary><ul>\(Array(items.dropFirst(few)))</ul></details>
+            """
+    }
+
+    /// Says that `count` items are not on the page, if that is above zero.
+    static func omitted(_ count: Int) -> Markup { count > 0 ? "<p>… and \(count) more.</p>" : .none }
 
     private static func escaped(_ text: String) -> String {
         var result = ""

@@ -1,15 +1,12 @@
 import Balancer
 import Reporting
-import System
 import Wire
 
-/// The page that shows the home network: what is wrong, what can be opened, which node answers for what, which
-/// addresses are free, and what happened in the last day. All facts are in its HTML; the script only asks for it again.
+/// The web page: what the household can open, and below that the cluster for its admin. All facts are in its HTML; the
+/// script only asks for it again.
 struct Page {
-    /// How much of the past is shown.
-    private static let pastSeconds = 86_400
-    /// The most lines of it.
-    private static let lineLimit = 200
+    /// How many lines of a list are shown at once, and how many at all.
+    private static let (fewLines, lineLimit) = (6, 100)
 
     /// The state as people see it.
     var status: NodeStatus
@@ -21,10 +18,23 @@ struct Page {
     var now: Int
     /// The entry of `status.problems` that only sums up problems of Services, which the page lists anyway.
     var shortage: String?
+    /// The objects that the tiles are made of.
+    var routing = ClusterView.Routing()
+    /// Whether the visitor can resolve names in `.local`.
+    var usesNames = true
 
     /// The whole document.
     var html: String {
-        let title = troubles.isEmpty ? "All is well" : "\(Self.count(troubles.count, "problem"))"
+        let tiles = Tiles(status, routing, usesNames: usesNames)
+        let problems = problems(besides: tiles.problems.sorted())
+        let door = FrontDoor(status: status, tiles: tiles.all, problemCount: problems.count)
+        let notes = ((status.notes ?? []) + tiles.notes).map(Self.line)
+        let sections = [
+            door.sections, heading, list(problems, "Problems", id: "problems"), NodeCards(status: status).section,
+            list(bypassed, "Bypassed pods", id: "bypasses"),
+            PoolBars(status: status).section, routers, list(notes, "Notes", id: "notes"),
+            Timeline(history: history, now: now).section,
+        ]
         let page: Markup = """
             <!DOCTYPE html>
             <html lang="en">
@@ -32,19 +42,15 @@ struct Page {
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
             <meta name="color-scheme" content="light dark">
-            <title>\(title) – lbd on \(status.node)</title>
-            <link rel="icon" href="data:,">
-            <noscript><meta http-equiv="refresh" content="2"></noscript>
+            <title>\(door.headline) – lbd on \(status.node)</title>
+            <link rel="icon" href="\(PageAssets.icon)">
             <style>\(PageAssets.style)</style>
             </head>
             <body>
             <p id="lost" role="alert" hidden><strong>\(status.node) is unreachable.</strong> This page shows the state
             at <time id="seen"></time>. Try another node: \(links)</p>
-            <main id="main">
-            <header><p>lbd \(status.version) on <strong>\(status.node)</strong>\(neighbours)</p></header>
-            \(summary(title))\(FrontDoor(services: status.services).section)\(nodes)\
-            \(PoolFields(status: status).section)\(routers)\(past)
-            </main>
+            <main id="main">\(sections)</main>
+            <noscript><p>Reload the page to see changes.</p></noscript>
             <script>\(PageAssets.script)</script>
             </body>
             </html>
@@ -53,35 +59,51 @@ struct Page {
         return page.html
     }
 
-    // MARK: The beginning
+    // MARK: The admin's part
+
+    private var heading: Markup {
+        let others: Markup = pages.isEmpty ? .none : " The same page on: \(links)"
+        return """
+            <section id="admin"><h2>Cluster</h2><p>\(tally) This is lbd \(status.version) on \(status.node).\(others)</p>\
+            </section>
+            """
+    }
 
     /// What needs a person: first what people at home notice.
-    private var troubles: [Markup] {
-        let dead = known.filter { !$0.isAlive }.map {
-            "Node \($0.name) is unreachable: it is powered off or disconnected, or its lbd has stopped."
+    private func problems(besides ingresses: [String]) -> [Markup] {
+        let dead = NodeCards(status: status).known.filter { !$0.isAlive }.map {
+            "Node \($0.name) is unreachable: it is powered off or disconnected, or its lbd has stopped"
         }
         // The leader also counts the Services that wait for an address.
         let others = status.problems.filter { $0 != shortage }
-        let all = status.bypasses ?? []
-        let bypassed = NodeStatus.Bypass.State.bypassed.rawValue
-        let (failing, working) = (all.filter { $0.state != bypassed }, all.filter { $0.state == bypassed })
-        let lines = failing.map { "\($0.sentence)." } + dead + others + working.map { "\($0.sentence)." }
-        return FrontDoor(services: status.services).troubles + lines.map { "\($0)" }
+        return ServiceProblems(services: status.services).lines
+            + (dead + others + ingresses + bypasses(working: false).map(\.sentence)).map(Self.line)
     }
 
-    private func summary(_ title: String) -> Markup {
-        let troubles = troubles
-        guard !troubles.isEmpty else {
-            return """
-                <section id="summary" class="well"><h1><span aria-hidden="true">✓ </span>\(title)</h1>
-                <p>\(tally)</p></section>
-                """
+    private func bypasses(working: Bool) -> [NodeStatus.Bypass] {
+        let bypassed = NodeStatus.Bypass.State.bypassed.rawValue
+        return (status.bypasses ?? []).filter { ($0.state == bypassed) == working }
+    }
+
+    /// One line for each failed node, and one more for each limitation.
+    private var bypassed: [Markup] {
+        let groups = Dictionary(grouping: bypasses(working: true)) { bypass in
+            let cause = NodeStatus.Bypass.Cause(rawValue: bypass.cause)?.words ?? bypass.cause
+            return
+                "Traffic avoids the pods on \(bypass.node), which is \(cause)\(bypass.reason.map { ": \($0)" } ?? "")"
         }
-        let items = troubles.prefix(20).map { "<li>\($0)</li>" as Markup }
-        let rest: Markup = troubles.count > 20 ? "<li>… and \(troubles.count - 20) more: see lbd status</li>" : .none
+        return groups.sorted { $0.key < $1.key }.map { text, group in
+            let names = group.prefix(20).map(\.service) + (group.count > 20 ? ["and \(group.count - 20) more"] : [])
+            return "\(Self.line(text)) <small>\(names.joined(separator: ", "))</small>"
+        }
+    }
+
+    private func list(_ lines: [Markup], _ title: String, id: String) -> Markup {
+        guard !lines.isEmpty else { return .none }
+        let items = lines.prefix(Self.lineLimit).map { "<li>\($0)</li>" as Markup }
         return """
-            <section id="summary" class="trouble"><h1><span aria-hidden="true">! </span>\(title)</h1>
-            <ul>\(items)\(rest)</ul><p>\(tally)</p></section>
+            <section id="\(id)"><h3>\(title)</h3>\(Markup.list(items, few: Self.fewLines, id: "more-\(id)"))\
+            \(Markup.omitted(lines.count - Self.lineLimit))</section>
             """
     }
 
@@ -90,8 +112,6 @@ struct Page {
         let services = status.cluster ?? true ? "\(Self.count(status.services.count, "Service")), " : ""
         return "\(services)\(Self.count(addresses, "address")) in use."
     }
-
-    // MARK: The nodes
 
     /// The other nodes' pages, by name.
     private var pages: [(node: String, url: String)] {
@@ -102,69 +122,6 @@ struct Page {
 
     private var links: [Markup] { pages.map { "<a href=\"\($0.url)\">\($0.node)</a> " } }
 
-    private var neighbours: Markup { pages.isEmpty ? .none : " · other nodes: <span>\(links)</span>" }
-
-    /// The nodes, and whether they are heard. The gossip knows that before their Leases end.
-    private var known: [(name: String, isAlive: Bool, problem: String?)] {
-        let failed = status.bypasses?.filter { $0.cause == NodeStatus.Bypass.Cause.unreachable.rawValue }.map(\.node)
-        let unheard = Set(status.gossip.filter { $0.status != "alive" }.map(\.name) + (failed ?? []))
-        var known = status.members.map {
-            (name: $0.name, isAlive: $0.isAlive && !unheard.contains($0.name), problem: $0.problem)
-        }
-        if known.isEmpty { known = status.gossip.map { ($0.name, $0.status == "alive", nil) } }
-        if !known.contains(where: { $0.name == status.node }) { known.insert((status.node, true, nil), at: 0) }
-        return known
-    }
-
-    private var nodes: Markup {
-        let served = served
-        let cards = known.map { node -> Markup in
-            let state =
-                node.isAlive
-                ? (node.name == status.leader ? "alive, leader" : "alive") : "unreachable"
-            return """
-                <li class="card \(node.isAlive ? "alive" : "dead")"><h3>\(node.name)</h3><p>\(state)</p>\
-                \(node.problem.map { "<p>Cannot announce: \($0)</p>" } ?? .none)\(list(served[node.name] ?? []))</li>
-                """
-        }
-        return """
-            <section id="nodes"><h2>Nodes and their addresses</h2><ul class="cards">\(cards)</ul>\
-            \((status.notes ?? []).map { "<p class=\"note\">Note: \($0)</p>" as Markup })</section>
-            """
-    }
-
-    /// What each node answers for: addresses and whose they are.
-    private var served: [String: [(address: String, owner: String)]] {
-        var served: [String: [(address: String, owner: String)]] = [:]
-        func add(_ address: Overview.Address, _ owner: String) {
-            for carrier in address.carriers ?? [] {
-                let clients = "\(carrier.clients) client\(carrier.clients == 1 ? "" : "s")"
-                served[carrier.node, default: []].append((address.address, "\(owner), \(clients)"))
-            }
-            for node in address.owner.map({ [$0] }) ?? address.advertisers where address.carriers == nil {
-                served[node, default: []].append((address.address, owner))
-            }
-        }
-        for host in status.hostAddresses ?? [] { add(host.address, "host address") }
-        for service in status.services {
-            for address in service.addresses { add(address, "\(service.namespace)/\(service.name)") }
-        }
-        return served
-    }
-
-    private func list(_ served: [(address: String, owner: String)]) -> Markup {
-        guard !served.isEmpty else { return "<p>Announces no addresses.</p>" }
-        let lines = served.prefix(500).map { "<li><b>\($0.address)</b> \($0.owner)</li>" as Markup }
-        let few = 12
-        guard lines.count > few else { return "<ul>\(lines)</ul>" }
-        return """
-            <ul>\(Array(lines.prefix(few)))</ul><details><summary>and \(served.count - few) more</summary>\
-            <ul>\(Array(lines.dropFirst(few)))</ul></details>
-            """
-    }
-
-    // MARK: The routers
-
     private var routers: Markup {
         guard !status.peers.isEmpty else { return .none }
         let rows = status.peers.map { peer -> Markup in
@@ -172,32 +129,26 @@ struct Page {
             return """
                 <tr class="\(isUp ? "alive" : "dead")"><th scope="row">\(peer.address)</th><td>\(isUp ? "up" : peer.state)</td>\
                 <td>\(peer.bfd ?? "not used")</td><td>\(peer.announced) of \(peer.wanted)</td>\
-                <td>\(isUp ? "" : peer.lastError ?? "")</td></tr>
+                <td>\(message: isUp ? "" : peer.lastError ?? "")</td></tr>
                 """
         }
         return """
-            <section id="routers"><h2>BGP peers of \(status.node)</h2><div class="wide"><table>
+            <section id="routers"><h3>BGP peers of \(status.node)</h3><div class="wide"><table>
             <thead><tr><th scope="col">Router</th><th scope="col">BGP</th><th scope="col">BFD</th><th scope="col">Routes advertised</th>\
             <th scope="col">Last error</th></tr></thead><tbody>\(rows)</tbody></table></div></section>
             """
     }
 
-    // MARK: The past
+    // MARK: Words
 
-    private var past: Markup {
-        let lately = history.filter { $0.time > now - Self.pastSeconds }
-        let lines = Likeness.folded(lately.reversed()).prefix(Self.lineLimit).map { entry, others -> Markup in
-            let times: Markup =
-                others > 0 ? " (and \(others) more like it)" : entry.times.map { " (\($0) times)" } ?? .none
-            let mark = [.error, .warning].contains(entry.kind) ? "! " : ""
-            let machine = WallClock.text(entry.time, format: "%FT%TZ", isUTC: true)
-            let clock = WallClock.text(entry.time, format: "%a %H:%M:%S")
-            return """
-                <li class="\(entry.kind.rawValue)"><time datetime="\(machine)">\(clock)</time> <span>\(mark)\(entry.text)\(times)</span></li>
-                """
-        }
-        let list: Markup = lines.isEmpty ? "<p>Nothing.</p>" : "<ol>\(lines)</ol>"
-        return "<section id=\"past\"><h2>Events in the last 24 hours</h2>\(list)</section>"
+    private static func line(_ message: String) -> Markup { "\(message: sentence(message))" }
+
+    /// `message` with a full stop, and with a capital letter unless it begins with a name.
+    static func sentence(_ message: String) -> String {
+        let first = message.prefix { $0 != " " }
+        let isWord = first != "lbd" && first.allSatisfy(\.isLowercase)
+        let text = isWord ? message.prefix(1).uppercased() + message.dropFirst() : message
+        return text.hasSuffix(".") || text.hasSuffix("?") ? text : text + "."
     }
 
     static func count(_ number: Int, _ noun: String) -> String {

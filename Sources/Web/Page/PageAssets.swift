@@ -5,6 +5,10 @@ import FoundationEssentials
 enum PageAssets {
     static let style = Markup.raw(text(PackageResources.page_css))
     static let script = Markup.raw(text(PackageResources.page_js))
+    /// A house, for tabs and bookmarks.
+    static let icon =
+        "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E"
+        + "%3Cpath fill='%23299463' d='M8 1l8 7h-2v7h-4v-5H6v5H2V8H0z'/%3E%3C/svg%3E"
 
     /// The header Content-Security-Policy: this style, this script, questions to this server, and nothing more.
     static let policy = """

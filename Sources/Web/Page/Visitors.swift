@@ -5,8 +5,8 @@ import Wire
 struct Visitors {
     /// What a request gets.
     enum Verdict: Hashable {
-        /// The page.
-        case page
+        /// The page, with links by names in `.local` or by addresses.
+        case page(usesNames: Bool)
         /// The figures for Prometheus.
         case metrics
         /// The status as `lbd status --json` prints it.
@@ -21,6 +21,8 @@ struct Visitors {
     var addresses: Set<IPAddress>
     /// This node's names, in small letters.
     var names: Set<String>
+    /// The networks in which lbd answers for names in `.local`.
+    var mdnsNetworks: [Prefix] = []
 
     /// What `request` gets.
     func judge(_ request: Request) -> Verdict {
@@ -42,7 +44,9 @@ struct Visitors {
             return .refused(405, "This page is read-only: use GET.")
         }
         switch request.path {
-        case "/": return .page
+        case "/":
+            let isNear = mdnsNetworks.contains { $0.contains(request.client) }
+            return .page(usesNames: isNear || request.hostName?.hasSuffix(".local") == true)
         case "/metrics": return .metrics
         case "/status.json": return .status
         default: return .refused(404, "Not found. Try /, /metrics or /status.json.")
@@ -57,7 +61,8 @@ struct Visitors {
     private func isMeant(_ request: Request) -> Bool {
         guard let name = request.hostName else { return false }
         if let address = IPAddress(name) { return address.isLoopback || addresses.contains(address) }
-        return name == "localhost" || names.contains(name)
+        // Avahi renames a host after a conflict, and no page on the internet controls a name in .local.
+        return name == "localhost" || name.hasSuffix(".local") || names.contains(name)
     }
 }
 

@@ -42,7 +42,7 @@ package final class WebServer {
     private let loop: Loop
     private let report: Reporter
     private let names: Set<String>
-    private let networks: () -> (own: [Prefix], pods: [Prefix])
+    private let networks: () -> (own: [Prefix], pods: [Prefix], mdns: [Prefix])
     private let served: () -> [IPAddress]
     private let worker: Worker
     private let figures: () -> @Sendable () -> Figures
@@ -64,7 +64,7 @@ package final class WebServer {
     /// - Throws: `Errno` if the loop cannot add a timer.
     package init(
         _ settings: Configuration.Metrics, node: String, loop: Loop, worker: Worker, report: Reporter,
-        networks: @escaping () -> (own: [Prefix], pods: [Prefix]), served: @escaping () -> [IPAddress],
+        networks: @escaping () -> (own: [Prefix], pods: [Prefix], mdns: [Prefix]), served: @escaping () -> [IPAddress],
         figures: @escaping () -> @Sendable () -> Figures, history: @escaping () -> [HistoryEntry]
     ) throws(Errno) {
         self.settings = settings
@@ -169,7 +169,8 @@ package final class WebServer {
             return {
                 let figures = figures()
                 let page = Page(
-                    status: figures.status, history: history, port: port, now: now, shortage: figures.shortage)
+                    status: figures.status, history: history, port: port, now: now, shortage: figures.shortage,
+                    routing: figures.routing, usesNames: verdict == .page(usesNames: true))
                 return Contents("text/html; charset=utf-8", page.html)
             }
         }
@@ -192,9 +193,10 @@ package final class WebServer {
 
     private var currentVisitors: Visitors {
         if let visitors, visitors.until > loop.now { return visitors.value }
-        let (own, pods) = networks()
+        let (own, pods, mdns) = networks()
         let fresh = Visitors(
-            networks: settings.isOpen ? nil : own + pods, addresses: Set(own.map(\.address) + served()), names: names)
+            networks: settings.isOpen ? nil : own + pods, addresses: Set(own.map(\.address) + served()), names: names,
+            mdnsNetworks: mdns)
         visitors = (fresh, loop.now.advanced(by: Self.freshTime))
         sweeper?.arm(at: loop.now.advanced(by: Self.freshTime))
         return fresh

@@ -14,31 +14,35 @@ function show(fresh) {
   document.title = fresh.title;
   setTimes(fresh);
   const main = byId('main');
-  const sections = [...fresh.getElementById('main').children];
-  sections.forEach((section, index) => {
-    const old = main.children[index];
-    if (!old) return main.append(section);
-    const html = section.outerHTML;
-    if ((shown.get(old) || old.outerHTML) === html) return;
-    shown.set(section, html);
-    // What a person has opened stays open, and what has come is marked.
-    const open = [...old.querySelectorAll('details')].map((one) => one.open);
-    section.querySelectorAll('details').forEach((one, number) => { one.open = open[number] || false; });
-    if (old.id === section.id) {
-      const before = new Set([...old.querySelectorAll('.card li, #past li')].map(place));
-      for (const line of section.querySelectorAll('.card li, ol > li[class=move]')) {
-        if (!before.has(place(line))) line.classList.add('fresh');
-      }
-    }
-    old.replaceWith(section);
+  for (const old of [...main.children]) if (!fresh.getElementById(old.id)) old.remove();
+  [...fresh.getElementById('main').children].forEach((section, index) => {
+    const old = byId(section.id);
+    shown.set(section, section.outerHTML);
+    if (!old) main.insertBefore(section, main.children[index]);
+    else if ((shown.get(old) || old.outerHTML) !== shown.get(section)) replace(old, section);
   });
-  while (main.children.length > sections.length) main.lastElementChild.remove();
+}
+
+// What a person has opened stays open, the focus stays where it is, and new lines are marked.
+function replace(old, section) {
+  const open = new Set([...old.querySelectorAll('[open] > summary')].map(identity));
+  const focused = old.contains(document.activeElement) && identity(document.activeElement);
+  const before = new Set([...old.querySelectorAll('.card li, .move')].map(place));
+  for (const line of section.querySelectorAll('.card li, .move')) line.classList.toggle('fresh', !before.has(place(line)));
+  for (const summary of section.querySelectorAll('summary')) summary.parentNode.open = open.has(identity(summary));
+  old.replaceWith(section);
+  [...section.querySelectorAll('a, summary')].find((one) => identity(one) === focused)?.focus({preventScroll: true});
+}
+
+// What identifies a link or a summary from one version of the page to the next.
+function identity(control) {
+  return control.getAttribute('href') || control.parentNode.id || control.textContent;
 }
 
 // A line together with the node that it stands at.
 function place(line) {
   const card = line.closest('.card');
-  return (card ? card.querySelector('h3').textContent : '') + '\n' + line.textContent;
+  return (card ? card.querySelector('h4').firstChild.textContent : '') + '\n' + line.textContent;
 }
 
 async function refresh() {

@@ -16,7 +16,8 @@ import Testing
 
     @Test func whatNeedsAPersonComesFirst() throws {
         let html = try Self.page().html
-        #expect(html.contains("<title>3 problems – lbd on gooseberry</title>"))
+        #expect(html.contains("<title>The cluster needs attention – lbd on gooseberry</title>"))
+        #expect(html.contains("3 problems for the admin"))
         let trouble = try #require(html.range(of: "Node raspberry is unreachable"))
         let nodes = try #require(html.range(of: "Nodes and their addresses"))
         #expect(trouble.lowerBound < nodes.lowerBound)
@@ -35,14 +36,14 @@ import Testing
         #expect(html.contains("<a href=\"http://[fd00::13]:7472/\">raspberry</a>"))
     }
 
-    @Test func eachAddressOfAPoolHasItsCell() throws {
+    @Test func aPoolIsOneBarThatUnfolds() throws {
         let html = try Self.page { status in
             status.pools[0].reserved = [Overview.Reserved(address: "192.168.2.255", reason: "the broadcast address")]
         }.html
-        #expect(html.ranges(of: "<li class=\"free\"").count == 124)
-        #expect(html.contains("192.168.2.128 kube-verify/web</span>"))
-        #expect(html.contains("192.168.2.131 used by another host, b8:27:eb:12:34:56"))
-        #expect(html.contains("192.168.2.255 the broadcast address"))
+        #expect(try html.ranges(of: "<progress").count == Self.page().status.pools.count)
+        #expect(html.contains("192.168.2.128</b> kube-verify/web"))
+        #expect(html.contains("192.168.2.131</b> used by another host, b8:27:eb:12:34:56"))
+        #expect(html.contains("192.168.2.255</b> the broadcast address"))
     }
 
     /// Names come from the cluster and from the network, and may hold anything.
@@ -75,8 +76,8 @@ import Testing
             HistoryEntry(.error, "second", time: 999_000),
         ]
         #expect(!page.html.contains("long ago"))
-        let first = try #require(page.html.range(of: "first</span>"))
-        let second = try #require(page.html.range(of: "! second</span>"))
+        let first = try #require(page.html.range(of: "First.</span>"))
+        let second = try #require(page.html.range(of: "Second.</span>"))
         #expect(second.lowerBound < first.lowerBound)
         #expect(page.html.contains("datetime=\"1970-01-12T13:30:00Z\""))
     }
@@ -122,14 +123,26 @@ import Testing
         }.html
         #expect(html.contains("<ul><li><b>Photos is down: it has no ready pods.</b> <small>home/photos:"))
         #expect(html.contains("App0, App1, App2 and 173 others cannot be reached: they have no address."))
-        #expect(html.contains("<a href=\"http://photos.local/\"><b>Open photos</b> <span>currently down</span>"))
+        #expect(html.contains("see <code>kubectl get pods -n home</code>"))
     }
 
     @Test func theCountOfWaitingServicesIsNotListedBesideThem() throws {
         var page = try Self.page { $0.problems = ["the count", "another problem"] }
-        #expect(page.html.contains("<li>the count</li>"))
+        #expect(page.html.contains("<li>The count.</li>"))
         page.shortage = "the count"
-        #expect(!page.html.contains("the count") && page.html.contains("<li>another problem</li>"))
+        #expect(!page.html.contains("The count") && page.html.contains("<li>Another problem.</li>"))
+    }
+
+    @Test(arguments: [
+        (#"gossip: member "pi3" is dead: it did not answer at 10.0.0.3:7946"#, "Node pi3 is offline."),
+        (#"gossip: member "pi3" is alive at [fd00::3]:7946"#, "Node pi3 is online."),
+        (#"fd00:: of "a/b" failed over from "pi1" to "pi2": "pi1" is unreachable"#, "a/b failed over from pi1 to pi2."),
+        (#""pi" announces 2 addresses (10.0.0.1, 10.0.0.2)"#, "pi announces 2 addresses."),
+        (#"started on node "pi1""#, "lbd started on pi1."),
+        ("cannot read Services; run `lbd enroll`", "Cannot read Services."),
+    ])
+    func anEventIsAShortSentence(text: String, expected: String) {
+        #expect(Timeline.sentence(HistoryEntry(.move, text, time: 0)) == expected)
     }
 
     @Test func aBurstDoesNotBuryThePast() throws {
@@ -137,6 +150,6 @@ import Testing
         page.history = ["a", "b"].map { HistoryEntry(.warning, "node \"\($0)\" is dead", time: 990_000) }
         page.history += (0..<300).map { HistoryEntry(.warning, "no address for \"app\($0)\"", time: 990_001 + $0) }
         #expect(page.html.ranges(of: "is dead").count == 2 && page.html.ranges(of: "no address for").count == 1)
-        #expect(page.html.contains("(and 299 more like it)"))
+        #expect(page.html.contains("And 299 more like it."))
     }
 }

@@ -24,14 +24,14 @@ import Wire
     }
 
     @Test(arguments: ["192.168.1.50", "10.42.3.7", "fd00::50", "127.0.0.1", "::1", "fe80::1"])
-    func neighboursAndPodsAreAnswered(client: String) { #expect(judge(from: client) == .page) }
+    func neighboursAndPodsAreAnswered(client: String) { #expect(status(judge(from: client)) == 200) }
 
     @Test(arguments: ["192.168.2.50", "203.0.113.7", "2001:db8::1", "10.43.0.1"])
     func othersAreNot(client: String) {
         #expect(status(judge(from: client)) == 403)
         var open = Self.visitors
         open.networks = nil
-        #expect(judge(from: client, by: open) == .page)
+        #expect(judge(from: client, by: open) == .page(usesNames: false))
     }
 
     /// A page on the internet may have its own name lead to this host.
@@ -39,7 +39,7 @@ import Wire
         ("pi1", 200), ("PI1:7472", 200), ("pi1.local", 200), ("pi1.fritz.box:80", 200), ("localhost:7472", 200),
         ("[fd00::11]:7472", 200), ("192.168.1.240", 200), ("127.0.0.1:7472", 200),
         ("pi1.example.org", 421), ("example.org", 421), ("192.168.1.12", 421), ("[fd00::12]", 421), ("", 421),
-        ("[fd00::11", 421),
+        ("[fd00::11", 421), ("pi1-2.local:7472", 200), ("pi1.local.example.org", 421),
     ])
     func theHostMustBeThisOne(host: String, expected: Int) { #expect(status(judge(host: host)) == expected) }
 

@@ -33,7 +33,7 @@ import Wire
         metrics.address = SocketAddress(Self.loopback, port: port)
         return try WebServer(
             metrics, node: "gooseberry", loop: loop, worker: Worker(loop: loop), report: Reporter(loop: loop),
-            networks: { (own: [], pods: []) }, served: { [] },
+            networks: { (own: [], pods: [], mdns: []) }, served: { [] },
             figures: {
                 {
                     usleep(Self.slowMicroseconds)
