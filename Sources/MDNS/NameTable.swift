@@ -8,7 +8,7 @@ import Wire
 /// Names that people have written down, in an annotation or an Ingress, come before those made of a Service's own name.
 /// Among equals a name stays with its holder, and a free one goes to the older object.
 struct NameTable {
-    /// The most names: the table is made on the loop.
+    /// The most names: their announcements have to fit a socket's buffer.
     static let limit = 1_000
     /// The most names in one Service's annotations, or in one Ingress.
     static let objectLimit = 200
@@ -78,7 +78,7 @@ struct NameTable {
         return fitted
     }
 
-    /// At most `limit` of the `services`, since going through more at each change would delay the beats. The
+    /// At most `limit` of the `services`, since going through more at each change would take too long. The
     /// namespaces with the most are left out.
     private mutating func uncrowded(_ services: [Service]) -> [Service] {
         guard services.count > Self.limit else { return services }

@@ -17,11 +17,15 @@ struct Names {
         case listening([Channel: [Prefix]])
         /// The instant of the last `Directive.wake` has come. `today` counts days from 1970.
         case timer(ClusterView, today: Int)
+        /// The last `Directive.assign` has ended.
+        case assigned(Assignment.Result, ClusterView)
     }
 
     enum Directive: Hashable {
         case wake(at: Instant)
         case watchIngresses
+        /// Run this on another thread.
+        case assign(Assignment)
         case send(Message, to: SocketAddress, on: Channel)
         /// Keep the addresses of each name for the next daemon.
         case save([String: [String]])
@@ -41,6 +45,7 @@ struct Names {
     private var addresses: [String: [IPAddress]]
     private var store = ReservationStore()
     private var sightings = Sightings()
+    private var isAssigning = false
     private var reviewAt: Instant?
     private var upkeepAt = Instant.zero
     private var wakeAt: Instant?
@@ -67,11 +72,15 @@ struct Names {
             wakeAt = nil
             let confirmedAt = view.confirmedAt
             let isConfirmed = responder.suspended.values.contains { $0 < confirmedAt ?? $0 }
-            if isConfirmed || reviewAt.map({ $0 <= now }) == true { directives = review(view, today: today, at: now) }
+            let isDue = isConfirmed || reviewAt.map { $0 <= now } == true
+            if isDue, !isAssigning { directives = review(view, today: today, at: now) }
             directives += respond(to: .timer, at: now)
+        case .assigned(let result, let view):
+            isAssigning = false
+            if view.phase != .leaving { directives = adopt(result, in: view, at: now) }
         }
-        let due = [wakeAt, reviewAt, responder.deadline, responder.suspended.isEmpty ? nil : soon].compactMap { $0 }
-        guard let next = due.min(), next != wakeAt else { return directives }
+        let due = [wakeAt, isAssigning ? nil : reviewAt, responder.deadline, responder.suspended.isEmpty ? nil : soon]
+        guard let next = due.compactMap({ $0 }).min(), next != wakeAt else { return directives }
         wakeAt = next
         // First, since carrying out another directive may cause an event that asks for an earlier instant.
         return [.wake(at: next)] + directives
@@ -95,46 +104,47 @@ struct Names {
         reviewAt = nil
         guard view.phase != .leaving else { return [] }
         (isOutdated, areIngressesForbidden) = (view.isOutdated, view.areIngressesForbidden)
-        var directives: [Directive] = []
-        if view.phase == .current {
-            guard let ingresses = view.ingresses else { return [.watchIngresses] }
-            directives = assign(view, ingresses, today: today, at: now)
-        }
-        let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
-        if new != addresses { directives.append(.save(new.mapValues { $0.map(\.description) })) }
-        addresses = new
-        // A saved address may be another Service's by now, unless this node still announces it.
-        let names = table == nil ? addresses.filter { !view.announced.isDisjoint(with: $0.value) } : addresses
-        let confirmedAt = table == nil || isOutdated ? nil : view.confirmedAt
-        directives += respond(
-            to: .publish(view.phase == .aside ? [:] : names, withdrawing: confirmedAt != nil), at: now)
-        guard let confirmedAt else { return directives }
-        return directives + respond(to: .confirmed(confirmedAt), at: now) + keepReservations(view, at: now)
-    }
-
-    /// Makes the table anew.
-    private mutating func assign(_ view: ClusterView, _ ingresses: [Ingress], today: Int, at now: Instant)
-        -> [Directive]
-    {
+        guard view.phase == .current, !isOutdated else { return publish(in: view, withdrawing: false, at: now) }
+        guard let ingresses = view.ingresses else { return [.watchIngresses] }
         if store.adopt(view.namesLease) { sightings = Sightings() }
         sightings.forget(where: view.isServiceAddress)
         store.reservations.devices = store.reservations.devices.filter { !view.isServiceAddress($0.value.address) }
-        let new = NameTable(
+        isAssigning = true
+        let assignment = Assignment(
             services: view.services, ingresses: ingresses, nodes: Array(view.nodes.keys),
             reservations: store.reservations,
-            heard: view.confirmedAt.map { sightings.devices(before: $0, today: today, at: now) } ?? [:], today: today)
-        let logged = Set(table?.taken.map(\.name) ?? [])
-        (table, store.reservations) = (new, new.reservations)
-        return new.taken.filter { !logged.contains($0.name) }.map { .logTaken($0.text(leaseNamespace: leaseNamespace)) }
+            heard: view.confirmedAt.map { sightings.devices(before: $0, today: today, at: now) } ?? [:], today: today,
+            confirmedAt: view.confirmedAt)
+        return [.assign(assignment)]
     }
 
-    private mutating func keepReservations(_ view: ClusterView, at now: Instant) -> [Directive] {
-        var directives: [Directive] = store.takeWrite(isLeader: view.isLeader, at: now).map { [.store($0)] } ?? []
+    /// Publishes a new table. Only a confirmed one withdraws records, ends suspensions and is stored.
+    private mutating func adopt(_ result: Assignment.Result, in view: ClusterView, at now: Instant) -> [Directive] {
+        let (logged, taken) = (Set(table?.taken.map(\.name) ?? []), result.table.taken)
+        (table, store.reservations) = (result.table, result.table.reservations)
+        var directives = taken.filter { !logged.contains($0.name) }
+            .map { Directive.logTaken($0.text(leaseNamespace: leaseNamespace)) }
+        directives += publish(in: view, withdrawing: result.confirmedAt != nil, at: now)
+        guard let confirmedAt = result.confirmedAt else { return directives }
+        directives += respond(to: .confirmed(confirmedAt), at: now)
+        if store.takeWrite(of: result.text, over: view.namesLease, isLeader: view.isLeader, at: now) {
+            directives.append(.store(result.text))
+        }
         if upkeepAt <= now {
             upkeepAt = now.advanced(by: Self.upkeepPeriod)
-            directives += respond(to: .lookUp(table?.taken.map(\.name) ?? []), at: now)
+            directives += respond(to: .lookUp(taken.map(\.name)), at: now)
         }
-        reviewAt = min(store.writeAt ?? upkeepAt, upkeepAt)
+        reviewAt = [reviewAt, store.writeAt, upkeepAt].compactMap { $0 }.min()
         return directives
+    }
+
+    private mutating func publish(in view: ClusterView, withdrawing: Bool, at now: Instant) -> [Directive] {
+        let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
+        let saving: [Directive] = new == addresses ? [] : [.save(new.mapValues { $0.map(\.description) })]
+        addresses = new
+        if view.phase == .aside { return saving + respond(to: .publish([:], withdrawing: false), at: now) }
+        // A saved address may be another Service's by now, unless this node still announces it.
+        let names = table == nil ? new.filter { !view.announced.isDisjoint(with: $0.value) } : new
+        return saving + respond(to: .publish(names, withdrawing: withdrawing), at: now)
     }
 }

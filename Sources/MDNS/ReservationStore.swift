@@ -25,15 +25,15 @@ struct ReservationStore {
         return wasDeleted
     }
 
-    /// The text for the Lease, if it differs and a write is due.
-    mutating func takeWrite(isLeader: Bool, at now: Instant) -> String? {
-        let text = reservations.text
-        guard text != lease?.addresses ?? "" else {
+    /// Whether to write `text` now: it differs, it is based on the `current` Lease, and it has waited long enough.
+    mutating func takeWrite(of text: String, over current: Lease?, isLeader: Bool, at now: Instant) -> Bool {
+        guard current == lease, text != lease?.addresses ?? "" else {
             writeAt = nil
-            return nil
+            return false
         }
-        if let writeAt, now < writeAt { return nil }
-        defer { writeAt = now.advanced(by: backoff.next() + (isLeader ? .zero : Self.followerDelay)) }
-        return writeAt == nil ? nil : text
+        if let writeAt, now < writeAt { return false }
+        let hasWaited = writeAt != nil
+        writeAt = now.advanced(by: backoff.next() + (isLeader ? .zero : Self.followerDelay))
+        return hasWaited
     }
 }

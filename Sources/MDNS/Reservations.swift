@@ -64,8 +64,9 @@ extension Reservations {
     /// Reads `text`, and skips the entries that it does not understand.
     init(_ text: String) {
         for entry in text.utf8.split(separator: UInt8(ascii: ",")).prefix(2 * Self.limit) {
-            let fields = Substring(entry.prefix(1_024)).split(maxSplits: 3, whereSeparator: \.isWhitespace)
-            guard fields.count >= 2, let name = NameTable.localName(String(fields[0])) else { continue }
+            let fields = entry.prefix(1_024).split(maxSplits: 3) { $0 <= UInt8(ascii: " ") }.map { Substring($0) }
+            guard fields.count >= 2, fields[0].hasSuffix(".local") else { continue }
+            let name = String(fields[0])
             let day = fields.dropFirst(2).first.flatMap { Int($0) }
             if let key = ObjectKey(fields[1]) {
                 holders[name] = Holder(key: key, goneDay: day)

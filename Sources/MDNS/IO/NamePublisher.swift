@@ -12,6 +12,7 @@ package final class NamePublisher: Feature {
 
     private unowned let host: any FeatureHost
     private var names: Names
+    private let worker: Worker
     private var timer: Timer?
     private var sockets: [Channel: ChannelSocket] = [:]
     /// Why a socket is missing.
@@ -25,6 +26,7 @@ package final class NamePublisher: Feature {
     package init(host: any FeatureHost, leaseNamespace: String) throws(Errno) {
         self.host = host
         names = Names(saved: host.savedTable(Self.stateKey), leaseNamespace: leaseNamespace)
+        worker = try Worker(loop: host.loop)
         timer = try host.loop.timer { [unowned self] in handle(.timer(self.host.view, today: WallClock.now / 86_400)) }
         listenTimer = try host.loop.timer { [unowned self] in listen() }
         update([.networks])
@@ -80,6 +82,10 @@ package final class NamePublisher: Feature {
             switch directive {
             case .wake(at: let instant): timer?.arm(at: instant)
             case .watchIngresses: host.watchIngresses()
+            case .assign(let assignment):
+                worker.run(assignment.run) { [weak self] result in
+                    if let self { handle(.assigned(result, host.view)) }
+                }
             case .send(let message, to: let target, on: let channel): sockets[channel]?.send(message, to: target)
             case .save(let table): host.save(table, as: Self.stateKey)
             case .store(let text): host.storeNames(text)

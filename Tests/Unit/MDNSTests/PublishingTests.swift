@@ -12,6 +12,7 @@ private struct Rig: Clocked {
     var now = Instant.zero
     var wakeAt: Instant?
     var directives: [Names.Directive] = []
+    var isWorkerBusy = false
     private(set) var names: Names
     private var balancer = Instance(Settings(nodeName: "pi1", installationID: "a"))
     private var rng = PRNG(seed: 1)
@@ -37,10 +38,13 @@ private struct Rig: Clocked {
             switch directive {
             case .wake(let instant): wakeAt = instant
             case .send: break
+            case .assign(let assignment) where !isWorkerBusy: finish(assignment)
             default: directives.append(directive)
             }
         }
     }
+
+    mutating func finish(_ assignment: Assignment) { handle(.assigned(assignment.run(), ClusterView(balancer))) }
 
     /// Puts the Service "web" at `address`.
     mutating func put(_ address: String) {
@@ -121,6 +125,18 @@ private struct Rig: Clocked {
         var rig = served()
         for last in 241...245 { rig.put("192.168.1.\(last)") }
         #expect(rig.settle() == [.save(["web.local": ["192.168.1.245"]])])
+    }
+
+    @Test func aChangeDuringAnAssignmentIsNotLost() {
+        var rig = served()
+        rig.isWorkerBusy = true
+        rig.put("192.168.1.241")
+        let started = rig.settle()
+        rig.put("192.168.1.242")
+        #expect(rig.settle().isEmpty)
+        rig.isWorkerBusy = false
+        for case .assign(let assignment) in started { rig.finish(assignment) }
+        #expect(rig.settle() == [241, 242].map { .save(["web.local": ["192.168.1.\($0)"]]) })
     }
 
     @Test func aTakenNameIsLoggedOnceAndTheServiceGetsItsLongName() {
