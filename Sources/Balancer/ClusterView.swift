@@ -34,6 +34,7 @@ package final class ClusterView {
         /// The Ingresses, once a feature has asked for them.
         package var ingresses: [ObjectKey: Ingress]
 
+        /// These objects; none by default.
         package init(
             services: [ObjectKey: Service] = [:], slices: [ObjectKey: EndpointSlice] = [:],
             ingresses: [ObjectKey: Ingress] = [:]

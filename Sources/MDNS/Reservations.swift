@@ -1,7 +1,7 @@
 import KubeWatch
 import Wire
 
-/// Who has which name, also while they are away. Days count from 1970.
+/// The object or device that each name is reserved for. Days count from 1970.
 struct Reservations: Hashable {
     /// How long a name is kept for an object that was deleted, or a device that is silent.
     static let lifetimeDays = 30

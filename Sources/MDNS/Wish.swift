@@ -106,8 +106,9 @@ struct Wish {
     /// Where a browser finds `host`; nil unless an Ingress asks for it.
     func ingressURL(_ host: String) -> String? {
         guard let ingress else { return nil }
-        return ingress.tlsHosts.contains(host)
-            ? "https://\(host)/" : service.webPort?.url(at: host) ?? "http://\(host)/"
+        // An annotated port is the controller's own dashboard.
+        let port = service.annotations[WebPort.annotation] == nil ? service.webPort : nil
+        return ingress.tlsHosts.contains(host) ? "https://\(host)/" : port?.url(at: host) ?? "http://\(host)/"
     }
 
     // MARK: Room

@@ -64,8 +64,8 @@ struct Page {
     private var heading: Markup {
         let others: Markup = pages.isEmpty ? .none : " The same page on: \(links)"
         return """
-            <section id="admin"><h2>Cluster</h2><p>\(tally) This is lbd \(status.version) on \(status.node).\(others)</p>\
-            </section>
+            <section id="admin"><h2>Cluster</h2>\
+            <p>\(tally) This is lbd \(status.version) on \(status.node).\(others)</p></section>
             """
     }
 

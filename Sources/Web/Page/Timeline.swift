@@ -21,14 +21,16 @@ struct Timeline {
 
     /// The part of the page.
     var section: Markup {
-        let lately = history.filter { $0.time > now - Self.periodSeconds }
+        // A move is recorded a moment after it happened.
+        let lately = history.filter { $0.time > now - Self.periodSeconds }.sorted { $0.time < $1.time }
         let lines = Likeness.folded(lately.reversed()).prefix(Self.lineLimit).map { entry, others -> Markup in
             let times = others > 0 ? " And \(others) more like it." : entry.times.map { " \($0) times." } ?? ""
             let machine = WallClock.text(entry.time, format: "%FT%TZ", isUTC: true)
             let clock = WallClock.text(entry.time, format: "%a %H:%M:%S")
             return """
                 <li class="\(entry.kind.rawValue)"><details><summary><time datetime="\(machine)">\(clock)</time> \
-                <span>\(message: Self.sentence(entry))\(times)</span></summary><p>\(message: entry.text)</p></details></li>
+                <span>\(message: Self.sentence(entry))\(times)</span></summary>\
+                <p>\(message: entry.text)</p></details></li>
                 """
         }
         let list: Markup = lines.isEmpty ? "<p>Nothing.</p>" : .list(lines, few: Self.fewLines, id: "more-events")

@@ -18,12 +18,14 @@ struct Tiles {
     private let routing: ClusterView.Routing
     private let health: Health
     private let usesNames: Bool
+    private let publishedNames: Set<String>
     /// The Services of ingress controllers.
     private var controllers: Set<ObjectKey> = []
 
     /// The tiles for a visitor who `usesNames` in `.local`, or cannot resolve them.
     init(_ status: NodeStatus, _ routing: ClusterView.Routing, usesNames: Bool) {
         (self.routing, self.usesNames, health) = (routing, usesNames, Health(status, routing))
+        publishedNames = Set(status.services.flatMap { $0.names ?? [] })
         let byAddress = Dictionary(status.services.flatMap { one in one.addresses.map { ($0.address, one) } }) {
             // Of Services that share an address, the controller is the one on a standard port.
             routing.services[$1.key]?.ports.contains { [80, 443].contains($0.number) } == true ? $1 : $0
@@ -61,7 +63,7 @@ struct Tiles {
             if let fault = backend?.fault, let service = route.backend?.service {
                 problems.insert("Ingress \(key) is down: its Service \(service) \(fault)")
             }
-            let states = [backend?.state, controller.map(health.state), reach(of: host, ingress, controller)]
+            let states = [backend?.state, controller.map(health.state), reach(of: host, ingress)]
                 .compactMap { $0 }
             let name = route.path.split(separator: "/").last ?? route.host?.split(separator: ".").first { $0 != "www" }
             all.append(
@@ -86,10 +88,10 @@ struct Tiles {
     }
 
     /// Whether the visitor gets to the controller by the name `host`. Only names in `.local` are known to lbd.
-    private func reach(of host: String, _ ingress: Ingress, _ controller: Overview.Service?) -> Tile.State {
+    private func reach(of host: String, _ ingress: Ingress) -> Tile.State {
         guard ingress.hasStatus else { return .unsure("No address yet") }
         guard host.hasSuffix(".local") else { return .up }
-        guard controller?.names?.contains(host) == true else { return .unsure("Its name may not resolve") }
+        guard publishedNames.contains(host) else { return .unsure("Its name may not resolve") }
         return usesNames ? .up : .unsure("Only in the home network")
     }
 

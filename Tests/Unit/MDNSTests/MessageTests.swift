@@ -34,7 +34,8 @@ private let web = "03 776562 05 6c6f63616c 00"
     @Test func pointersAreFollowedAndOtherRecordsAreSkipped() throws {
         let wire = bytes(
             """
-            0000 0000 0003 0002 0001 0000  03 574542 05 6c6f63616c 00 0001 0001  03 612e62 c010 001c 0001  c00c 0001 0003
+            0000 0000 0003 0002 0001 0000
+            03 574542 05 6c6f63616c 00 0001 0001  03 612e62 c010 001c 0001  c00c 0001 0003
             c00c 0010 0001 00000078 0001 00  c00c 0001 0001 00000078 0001 00  c00c 0001 0001 00000078 0004 c0a80105
             """)
         let message = try Message(([9] + wire).dropFirst())

@@ -39,6 +39,14 @@ import Wire
         #expect(found == [["photos.local", "web-a.local"], ["web.local", "dns.local"], ["photos-a.local"]])
     }
 
+    @Test func anIngressHostDoesNotLinkToTheControllersDashboard() throws {
+        var traefik = try Self.service("a/traefik", annotations: [WebPort.annotation: "8080"])
+        traefik.webPort = WebPort(8080)
+        let ingress = Ingress(metadata: traefik.metadata, hosts: ["photos.local"], addresses: ["192.168.1.210"])
+        let table = NameTable(services: [traefik], ingresses: [ingress], nodes: [])
+        #expect(table.entries[traefik.metadata.key]?.first?.ingressURL == "http://photos.local/")
+    }
+
     @Test func namesOfHostsAreLeftToThem() throws {
         let found = try names(
             Self.service("a/pi1"), Self.service("a/nas"), Self.service("a/db", annotations: ["lbd.io/names": "false"]),

@@ -72,8 +72,8 @@ import Testing
     @Test func theLastDayIsTheNewestFirst() throws {
         var page = try Self.page()
         page.history = [
-            HistoryEntry(.warning, "long ago", time: 1), HistoryEntry(.notice, "first", time: 990_000),
-            HistoryEntry(.error, "second", time: 999_000),
+            HistoryEntry(.warning, "long ago", time: 1), HistoryEntry(.error, "second", time: 999_000),
+            HistoryEntry(.notice, "first", time: 990_000),
         ]
         #expect(!page.html.contains("long ago"))
         let first = try #require(page.html.range(of: "First.</span>"))

@@ -98,7 +98,8 @@ private struct Home {
         #expect(home.tiles("a.lan", ["/": "gone:80"]).first?.state == .down("not installed"))
         #expect(home.tiles("a.lan") { $0.hasStatus = false }.first?.state == .unsure("No address yet"))
         #expect(home.tiles("a.local").first?.state == .unsure("Its name may not resolve"))
-        home.status.services[0].names = ["a.local"]
+        home.add("sharing-its-address", at: "10.0.0.1")
+        home.status.services[1].names = ["a.local"]
         #expect(home.tiles("a.local").first?.state == .up)
         home.status.services[0].outage = .init(.noEndpoints, cause: "", advice: "")
         #expect(home.tiles("a.lan").first?.state == .down("not running"))
