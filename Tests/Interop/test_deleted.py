@@ -24,7 +24,8 @@ def serve(cluster: Cluster) -> tuple[str, str]:
     namespace, address = cluster.expose()
     cluster.owner(address)
     for node in cluster.nodes.values():
-        eventually(f"{node.name} saves it", lambda saved=node.saved: saved.exists() and address in saved.read_text())
+        eventually(f"{node.name} saves", node.saved.exists)
+        eventually("the address", lambda: address in json.loads(node.saved.read_text()).get("remembered", ()))
     return namespace, address
 
 

@@ -267,7 +267,7 @@ def test_a_daemon_needs_just_that(lone: Lone) -> None:
     lone.control.delete(f"{slices}/web")
     assert not [line for line in lone.node.process.lines(mark) if "forbidden" in line or "cannot" in line]
     leases = lone.control.api("GET", objects.LEASES)["items"]
-    assert [lease["metadata"]["name"] for lease in leases] == ["lbd-controller"]
+    assert {lease["metadata"]["name"] for lease in leases} - {"lbd-names"} == {"lbd-controller"}
 
 
 def test_the_rights_are_where_lbd_yaml_needs_them(lone: Lone, tmp_path: Path) -> None:

@@ -69,7 +69,7 @@ def test_kubectl_shows_the_leases(cluster: Cluster) -> None:
         lease = cluster.leases()[f"lbd-node-{name}"]
         assert lease["spec"]["leaseDurationSeconds"] == 40
         assert f"{node.host.address}/24" in lease["metadata"]["annotations"]["lbd.io/addresses"]
-    assert set(lines) == {"NAME", "lbd-controller", *(f"lbd-node-{name}" for name in cluster.nodes)}
+    assert set(lines) - {"lbd-names"} == {"NAME", "lbd-controller", *(f"lbd-node-{name}" for name in cluster.nodes)}
     microtime = r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z"
     leader = cluster.leases()["lbd-controller"]["spec"]
     for key in ("acquireTime", "renewTime"):

@@ -74,7 +74,7 @@ def test_allocate_never_leaves_it_to_others(lone: Lone) -> None:
     lone.wait_for_status("1 node alive")
     lone.wait_for_status("announcing 0 of 1 service")
     leases = lone.control.api("GET", LEASES)["items"]
-    assert [lease["metadata"]["name"] for lease in leases] == ["lbd-node-gooseberry"]
+    assert {lease["metadata"]["name"] for lease in leases} - {"lbd-names"} == {"lbd-node-gooseberry"}
     assert lone.control.ingress("web") == []
 
 

@@ -35,6 +35,8 @@ def home(standin_cluster: Callable[..., Cluster]) -> Iterator[Cluster]:
     cluster.pods(namespace, "web", list(cluster.nodes))
     cluster.services(namespace, APPS)
     eventually("an owner for each address", lambda: len(owned(cluster)) == len(APPS))
+    for node in cluster.nodes.values():
+        eventually("the names", lambda: sum("names" in each for each in node.status()["services"]) == len(APPS))
     yield cluster
 
 

@@ -92,7 +92,7 @@ def test_both_nodes_tell_the_same_story(
     def told(node: LbdNode) -> dict[str, Any] | None:
         status = node.status()
         services = {item["name"]: item for item in status["services"]}
-        if len(services) < 3 or not services["idle"]["addresses"] or not services["web"]["addresses"]:
+        if len(services) < 3 or "names" not in services["idle"] or "names" not in services["web"]:
             return None
         (place,) = services["web"]["addresses"]
         owner = place.get("owner")

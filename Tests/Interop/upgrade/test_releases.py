@@ -152,6 +152,8 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
     """Each release's `lbd status` reads the other's daemon; every key of `--json` is there, of the same kind; every
     type and field of the Varlink interface is declared."""
     cluster.served()
+    # A note for the present program, as 0.3 has one about the missing Avahi.
+    cluster.route(cluster.namespace(), "unserved", ["unserved.local"], None)
     node = cluster.nodes["gooseberry"]
     described: dict[Path, str] = {}
     shapes: dict[Path, set[str]] = {}
@@ -160,6 +162,8 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
         for daemon in both:
             _change(cluster, node, daemon)
             eventually("its gossip", lambda: node.status().get("gossipTraffic"), 20)
+            if daemon == lbd_binary():
+                eventually("its note", lambda: node.status().get("notes"))
             for client in both:
                 shown = _run(client, "status", "--config", str(node.config))
                 assert shown.returncode == 0 and "address-pool-1" in shown.stdout, shown.stderr
