@@ -222,7 +222,7 @@ check-release: root ## everything, for a release: also fuzzing, upgrades, a seco
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
 
-bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100; ONLY=bypass)
+bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100; ONLY=bypass or names)
 	@scripts/require-swift
 	@scripts/install-packages $(BENCH_PACKAGES)
 	@$(MAKE) --no-print-directory release

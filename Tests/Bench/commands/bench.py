@@ -135,11 +135,23 @@ def measure_bypass(services: int) -> Results:
     return results
 
 
+def measure_names() -> Results:
+    """Only the rows of the names."""
+    results = Results()
+    with Bed() as bed:
+        bed.imitate_kube_proxy()
+        bed.start_daemons()
+        bed.services.ensure(FEW)
+        results.rows += names.rows(bed, FEW)
+    return results
+
+
 def main() -> int:
     """The command."""
     parser = argparse.ArgumentParser(description="Measure lbd beside its floors.")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write the figures and all samples here too")
     parser.add_argument("--bypass", action="store_true", help="only the bypass, with BENCH_SERVICES Services")
+    parser.add_argument("--names", action="store_true", help="only the idle cost of names in .local")
     options = parser.parse_args()
     services = int(os.environ.get("BENCH_SERVICES", "10000"))
     if not FEW <= services <= MOST:
@@ -152,10 +164,13 @@ def main() -> int:
     if trials < 1:
         parser.error(f"TRIALS is {trials}; there must be one at least")
     package = Path(os.environ.get("LBD_PACKAGE", ""))
-    if not (options.bypass or package.is_file()):
+    if not (options.bypass or options.names or package.is_file()):
         parser.error("LBD_PACKAGE is to name the Debian package: make bench builds it")
     try:
-        results = measure_bypass(services) if options.bypass else measure(services, trials, package)
+        if options.names:
+            results = measure_names()
+        else:
+            results = measure_bypass(services) if options.bypass else measure(services, trials, package)
     except KeyboardInterrupt:
         say("interrupted")
         return 130
