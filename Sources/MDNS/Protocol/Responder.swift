@@ -156,8 +156,10 @@ struct Responder {
             if isDirect { direct.insert(question.name) }
             if !isDirect || isProbe { toGroup.insert(question.name) }
         }
+        // Another node's probes propose nothing. They take less than a second, and must not all go unanswered.
+        let isUrgent = isProbe || first.type == .any
         return Message.responses(direct.sorted().map(records)).map { .send($0, to: source, on: channel) }
-            + multicast(toGroup, on: channel, pause: isProbe ? Self.stepTime : .seconds(1), at: now)
+            + multicast(toGroup, on: channel, pause: isUrgent ? Self.stepTime : .seconds(1), at: now)
     }
 
     /// Known-answer suppression (section 7.1).

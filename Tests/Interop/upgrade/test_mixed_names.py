@@ -35,5 +35,6 @@ def test_a_name_stays_and_follows_its_service(standin_cluster, tmp_path):
         assert old.restart() == 0
         end = time.monotonic() + 3
         while time.monotonic() < end:
+            assert address not in mdns.answers(cluster.lan.client, "web.local", 0.1).values()
             assert client.resolve(["web.local"]) == {"web.local": "192.168.2.200"}
         assert not any("notes" in node.status() for node in cluster.nodes.values())

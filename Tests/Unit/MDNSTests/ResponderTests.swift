@@ -64,13 +64,22 @@ private struct Rig: Clocked {
     }
 
     @Test(arguments: [RecordType.a, .aaaa, .any, RecordType(number: 65)])
-    func anyTypeGetsAllRecordsOnceASecond(type: RecordType) {
+    func anyTypeGetsAllRecordsButNotTwiceAtOnce(type: RecordType) {
         var rig = Rig()
         #expect(rig.ask(type) == [response(own)])
         #expect(rig.ask(type).isEmpty)
         #expect(rig.ask(type, unicast: true) == [response(own, to: laptop)])
         rig.wait(.seconds(30))
         #expect(rig.ask(type, unicast: true) == [response(own)])
+    }
+
+    @Test func anotherNodesProbeIsAnsweredSoonAfterAMulticast() {
+        var rig = Rig()
+        #expect(rig.ask() == [response(own)])
+        rig.wait(.milliseconds(250))
+        #expect(rig.ask().isEmpty)
+        let answers = Message.queries(["web.local"]).flatMap { rig.send(.received($0, from: laptop, on: lan)) }
+        #expect(answers == [response(own)])
     }
 
     @Test func aCachedAnswerIsNotRepeatedUntilHalfItsTTL() {
