@@ -5,7 +5,8 @@ extension Instance {
     mutating func update(_ told: Service, in turn: inout Turn) {
         let key = told.metadata.key
         let old = cluster.services[key]
-        let service = restoringLease(of: told.keepingOrigin(of: old))
+        var service = told.keepingOrigin(of: old)
+        if !announcer.saved.leases.holders.isEmpty { service = restoringLease(of: service) }
         let external = cluster.externalIPs
         guard cluster.update(service) else { return }
         turn.changes.insert(.services)

@@ -1,3 +1,4 @@
+import KubeWatch
 import Wire
 
 /// Something that the Balancer does by itself, as soon as it is due.
@@ -70,6 +71,15 @@ extension Instance {
         Duty({ $0.announcer.save(in: &$1) }, at: { [$0.announcer.nextDeadline] }),
         Duty({ $0.depart(in: &$1) }, at: { $0.knowledge.departure?.deadlines ?? [] }),
     ]
+
+    /// Whether `event` is one of the possibly thousands of items in a first list, and nothing is due. No decision
+    /// depends on an item before its list has ended, which is an event too.
+    func canDutiesWait(after event: Event, at now: Instant) -> Bool {
+        guard case .starting = knowledge, case .change(let change) = event, case .upserted = change,
+            change.kind == .service || change.kind == .endpointSlice
+        else { return false }
+        return !cluster.isListed(change.kind) && lastWake.map { now < $0 } != false
+    }
 
     /// Does everything that is due.
     mutating func act(in turn: inout Turn) {

@@ -25,7 +25,7 @@ public struct Instance: Sendable {
     var speaker = Speaker()
 
     private var lastStatus: StatusLine?
-    private var lastWake: Instant?
+    private(set) var lastWake: Instant?
 
     /// The Balancer of one node, before its first event.
     public init(_ settings: Settings) {
@@ -69,9 +69,10 @@ public struct Instance: Sendable {
         // and deadlines may have passed.
         if let due = lastWake { noticeAbsence(of: due.duration(to: now), in: &turn) }
         dispatch(event, in: &turn)
-        if !knowledge.isOver { act(in: &turn) }
+        let canWait = canDutiesWait(after: event, at: now)
+        if canWait { api.sendEvents(in: &turn) } else if !knowledge.isOver { act(in: &turn) }
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
-        if !knowledge.isOver { report(in: &turn) }
+        if !canWait, !knowledge.isOver { report(in: &turn) }
         if allocator.isLeader != wasLeader { changes.insert(.leadership) }
         if (knowledge.phase, isViewCurrent, isLockedOut, nodes.freshness.isOutdated) != phase { changes.insert(.phase) }
         changes.formUnion(turn.changes)

@@ -46,7 +46,7 @@ package final class Bypasser: Feature {
     /// Passes the changes on, once the lists are complete or a handover stands in for them.
     package func update(_ changes: Set<ClusterView.Part>) {
         if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
-        let isNewlyListed = !isListed && noticeLists()
+        let isNewlyListed = !isListed && !changes.isDisjoint(with: [.phase, .ingresses]) && noticeLists()
         guard isListed || handover != nil && !host.view.interfaces.isEmpty else { return }
         if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
             let surroundings = Surroundings(host.view, inherited: handover?.nodes)

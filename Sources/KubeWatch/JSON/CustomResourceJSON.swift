@@ -34,7 +34,7 @@ extension CustomResource {
         let key = metadata.identity.key
         var members: [String: JSONValue] = ["name": .string(key.name), "namespace": .string(key.namespace)]
         // L2Advertisements and BGPAdvertisements may choose pools by their labels.
-        let labels = try AllLabels(from: decoder).labels
+        let labels = metadata.labels
         if !labels.isEmpty { members["labels"] = .object(labels.mapValues(JSONValue.string)) }
         if let isLeased = metadata.annotations[Self.dhcpAnnotation] {
             members["annotations"] = .object([Self.dhcpAnnotation: .string(isLeased)])

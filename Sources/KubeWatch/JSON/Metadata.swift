@@ -6,7 +6,7 @@ struct Metadata: Decodable {
     let createdAt: CreationTime
     /// Annotations under one of `annotationPrefixes`.
     let annotations: [String: String]
-    /// Labels whose key is one of `labelKeys`.
+    /// All labels: administrators choose objects by any of them.
     let labels: [String: String]
     /// deletionTimestamp is set.
     let isBeingDeleted: Bool
@@ -23,8 +23,6 @@ struct Metadata: Decodable {
             Service.titleAnnotation, Service.tileAnnotation, WebPort.annotation,
             Service.forwardAnnotation, Service.forwardAllAnnotation,
         ] + Service.hostNameAnnotations
-    /// The labels that lbd reads.
-    static let labelKeys = Pod.labelKeys.union([EndpointSlice.serviceLabel, Node.exclusionLabel])
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, uid, resourceVersion, annotations, labels, creationTimestamp, deletionTimestamp,
@@ -43,7 +41,7 @@ struct Metadata: Decodable {
         annotations = try Self.strings(members, .annotations) { key in
             Self.annotationPrefixes.contains { key.hasPrefix($0) }
         }
-        labels = try Self.strings(members, .labels, where: Self.labelKeys.contains)
+        labels = try members.decodeIfPresent([String: String].self, forKey: .labels) ?? [:]
         isBeingDeleted = try members.decodeIfPresent(String.self, forKey: .deletionTimestamp) != nil
         finalizers = isBeingDeleted ? try members.decodeIfPresent([String].self, forKey: .finalizers) ?? [] : []
     }

@@ -40,7 +40,7 @@ extension Node {
             isNetworkUnavailable: conditions.contains { $0.type == "NetworkUnavailable" && $0.status == "True" },
             isUnreachable: conditions.contains { $0.type == "Ready" && $0.status == "Unknown" },
             isExcluded: metadata.labels[Self.exclusionLabel] != nil, internalAddresses: internalAddresses ?? [],
-            labels: try AllLabels(from: decoder).labels,
+            labels: metadata.labels,
             podNetworks: try members.decodeIfPresent(Spec.self, forKey: .spec)?.podCIDRs?.compactMap { Prefix($0) }
                 ?? [])
     }

@@ -8,8 +8,6 @@ extension Pod {
         (name: "app", component: "component"),
         (name: "app.kubernetes.io/name", component: "app.kubernetes.io/component"),
     ]
-    /// The keys of these labels.
-    static let labelKeys = Set(componentLabels.flatMap { [$0.name, $0.component] })
 
     private struct Spec: Decodable {
         let nodeName: String?

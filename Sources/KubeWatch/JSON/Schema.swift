@@ -53,7 +53,7 @@ enum Schema: Hashable, Sendable {
         case .pod: .pod(try Pod(metadata, from: decoder))
         case .ingress: .ingress(try Ingress(metadata, from: decoder))
         case .secret: .secret(try Secret(metadata, from: decoder))
-        case .namespace: .namespace(try Namespace(metadata, from: decoder))
+        case .namespace: .namespace(Namespace(metadata: metadata.identity, labels: metadata.labels))
         case .resource(let kind): .resource(try CustomResource(kind, metadata, from: decoder))
         case .announcement(let kind): .announcement(try ServiceAnnouncement(kind, metadata, from: decoder))
         }

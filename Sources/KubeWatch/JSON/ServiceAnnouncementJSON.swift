@@ -19,7 +19,7 @@ extension ServiceAnnouncement {
 
     /// Reads an object of `kind`.
     init(_ kind: Kind, _ metadata: Metadata, from decoder: any Decoder) throws {
-        let labels = try AllLabels(from: decoder).labels
+        let labels = metadata.labels
         let status = try decoder.container(keyedBy: CodingKeys.self).decodeIfPresent(Status.self, forKey: .status)
         self.init(
             kind: kind, metadata: metadata.identity,

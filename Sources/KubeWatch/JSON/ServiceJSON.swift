@@ -57,7 +57,7 @@ extension Service {
         let spec = try members.decodeIfPresent(Spec.self, forKey: .spec)
         let status = try members.decodeIfPresent(Status.self, forKey: .status)
         self.init(
-            metadata: metadata.identity, labels: try AllLabels(from: decoder).labels,
+            metadata: metadata.identity, labels: metadata.labels,
             annotations: metadata.annotations.filter { $0.key != Lease.addressesAnnotation },
             isBeingDeleted: metadata.isBeingDeleted, finalizers: metadata.finalizers,
             isLoadBalancer: spec?.type == "LoadBalancer",
