@@ -191,10 +191,15 @@ struct NameTable {
     static func localName(_ text: String) -> String? {
         guard text.utf8.count <= 512, var name = Service.trimmed(text)?.lowercased() else { return nil }
         if name.hasSuffix(".") { name.removeLast() }
-        let areLabels = name.split(separator: ".", omittingEmptySubsequences: false).allSatisfy { label in
-            (1...63).contains(label.count)
-                && label.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }
+        let areLabels = name.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+            .allSatisfy { (1...63).contains($0.count) && $0.allSatisfy(isInHostNames) }
+        return areLabels && name.hasSuffix(".local") && name.utf8.count <= 253 ? name : nil
+    }
+
+    private static func isInHostNames(_ byte: UInt8) -> Bool {
+        switch Unicode.Scalar(byte) {
+        case "a"..."z", "0"..."9", "-": true
+        default: false
         }
-        return areLabels && name.hasSuffix(".local") && name.count <= 253 ? name : nil
     }
 }

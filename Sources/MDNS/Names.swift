@@ -6,6 +6,8 @@ import Wire
 struct Names {
     /// How long changes are collected, and how often suspended names look for a confirmation.
     private static let delay = Duration.milliseconds(500)
+    /// How long the table stays as it is, for each Service. Making it anew takes about a fiftieth of that.
+    private static let restPerService = Duration.milliseconds(4)
     /// How often reservations expire, and the devices that have one are asked whether they are still there.
     private static let upkeepPeriod = Duration.seconds(3_600)
 
@@ -47,6 +49,7 @@ struct Names {
     private var sightings = Sightings()
     private var isAssigning = false
     private var reviewAt: Instant?
+    private var restsUntil = Instant.zero
     private var upkeepAt = Instant.zero
     private var wakeAt: Instant?
 
@@ -63,7 +66,8 @@ struct Names {
         switch event {
         case .changed(let parts):
             let matters = table == nil || !parts.isDisjoint(with: [.phase, .services, .ingresses, .nodes, .namesLease])
-            if matters { reviewAt = min(reviewAt ?? soon, soon) }
+            let due = max(soon, restsUntil)
+            if matters { reviewAt = min(reviewAt ?? due, due) }
         case .received(let message, from: let source, on: let channel):
             directives = respond(to: .received(message, from: source, on: channel), at: now)
         case .listening(let channels):
@@ -115,6 +119,7 @@ struct Names {
             reservations: store.reservations,
             heard: view.confirmedAt.map { sightings.devices(before: $0, today: today, at: now) } ?? [:], today: today,
             confirmedAt: view.confirmedAt)
+        restsUntil = now.advanced(by: Self.restPerService * min(assignment.services.count, NameTable.limit))
         return [.assign(assignment)]
     }
 

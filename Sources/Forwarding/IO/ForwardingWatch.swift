@@ -10,6 +10,9 @@ import Wire
 package final class ForwardingWatch {
     /// How much later a reading may be taken, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
+    private static let unusedParts: Set<ClusterView.Part> = [
+        .leadership, .ingresses, .announced, .owned, .namesLease, .forwardsLease,
+    ]
 
     private let loop: Loop
     private let report: Reporter
@@ -53,7 +56,7 @@ package final class ForwardingWatch {
 
     /// Notes that these parts of the view have changed.
     package func update(_ changes: Set<ClusterView.Part>) {
-        if !changes.subtracting([.leadership, .ingresses]).isEmpty { isOutdated = true }
+        if !changes.isSubset(of: Self.unusedParts) { isOutdated = true }
     }
 
     /// Removes the tables, because the process is about to end.

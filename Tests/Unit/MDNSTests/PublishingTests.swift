@@ -127,6 +127,18 @@ private struct Rig: Clocked {
         #expect(rig.settle() == [.save(["web.local": ["192.168.1.245"]])])
     }
 
+    @Test func aLargeTableIsRebuiltLessOften() {
+        var rig = served()
+        for number in 0..<1_500 {
+            let metadata = ObjectMeta(key: ObjectKey(namespace: "crowded", name: "app-\(number)"))
+            rig.send(.change(.upserted(.service(Service(metadata: metadata)))))
+        }
+        _ = rig.settle(seconds: 1)
+        rig.put("192.168.1.241")
+        #expect(rig.settle(seconds: 3).isEmpty)
+        #expect(rig.settle(seconds: 1) == [.save(["web.local": ["192.168.1.241"]])])
+    }
+
     @Test func aChangeDuringAnAssignmentIsNotLost() {
         var rig = served()
         rig.isWorkerBusy = true
