@@ -19,16 +19,14 @@ public enum AESGCM {
         let context = try Context.taken(key: key, encrypts: true)
         try context.start(nonce: nonce)
         try context.authenticate(additionalData)
-        var sealed = try context.update(plaintext[...], room: tagLength)
+        var sealed = try context.update(plaintext[...])
         try context.finish()
-        let tag = [UInt8](unsafeUninitializedCapacity: tagLength) { buffer, count in
-            let isRead = EVP_CIPHER_CTX_ctrl(
-                context.pointer, EVP_CTRL_AEAD_GET_TAG, CInt(tagLength), buffer.baseAddress)
-            count = isRead == 1 ? tagLength : 0
+        var tag: (UInt64, UInt64) = (0, 0)
+        guard EVP_CIPHER_CTX_ctrl(context.pointer, EVP_CTRL_AEAD_GET_TAG, CInt(tagLength), &tag) == 1 else {
+            throw .failed
         }
-        guard tag.count == tagLength else { throw .failed }
         context.giveBack()
-        sealed += tag
+        withUnsafeBytes(of: tag) { sealed += $0 }
         return sealed
     }
 
@@ -42,7 +40,7 @@ public enum AESGCM {
         guard sealed.count >= tagLength else { throw .notAuthentic }
         var tag = Array(sealed.suffix(tagLength))
         try context.authenticate(additionalData)
-        let plaintext = try context.update(sealed.dropLast(tagLength), room: 0)
+        let plaintext = try context.update(sealed.dropLast(tagLength))
         guard EVP_CIPHER_CTX_ctrl(context.pointer, EVP_CTRL_AEAD_SET_TAG, CInt(tagLength), &tag) == 1 else {
             throw .failed
         }
@@ -123,18 +121,17 @@ public enum AESGCM {
             guard EVP_CipherUpdate(pointer, nil, &written, additionalData, count) == 1 else { throw .failed }
         }
 
-        /// As many bytes as go in come out, in an array with `room` for more.
-        func update(_ input: ArraySlice<UInt8>, room: Int) throws(CryptoError) -> [UInt8] {
+        /// As many bytes as go in come out.
+        func update(_ input: ArraySlice<UInt8>) throws(CryptoError) -> [UInt8] {
             guard let count = CInt(exactly: input.count) else { throw .failed }
             guard count > 0 else { return [] }
             var written: CInt = 0
-            let output = input.withUnsafeBufferPointer { input in
-                [UInt8](unsafeUninitializedCapacity: input.count + room) { output, filled in
-                    let isDone = EVP_CipherUpdate(pointer, output.baseAddress, &written, input.baseAddress, count)
-                    filled = isDone == 1 ? input.count : 0
-                }
+            // In place: a new array of a given length would look up its type's metadata for each heartbeat.
+            var output = Array(input)
+            let isDone = output.withUnsafeMutableBufferPointer {
+                EVP_CipherUpdate(pointer, $0.baseAddress, &written, $0.baseAddress, count)
             }
-            guard written == count else { throw .failed }
+            guard isDone == 1, written == count else { throw .failed }
             return output
         }
 

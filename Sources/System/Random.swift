@@ -16,7 +16,7 @@ public enum Random {
     ///
     /// - Throws: `Errno` if the kernel has none.
     public static func bytes(_ count: Int) throws(Errno) -> [UInt8] {
-        var bytes = [UInt8](repeating: 0, count: count)
+        var bytes = [UInt8](repeatElement(0, count: count))
         guard getrandom(&bytes, count, 0) == count else { throw Errno.last("get random bytes") }
         return bytes
     }

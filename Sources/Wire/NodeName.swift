@@ -14,9 +14,9 @@ extension ByteReader {
             throw .invalid(field: "length of a name", value: UInt64(length))
         }
         let bytes = try read(Int(length))
-        guard let name = String(validating: bytes, as: UTF8.self) else {
-            throw .malformed(text: String(decoding: bytes, as: UTF8.self), expected: "a name in UTF-8")
-        }
+        // Each heartbeat has a name, and `String(validating:as:)` is not specialized.
+        let name = String(decoding: bytes, as: UTF8.self)
+        guard name.utf8.elementsEqual(bytes) else { throw .malformed(text: name, expected: "a name in UTF-8") }
         return name
     }
 }
