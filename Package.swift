@@ -66,7 +66,7 @@ let package = Package(
         .target(name: "NetLink", dependencies: ["Wire", "System", "EventLoop", "CLinux"]),
         .target(name: "Netfilter", dependencies: ["Wire", "System", "EventLoop", "CNftnl"]),
         .target(name: "ARP", dependencies: ["Wire", "System", "EventLoop", "CLinux"], swiftSettings: optimized),
-        .target(name: "DHCP", dependencies: ["Wire", "System", "EventLoop"]),
+        .target(name: "DHCP", dependencies: ["Wire", "System", "EventLoop"], swiftSettings: small),
         .target(name: "HTTP", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
         .target(name: "KubeWatch", dependencies: ["Wire", "System", "EventLoop", "CCurl", "CLinux"]),
         .target(
@@ -76,13 +76,16 @@ let package = Package(
         .target(name: "YAMLParser", dependencies: ["Wire", "CYAML"]),
         .target(name: "XMLReader", dependencies: ["CExpat"]),
         .target(
-            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"]),
+            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
+            swiftSettings: small),
         .target(
-            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"]),
+            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
+            swiftSettings: small),
         .target(name: "FeatureAPI", dependencies: ["Wire", "EventLoop", "KubeWatch", "Balancer", "Reporting"]),
         .target(
             name: "MDNS",
-            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"]),
+            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
+            swiftSettings: small),
         .target(
             name: "Bypass",
             dependencies: [
@@ -93,7 +96,7 @@ let package = Package(
             name: "Ping",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "Balancer", "Reporting", "FeatureAPI",
-            ]),
+            ], swiftSettings: small),
         .target(
             name: "PortMapping",
             dependencies: [
@@ -105,7 +108,7 @@ let package = Package(
             name: "Connections",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
-            ]),
+            ], swiftSettings: small),
         .target(
             name: "Forwarding",
             dependencies: [
@@ -116,7 +119,7 @@ let package = Package(
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
             ],
-            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")]),
+            resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
         .target(
             name: "ClusterSetup", dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
             // Links to files in kubernetes/, so that a bare program can apply them.
@@ -141,7 +144,7 @@ let package = Package(
             dependencies: [
                 "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting",
                 "ClusterSetup", "DoctorChecks", "Shell", "CLinux",
-            ]),
+            ], swiftSettings: small),
 
         .target(name: "TestFiles", path: "Tests/Unit/TestFiles"),
         .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/Unit/TestStatus"),
