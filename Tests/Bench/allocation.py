@@ -7,6 +7,7 @@ watch, patches it at once, and sees the patch on its watch.
 
 from __future__ import annotations
 
+import itertools
 import statistics
 import time
 
@@ -24,6 +25,10 @@ POOLS = 200
 _MORE = 100
 _REST_SECONDS = 3
 """How long the daemons rest after a round, and how long they are then watched at rest."""
+_PROBING_SECONDS = 45
+"""In this time an idle leader probes over 500 addresses."""
+_bursts = itertools.count()
+"""Each burst has new names, since a Service of a former name would get its former address."""
 
 
 def one_a_second(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
@@ -46,24 +51,17 @@ def one_a_second(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
     return row, milliseconds
 
 
-def at_once(bed: Bed, count: int, rounds: int) -> tuple[Row, dict[str, list[float]]]:
-    """So many Services from the first creation to the last address; lbd and the floor by turns. While the floor
-    is measured no daemon runs, so that it is the API server's own. The daemons run at the start and at the end: each
-    round is one right after their start."""
-    seconds: dict[str, list[float]] = {"lbd": [], "floor": []}
-    for number in range(rounds):
-        seconds["lbd"].append(_burst(bed, f"burst-{number}", count, is_floor=False))
-        bed.check_running()
-        bed.stop_daemons()
-        seconds["floor"].append(_burst(bed, f"floor-{number}", count, is_floor=True))
-        bed.start_daemons()
-        say(
-            f"{count} Services at once, round {number + 1} of {rounds}:"
-            f" lbd {seconds['lbd'][-1]:.2f} s, floor {seconds['floor'][-1]:.2f} s"
-        )
-    medians = {kind: statistics.median(values) for kind, values in seconds.items()}
-    row = Row(f"{count} Services at once → all have an address", "s", medians["lbd"], medians["floor"], "1.15 ×")
-    return row, seconds
+def at_once(bed: Bed, count: int, is_probed: bool) -> list[Row]:
+    """So many Services from the first creation to the last address, right after the daemons start or once the leader
+    has probed the next addresses. The floor is measured before they start, so that it is the API server's own."""
+    prefix = f"burst-{next(_bursts)}"
+    floor = _burst(bed, f"{prefix}-floor", count, is_floor=True)
+    bed.start_daemons()
+    time.sleep(_PROBING_SECONDS if is_probed else 0)
+    seconds = _burst(bed, prefix, count, is_floor=False)
+    bed.check_running()
+    state, aim = ("already probed", "1.3 ×") if is_probed else ("right after a start", "–")
+    return [Row(f"{count} Services at once, {state}", "s", seconds, floor, aim)]
 
 
 def _burst(bed: Bed, prefix: str, count: int, is_floor: bool) -> float:
@@ -115,5 +113,5 @@ def one_more_of_many(
     many = one_more(bed)
     bed.set_pools(objects.pools())
     lbd, client = (statistics.median(many[kind]) / statistics.median(few[kind]) for kind in ("lbd", "client"))
-    what = f"CPU for one more Service, with {services} and {POOLS} pools over with ten"
+    what = f"CPU for one more Service with {POOLS} pools, relative to 10 Services"
     return Row(what, "×", lbd, client, "1.1 ×"), {"few": few, "many": many}

@@ -363,10 +363,10 @@ def _trial(contender: Contender, client: Client, fault: Fault) -> float:
 
 def table(samples: list[Sample]) -> str:
     """The table in Markdown; times in milliseconds."""
-    lines = [["what happens to the owner", "program", "trials", "median", "99th", "worst"]]
+    lines = [["what happens to the owner", "program", "trials", "median", "worst"]]
     for fault in FAULTS:
         for contender in dict.fromkeys(sample.contender for sample in samples):
             times = [one.milliseconds for one in samples if (one.contender, one.fault) == (contender, fault.name)]
-            cells = [f"{percentile(times, share):.0f}" for share in (0.5, 0.99, 1)]
+            cells = [f"{percentile(times, share):.0f}" for share in (0.5, 1)]
             lines.append([fault.name, contender, str(len(times)), *cells])
     return aligned(lines, left=2)

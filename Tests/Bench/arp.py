@@ -68,16 +68,16 @@ def answer(bed: Bed, name: str) -> tuple[list[Row], dict[str, list[float]]]:
                     time.sleep(_PAUSE_SECONDS)
                     microseconds["read"].append(_round_trip(opened, asked["lbd"]) / 1000)
     medians = [percentile(microseconds[kind], 0.5) for kind in ("read", "lbd")]
-    read = Row(f"ARP answer, median, with {_READERS} slow readers of the page, over without", "µs", *medians, "1 ×")
+    read = Row(f"ARP reply with {_READERS} readers of the page, against none", "µs", *medians, "1 ×")
     rows = [
         Row(
-            f"ARP answer, {label}, over {floor}", "µs", percentile(microseconds["lbd"], share),
+            f"ARP reply, {label}, against {floor}", "µs", percentile(microseconds["lbd"], share),
             percentile(microseconds[kind], share), aim,
         )
         for kind, floor, label, share, aim in (
-            ("kernel", "the kernel's own", "median", 0.5, "2 ×"),
-            ("process", "the least of a process", "median", 0.5, "–"),
-            ("process", "the least of a process", "99th percentile", 0.99, "–"),
+            ("kernel", "the kernel", "median", 0.5, "–"),
+            ("process", "a minimal process", "median", 0.5, "1 ×"),
+            ("process", "a minimal process", "99th percentile", 0.99, "–"),
         )
     ]
     return [*rows, read], microseconds

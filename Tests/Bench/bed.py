@@ -99,6 +99,11 @@ class Bed(Scope):
 
     # The daemons
 
+    def use(self, program: Path) -> None:
+        """The daemons that start from now on run this program."""
+        for node in self.nodes:
+            node.process.argv[0] = str(program)
+
     def start_daemons(self) -> None:
         """Starts every daemon, and waits until they allocate and know of each other."""
         self.launch()

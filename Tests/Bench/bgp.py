@@ -123,19 +123,33 @@ def _routed(bed: Bed, others: dict[str, str], has_bfd: bool = False) -> Iterator
             yield table, bird
 
 
-def announce(bed: Bed) -> tuple[list[Row], dict[str, list[float]]]:
-    """The rows, and what they were made of. The daemons run, and there are Services."""
-    samples: dict[str, list[float]] = {}
-    host = bed.lan.add_client(_NAME, _SPEAKER)
+def speaker_host(bed: Bed) -> Host:
+    """Adds the host for gobgpd."""
+    return bed.lan.add_client(_NAME, _SPEAKER)
+
+
+@contextlib.contextmanager
+def _beside_gobgpd(bed: Bed, host: Host) -> Iterator[tuple[Table, Bird, Speaker]]:
     speaker = Speaker(host, bed.folder)
     with contextlib.ExitStack() as stack:
         stack.callback(speaker.process.end)
         speaker.process.start()
         table, bird = stack.enter_context(_routed(bed, {_NAME: host.address}))
-        for kind, values in _one_at_a_time(bed, table, speaker).items():
-            samples[f"one, {kind}, ms"] = values
+        yield table, bird, speaker
+
+
+def one_route(bed: Bed, host: Host) -> tuple[Row, dict[str, list[float]]]:
+    """How soon the router has the route to a new Service. The daemons run."""
+    with _beside_gobgpd(bed, host) as (table, _, speaker):
+        samples = _one_at_a_time(bed, table, speaker)
+    return Row("Service created → route at a router, median", "ms", *map(statistics.median, samples.values())), samples
+
+
+def many_routes(bed: Bed, host: Host) -> tuple[list[Row], dict[str, list[float]]]:
+    """The rows, and what they were made of. The daemons run, and there are `ROUTES` Services."""
+    samples: dict[str, list[float]] = {}
+    with _beside_gobgpd(bed, host) as (table, bird, speaker):
         say(f"BGP: {ROUTES} routes")
-        bed.services.ensure(ROUTES)
         for number in range(1, ROUTES + 1):
             speaker.command("global", "rib", "add", _prefix(number))
         (node, *_) = bed.nodes
@@ -156,8 +170,7 @@ def announce(bed: Bed) -> tuple[list[Row], dict[str, list[float]]]:
         return Row(what, unit, lbd, floor)
 
     rows = [
-        row("Service created → route at a router, median", "one", "ms"),
-        row(f"BGP session up → {ROUTES} routes told", "told anew", "s"),
+        row(f"BGP session up → {ROUTES} routes advertised", "told anew", "s"),
         row(f"planned stop → {ROUTES} routes withdrawn", "withdrawn", "s"),
         Row(f"RssAnon with {ROUTES} Services by BGP", "MB", memory["lbd"].anonymous_mb, memory[_NAME].anonymous_mb),
     ]
@@ -186,7 +199,7 @@ def detection(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
             bed.lan.rejoin(node.name)
         bed.wait_settled()
     worst = {kind: max(values) for kind, values in milliseconds.items()}
-    return Row("cable cut → BFD ends the session, worst", "ms", worst["lbd"], worst["bird"], "200 ms"), milliseconds
+    return Row(f"link cut → BFD ends the session, worst of {CUTS}", "ms", *worst.values(), "200 ms"), milliseconds
 
 
 def _peer(node: LbdNode) -> dict[str, Any]:
@@ -221,6 +234,7 @@ def _one_at_a_time(bed: Bed, table: Table, speaker: Speaker) -> dict[str, list[f
         _wait_for(lambda: table.networks() > before, "gobgpd's route")
         milliseconds[_NAME].append(1000 * (time.monotonic() - start))
     bed.services.delete(names)
+    bed.services.delete_endpoints(names)
     return milliseconds
 
 

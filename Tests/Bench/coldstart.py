@@ -8,8 +8,11 @@ cores with each other and the API server.
 
 from __future__ import annotations
 
-import statistics
+import contextlib
+import subprocess
+import sys
 import time
+from pathlib import Path
 
 from lab.node import LbdNode
 
@@ -20,35 +23,38 @@ from .table import Row
 
 _CHUNK = 500
 _TIMEOUT_SECONDS = 120
+_AFTERMATH_SECONDS = 10
+"""Stalls count for this long after the last address, while the daemons save their state and publish names."""
 _STALL_SECONDS = 0.16
 """Longer than a daemon takes for an absence, and mostly too short for the others to take over."""
 
 
-def cold_start(bed: Bed, services: int) -> tuple[Row, dict[str, list[float]]]:
-    """From the start of the first daemon to the first answer for the last address. The daemons run at the start and
-    at the end; the statuses are there, as after a power cut."""
-    names = bed.services.ensure(services)
-    addresses = [address for name in names if (address := bed.services.addresses[name]) is not None]
-    rounds = 3 if services <= 1000 else 1
-    seconds: dict[str, list[float]] = {"lbd": [], "floor": []}
-    for number in range(rounds):
-        bed.check_running()
-        bed.stop_daemons()
-        seconds["floor"].append(_list(bed))
-        start = bed.launch()
-        answers = arp.sweep(bed, bed.lan.client, addresses, _TIMEOUT_SECONDS)
-        seconds["lbd"].append(max(instant for _, instant in answers.values()) - start)
-        bed.wait_settled()
-        say(
-            f"cold start with {services} Services, round {number + 1} of {rounds}:"
-            f" lbd {seconds['lbd'][-1]:.2f} s, lists {seconds['floor'][-1]:.2f} s"
-        )
-    medians = {kind: statistics.median(values) for kind, values in seconds.items()}
-    row = Row(f"cold start, {services} Services all answered", "s", medians["lbd"], medians["floor"], "floor + 3 s")
-    return row, seconds
+def cold_start(bed: Bed) -> list[Row]:
+    """From the start of the first daemon to the first answer for the last address. The statuses are there, as after a
+    power cut."""
+    addresses = [address for address in bed.services.addresses.values() if address is not None]
+    floor = _list(bed)
+    start = bed.launch()
+    with contextlib.ExitStack() as ends:
+        watchers = [ends.enter_context(_watch_loop(node)) for node in bed.nodes]
+        seconds = max(_answered(bed, addresses, start))
+        time.sleep(_AFTERMATH_SECONDS)
+        waited, worked = zip(*(map(float, watcher.communicate()[0].split()) for watcher in watchers))
+    bed.wait_settled()
+    return [
+        Row(f"cold start → all {len(addresses)} addresses answered", "s", seconds, floor, "2.5 ×"),
+        Row("longest stall of an event loop meanwhile", "ms", max(waited), aim="100 ms"),
+        Row("the same in CPU time", "ms", max(worked), aim="100 ms"),
+    ]
 
 
-def takeover(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
+def _watch_loop(node: LbdNode) -> subprocess.Popen[bytes]:
+    script = Path(__file__).with_name("stalls.py")
+    argv = [sys.executable, "-IS", str(script), str(node.folder / "run/io.lbd"), str(node.process.pid)]
+    return subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+
+
+def takeover(bed: Bed) -> list[Row]:
     """From the death of the daemon that has most of the addresses to the first answer of another one for the last of them.
     The daemons run at the start and at the end."""
     node, lost = largest_owner(bed)
@@ -59,8 +65,8 @@ def takeover(bed: Bed) -> tuple[Row, dict[str, list[float]]]:
     node.start()
     bed.wait_settled()
     say(f"takeover of {len(lost)} addresses: the first after {min(lbd):.2f} s, the last after {max(lbd):.2f} s")
-    row = Row(f"daemon killed → its {len(lost)} addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
-    return row, {"lbd": lbd, "floor": floor}
+    row = Row("daemon killed → its addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
+    return [row, Row("addresses that it owned", "", len(lost))]
 
 
 def stall(bed: Bed) -> Row:
@@ -71,7 +77,7 @@ def stall(bed: Bed) -> Row:
     time.sleep(_STALL_SECONDS)
     node.thaw()
     lbd = _answered(bed, own, time.monotonic())
-    return Row(f"daemon stalled → its {len(own)} addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
+    return Row("daemon stalled for 0.16 s → its addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
 
 
 def largest_owner(bed: Bed) -> tuple[LbdNode, list[str]]:

@@ -23,8 +23,8 @@ def rows(bed: Bed, services: int) -> list[Row]:
         assert named == (services if has_names else 0), f"{named} Services have names"
     return [
         Row(
-            f"{label} with names for {services} Services, over without", unit,
+            f"{label} with names for {services} Services, against none", unit,
             *(statistics.mean(getattr(one, figure) for one in group) for group in found.values()), aim="1 ×",
         )
-        for label, figure, unit in (("idle", "core_percent", "%"), ("RssAnon", "anonymous_mb", "MB"))
+        for label, figure, unit in (("idle CPU", "core_percent", "%"), ("RssAnon", "anonymous_mb", "MB"))
     ]

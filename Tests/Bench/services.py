@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+import urllib.parse
 from collections.abc import Callable
 from typing import Any
 
@@ -59,6 +60,11 @@ class Services:
             body = endpoints(name, self._nodes, objects.NAMESPACE, self._slices, family)
             self._client.request("POST", objects.slices_path(self._slices), body)
         self._client.settle()
+
+    def delete_endpoints(self, names: list[str]) -> None:
+        """Deletes the EndpointSlices of these Services."""
+        selector = urllib.parse.quote(f"kubernetes.io/service-name in ({','.join(names)})")
+        self._client.call("DELETE", f"{objects.slices_path(self._slices)}?labelSelector={selector}")
 
     def ensure(self, count: int) -> list[str]:
         """Makes Services with endpoints, or deletes some, until `count` have an address; gives all their names."""

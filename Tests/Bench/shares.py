@@ -29,13 +29,16 @@ _WINDOW_SECONDS = 10
 _PORT = 9000
 
 
-def rows() -> list[Row]:
+def rows(program: Path) -> list[Row]:
     """The floor is the same Service without the annotation."""
     say("an address that all nodes carry")
     with ExitStack() as ends:
         folder = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="lbd-bench-")))
         control = ends.enter_context(running(lambda namespace: KubeControlPlane(namespace, folder / "control")))
         cluster = ends.enter_context(closing(Cluster(control, folder))).start()
+        for node in cluster.nodes.values():
+            node.process.argv[0] = str(program)
+            node.restart()
         clients = crowd(cluster.lan, _CLIENTS, [Kind.LINUX])
         namespace = cluster.namespace()
         cluster.pods(namespace, "web", cluster.nodes)
@@ -58,8 +61,8 @@ def rows() -> list[Row]:
             figures.append(_measure(cluster, clients, address))
     speeds, broken = zip(*figures)
     return [
-        Row(f"downloads from a shared address, three links of {_LINK_MBIT} Mbit/s", "Mbit/s", *speeds, aim="2.7 ×"),
-        Row(f"connections of {_CLIENTS} that the death of its owner breaks", "", *broken),
+        Row("all downloads together", "Mbit/s", *speeds, aim="2.7 ×"),
+        Row("connections broken when the owner's link is cut", "", *broken),
     ]
 
 

@@ -64,6 +64,8 @@ def _ready(node: LbdNode) -> float:
                 pass
             return time.monotonic() - start
         finally:
+            # Or the daemon would block on further notifications, which nobody reads.
+            manager.close()
             child.send_signal(signal.SIGTERM)
             try:
                 child.wait(_TIMEOUT_SECONDS)

@@ -71,7 +71,7 @@ def rows(usages: dict[str, list[Usage]], services: int, aims: dict[str, str]) ->
     kinds = {
         "anonymous_mb": ("RssAnon", "MB", max, "curl"),
         "resident_mb": ("resident set", "MB", max, "curl"),
-        "core_percent": ("idle, share of a core, mean,", "%", statistics.mean, "beater"),
+        "core_percent": ("idle CPU", "%", statistics.mean, "beater"),
     }
     made = []
     for figure, aim in aims.items():
@@ -98,7 +98,7 @@ def judging(bed: Bed, services: int) -> Row:
         time.sleep(1)
         floor.append(between - before)
         lbd.append(used() - between)
-    return Row(f"CPU to judge {services} addresses anew", "ms", statistics.median(lbd), statistics.median(floor), "–")
+    return Row(f"CPU to re-evaluate {services} owners", "ms", statistics.median(lbd), statistics.median(floor), "–")
 
 
 @contextlib.contextmanager

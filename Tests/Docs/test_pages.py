@@ -91,13 +91,11 @@ def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest
     monkeypatch.setattr(report, "machine", lambda: "another machine")
     samples = [Sample("lbd", POWER_CUT, True, Figures({"Linux": ms}, [], ms, 0, False)) for ms in (1, 2, 777)]
     old = (DOCS / "failover.md").read_text()
-    new = report.page(old, samples)
+    new = report.page(old, samples, "| new requests |", 3)
     generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
     assert generated.sub("", new) == generated.sub("", old)
-    assert generated.findall(new)[0] == generated.findall(old)[0]
-    with_requests = generated.findall(report.page(old, [], "| new requests |"))
-    assert "| new requests |" in with_requests[0] and with_requests[1:] == generated.findall(old)[1:]
-    _, machine, clients, faults = (" ".join(part.split()) for part in generated.findall(new))
-    assert "another machine" in machine
+    clients, faults, machine, requests = sorted(" ".join(part.split()) for part in generated.findall(new))
+    assert "another machine" in machine and "make bench-failover TRIALS=3" in machine
+    assert "| new requests |" in requests
     assert "| lbd | 3 | 777 |" in clients
     assert "| lbd | 3 | 2 | 777 | 2 | 777 | 0 | 0 |" in faults

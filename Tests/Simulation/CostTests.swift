@@ -6,7 +6,7 @@ import Wire
 @Suite(.serialized) struct CostTests {
     private static let services = 10
     private static let window = Duration.seconds(isShown ? 120 : 40)
-    /// `SIM_COST`: a hundred nodes, which takes a while, and the figures as rows of the table in docs/bench.md.
+    /// `SIM_COST`: a hundred nodes, which takes a while, and the figures as rows of a table.
     private static let isShown = ProcessInfo.processInfo.environment["SIM_COST"] != nil
 
     /// What one node sends in a second, on average of some.

@@ -1,15 +1,13 @@
-"""Measures lbd on three nodes beside a real API server, each figure next to its floor in the same run, and prints a table;
-then what faults cost, beside keepalived, and prints a second one.
+"""Measures lbd and the last release on three nodes beside a real API server, each figure next to its floor in the same
+run, and prints tables. With --docs, writes them into docs/bench.md too.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench`. BENCH_SERVICES is the number of
-Services of the cold start, 10,000 unless told otherwise; TRIALS that of the trials of each fault, 100 likewise. Exit status 0:
-all could be measured; no figure is judged.
+Services of the cold start, 10,000 unless told otherwise. Exit status 0: all could be measured; no figure is judged.
 """
 
 from __future__ import annotations
 
 import argparse
-import dataclasses
 import json
 import os
 import platform
@@ -18,138 +16,120 @@ import time
 from pathlib import Path
 from typing import Any
 
-from Bench import allocation, arp, bgp, bypass, coldstart, cost, names, shares, startup, usage
+from Bench import allocation, arp, bgp, bypass, coldstart, cost, names, pages, shares, startup, usage
 from Bench.bed import Bed
-from Bench.failover import report, run
-from Bench.failover.trials import Sample
+from Bench.comparison import Comparison, released_name, released_program
 from Bench.progress import say
-from Bench.table import Row, table
-from lab.node import lbd_binary
-from lab.waiting import eventually
+from Bench.table import Row, beside, table
+from lab.node import REPOSITORY, lbd_binary
+from lab.released import released_binary
 
 FEW, MANY, BURST = 10, 500, 5000
 MOST = 10_000
 """More Services than this have no room in the pool and in the range of node ports."""
+_ROUNDS = 3
 
 
-class Results:
-    """The rows of the table, and what they were made of."""
-
-    def __init__(self) -> None:
-        self.rows: list[Row] = []
-        self.failover: list[Sample] = []
-        self.samples: dict[str, Any] = {}
-
-    def add(self, name: str, rows: list[Row], samples: object) -> None:
-        """Takes a measurement."""
-        self.rows += rows
-        self.samples[name] = samples
-
-    def add_usage(self, name: str, usages: dict[str, list[usage.Usage]], rows: list[Row]) -> None:
-        """Takes a measurement of memory and idle time."""
-        self.add(name, rows, {kind: [dataclasses.asdict(one) for one in group] for kind, group in usages.items()})
-
-    def record(self) -> dict[str, Any]:
-        """All of it for JSON."""
-        return {
-            "date": time.strftime("%Y-%m-%d"),
-            "cores": os.cpu_count(),
-            "machine": platform.machine(),
-            "rows": [row.record() for row in self.rows],
-            "samples": self.samples,
-        }
-
-
-def measure(services: int, trials: int, package: Path) -> Results:
-    """Everything, in an order in which each part leaves what the next one needs."""
-    results = Results()
-    sizes = startup.size(package)
+def measure(results: Comparison, services: int, package: Path) -> None:
+    """Everything. Services take long to create, so both programs share them, and their number grows."""
     with Bed() as bed:
-        start, samples = startup.ready(bed)
-        results.samples["startup"] = samples
-
-        say("starting the daemons")
         bed.imitate_kube_proxy()
         bed.start_daemons()
-
-        row, samples = allocation.one_a_second(bed)
-        results.add("one_a_second", [row], samples)
-
-        services = bed.services.ensure(FEW)
-        arp_rows, samples = arp.answer(bed, services[0])
-        results.add("arp_answer", arp_rows, samples)
-
-        eventually("the bypass is active", bed.whole_statuses)
-        few = usage.idle(bed, FEW)
-        aims = {"anonymous_mb": "5 MB", "resident_mb": "20 MB", "core_percent": "0.2 %"}
-        results.add_usage("few", few, usage.rows(few, FEW, aims))
-        results.rows += names.rows(bed, FEW)
-
-        one_more = allocation.one_more(bed)
-
-        for count, rounds in ((MANY, 3), (BURST, 1)):
-            row, samples = allocation.at_once(bed, count, rounds)
-            results.add(f"at_once_{count}", [row], samples)
-
-        bed.services.ensure(MANY)
-        many = usage.idle(bed, MANY)
-        aims = {"anonymous_mb": "7 MB", "resident_mb": "–", "core_percent": "–"}
-        results.add_usage("many", many, usage.rows(many, MANY, aims))
-
-        row, samples = bgp.detection(bed)
-        results.add("bfd", [row], samples)
-        bgp_rows, samples = bgp.announce(bed)
-        results.add("bgp", bgp_rows, samples)
-
-        row, samples = allocation.one_more_of_many(bed, services, few=one_more)
-        results.add("one_more", [row], samples)
-        if services > MANY:
-            most = usage.idle(bed, services)
-            aims = {"anonymous_mb": "50 MB with 10,000", "core_percent": "–"}
-            results.add_usage("most", most, usage.rows(most, services, aims))
-        results.rows.append(usage.judging(bed, services))
-        say(f"cold start: {services} Services")
-        row, samples = coldstart.cold_start(bed, services)
-        results.add("cold_start", [row], samples)
-        row, samples = coldstart.takeover(bed)
-        results.add("takeover", [row], samples)
-        results.rows.append(coldstart.stall(bed))
-        results.rows += bypass.rows(bed, services)
-    found = cost.costs()
-    results.add("cost", cost.rows(found), [one.record() for one in found])
-    results.rows += shares.rows()
-    results.failover = run.all_contenders(trials)
-    results.add("failover", report.rows(results.failover), [sample.record() for sample in results.failover])
-    results.rows += [start, *sizes]
-    return results
+        one_more = _measure_few(results, bed)
+        results.run("speed", bed, lambda: allocation.at_once(bed, MANY, is_probed=True), _ROUNDS)
+        for count in (MANY, BURST):
+            results.run("speed", bed, lambda: allocation.at_once(bed, count, is_probed=False))
+        _measure_bgp(results, bed)
+        _measure_most(results, bed, services, one_more)
+    for size in cost.SIZES:
+        results.add(f"{size} idle nodes", cost.rows(size))
+    measure_names(results)
+    results.add("shares", beside(shares.rows(lbd_binary()), shares.rows(released_program())))
+    results.add("size", beside(startup.size(package), startup.size(released_binary().with_name("lbd.deb"))))
 
 
-def measure_bypass(services: int) -> Results:
+def _measure_few(results: Comparison, bed: Bed) -> list[dict[str, list[float]]]:
+    """Returns what one more Service costs each program, in their order."""
+    first, *_ = bed.services.ensure(FEW)
+    one_more = []
+
+    def rows() -> list[Row]:
+        found = results.keep(startup.ready(bed))
+        bed.start_daemons()
+        found += results.keep(allocation.one_a_second(bed))
+        one_more.append(allocation.one_more(bed))
+        return found + results.keep(arp.answer(bed, first))
+
+    results.run("speed", bed, rows)
+    return one_more
+
+
+def _measure_bgp(results: Comparison, bed: Bed) -> None:
+    host = bgp.speaker_host(bed)
+
+    def few() -> list[Row]:
+        bed.start_daemons()
+        return results.keep(bgp.detection(bed)) + results.keep(bgp.one_route(bed, host))
+
+    def many() -> list[Row]:
+        bed.start_daemons()
+        return results.keep(bgp.many_routes(bed, host))
+
+    results.run("BGP", bed, few)
+    bed.services.ensure(bgp.ROUTES)
+    results.run("BGP", bed, many)
+
+
+def _measure_most(results: Comparison, bed: Bed, services: int, one_more: list[dict[str, list[float]]]) -> None:
+    def faults() -> list[Row]:
+        return [*coldstart.cold_start(bed), *coldstart.takeover(bed), coldstart.stall(bed)]
+
+    def costs() -> list[Row]:
+        bed.start_daemons()
+        found = results.keep(allocation.one_more_of_many(bed, services, few=one_more.pop(0)))
+        found.append(usage.judging(bed, services))
+        return found + usage.rows(usage.idle(bed, services), services, {"anonymous_mb": "50 MB", "core_percent": "–"})
+
+    say(f"creating {services} Services")
+    bed.services.ensure(services)
+    results.run("many Services", bed, faults, _ROUNDS)
+    results.run("many Services", bed, costs)
+    results.add("bypass", bypass.rows(bed, services))
+
+
+def measure_bypass(results: Comparison, services: int) -> None:
     """Only the rows of the bypass."""
-    results = Results()
     with Bed() as bed:
         bed.imitate_kube_proxy()
         bed.start_daemons()
         say(f"creating {services} Services")
-        results.rows += bypass.rows(bed, services)
-    return results
+        results.add("bypass", bypass.rows(bed, services))
 
 
-def measure_names() -> Results:
+def measure_names(results: Comparison) -> None:
     """Only the rows of the names."""
-    results = Results()
     with Bed() as bed:
         bed.imitate_kube_proxy()
         bed.start_daemons()
         bed.services.ensure(FEW)
-        results.rows += names.rows(bed, FEW)
-    return results
+        results.add("names", names.rows(bed, FEW))
+
+
+def _record(results: Comparison) -> dict[str, Any]:
+    return {
+        "date": time.strftime("%Y-%m-%d"),
+        "cores": os.cpu_count(),
+        "machine": platform.machine(),
+        "rows": [row.record() | {"table": name} for name, rows in results.tables.items() for row in rows],
+        "samples": results.samples,
+    }
 
 
 def main() -> int:
     """The command."""
     parser = argparse.ArgumentParser(description="Measure lbd beside its floors.")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write the figures and all samples here too")
+    parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write bench.md here, after a whole run")
     parser.add_argument("--bypass", action="store_true", help="only the bypass, with BENCH_SERVICES Services")
     parser.add_argument("--names", action="store_true", help="only the idle cost of names in .local")
     options = parser.parse_args()
@@ -160,25 +140,29 @@ def main() -> int:
         parser.error("network namespaces need root")
     if not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    trials = int(os.environ.get("TRIALS", "100"))
-    if trials < 1:
-        parser.error(f"TRIALS is {trials}; there must be one at least")
     package = Path(os.environ.get("LBD_PACKAGE", ""))
     if not (options.bypass or options.names or package.is_file()):
         parser.error("LBD_PACKAGE is to name the Debian package: make bench builds it")
+    results = Comparison()
     try:
         if options.names:
-            results = measure_names()
+            measure_names(results)
+        elif options.bypass:
+            measure_bypass(results, services)
         else:
-            results = measure_bypass(services) if options.bypass else measure(services, trials, package)
+            measure(results, services, package)
     except KeyboardInterrupt:
         say("interrupted")
         return 130
+    finally:
+        # A late failure must not cost the figures so far.
+        tables = {name: table(rows, released_name()) for name, rows in results.tables.items()}
+        print("\n\n".join(f"{name}:\n{text}" for name, text in tables.items()))
     if options.json is not None:
-        options.json.write_text(json.dumps(results.record(), indent=1) + "\n")
-    print(table(results.rows))
-    if results.failover:
-        print(f"\n{report.tables(results.failover)}")
+        options.json.write_text(json.dumps(_record(results), indent=1) + "\n")
+    if options.docs is not None and services == MOST and not (options.names or options.bypass):
+        tables["machine"] = pages.provenance("bench", pages.hardware())
+        (options.docs / "bench.md").write_text(pages.filled((REPOSITORY / "docs/bench.md").read_text(), tables))
     return 0
 
 

@@ -3,7 +3,7 @@ its address. Then measures how long clients of several kinds and a newcomer lose
 keepalived. Prints three tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of
-each fault, 100 unless told otherwise. With --docs, writes failover.svg, and docs/failover.md with new tables.
+each fault, 100 unless told otherwise. With --docs, a whole run writes failover.svg, and failover.md with new tables.
 Exit status 0: all could be measured; no figure is judged.
 """
 
@@ -64,11 +64,10 @@ def main() -> int:
     if options.json is not None:
         records = {"samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)]}
         options.json.write_text(json.dumps(records, indent=1) + "\n")
-    if options.docs is not None:
+    if options.docs is not None and samples and counted:
         text = (REPOSITORY / "docs/failover.md").read_text()
-        (options.docs / "failover.md").write_text(page(text, samples, lost))
-        if samples:
-            (options.docs / "failover.svg").write_text(histogram(samples))
+        (options.docs / "failover.md").write_text(page(text, samples, lost, options.trials))
+        (options.docs / "failover.svg").write_text(histogram(samples))
     print("\n\n".join(filter(None, [lost, samples and tables(samples)])))
     return 0
 

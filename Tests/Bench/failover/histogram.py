@@ -29,12 +29,12 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 .grid { stroke: #d1d9e0 }
 .aim { stroke: #1a7f37; stroke-dasharray: 4 3 }
 .who0 { fill: #0969da } .who1 { fill: #1b7c83 } .who2 { fill: #1a7f37 }
-.who3 { fill: #bc4c00 } .who4 { fill: #8250df }
+.who3 { fill: #bc4c00 } .who4 { fill: #8250df } .who5 { fill: #bf3989 }
 @media (prefers-color-scheme: dark) {
   .page { fill: #0d1117 }
   text { fill: #e6edf3 } .small { fill: #9198a1 } .grid { stroke: #3d444d } .aim { stroke: #3fb950 }
   .who0 { fill: #4493f8 } .who1 { fill: #39c5cf } .who2 { fill: #3fb950 }
-  .who3 { fill: #f0883e } .who4 { fill: #ab7df8 }
+  .who3 { fill: #f0883e } .who4 { fill: #ab7df8 } .who5 { fill: #f778ba }
 }"""
 
 
@@ -61,7 +61,7 @@ def histogram(samples: list[Sample]) -> str:
             f"<style>{_STYLE}</style>",
             # A background of its own: the page around it need not be of the scheme that the viewer asks for.
             f'<rect class="page" width="{_WIDTH}" height="{height}"/>',
-            _text(12, 24, "The longest time without an answer in each trial, for a client or a newcomer", 'class="title"'),
+            _text(12, 24, "The longest time without an answer in each trial, for a known or a new client", 'class="title"'),
             _text(12, 44, f"{time.strftime('%-d %B %Y')}; {machine()}", 'class="small"'),
             *_legend(contenders),
             *_axis(y),
@@ -114,11 +114,11 @@ def _axis(bottom: int) -> list[str]:
 
 def _legend(contenders: list[str]) -> list[str]:
     lines = []
-    x = 12
+    x = 12.0
     for number, contender in enumerate(contenders):
-        lines.append(f'<rect class="who{number}" x="{x}" y="58" width="12" height="12"/>')
+        lines.append(f'<rect class="who{number}" x="{x:.0f}" y="58" width="12" height="12"/>')
         lines.append(_text(x + 18, 69, contender))
-        x += 36 + 7 * len(contender)
+        x += 34 + 6.3 * len(contender)
     return lines
 
 

@@ -17,6 +17,7 @@ from lab.varlink import VarlinkError, call
 
 from .. import objects
 from ..bed import Bed
+from ..comparison import released_name, released_program
 from .contender import Contender
 from .prober import prepare
 
@@ -32,12 +33,15 @@ class Lbd(Contender):
 
     can_upgrade = True
 
-    def __init__(self, names: tuple[str, ...] = NODES, has_readers: bool = False) -> None:
+    def __init__(self, names: tuple[str, ...] = NODES, has_readers: bool = False, is_released: bool = False) -> None:
         """On nodes of these names. With `has_readers`, clients ask for the page of each node all the time, and take their
-        time to read it."""
+        time to read it. With `is_released`, the last release runs."""
         self.name = "lbd" if names == NODES else f"lbd on {len(names)} nodes"
         if has_readers:
             self.name += ", slow readers of its page"
+        if is_released:
+            self.name = released_name()
+        self._is_released = is_released
         self._has_readers = has_readers
         self._names = names
         self._marks: dict[str, int] = {}
@@ -46,6 +50,8 @@ class Lbd(Contender):
 
     def _begin(self) -> None:
         self.bed = self._open.enter_context(Bed(self._names))
+        if self._is_released:
+            self.bed.use(released_program())
         self.lan = self.bed.lan
         self.bed.set_pools(f"{objects.pools()}- {{name: six, protocol: layer2, addresses: ['{_POOL6}']}}\n")
         for node in self.bed.nodes:

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
-import platform
 import subprocess
-import time
 from collections.abc import Callable, Sequence
 
-from ..table import Row, aligned, percentile
-from .faults import ENDINGS, KILLED, NAMES, POWER_CUT, STOPPED, UPGRADED
+from .. import pages
+from ..table import aligned, percentile
+from .faults import ENDINGS, NAMES
 from .recording import Figures
 from .trials import Sample
 
@@ -88,48 +86,14 @@ def _lines(
     return aligned(lines, left=2)
 
 
-def rows(samples: list[Sample]) -> list[Row]:
-    """The rows of the benchmark's table, each beside keepalived's with adverts each 0.1 s."""
-    found = groups(samples)
-    contenders = list(dict.fromkeys(sample.contender for sample in samples))
-    quick = contenders[-1]
-
-    def row(label: str, fault: str, share: float, look: Callable[[Figures], float], aim: str) -> Row:
-        values = [
-            percentile([look(one) for one in found[fault, contender]], share) if (fault, contender) in found else None
-            for contender in (contenders[0], quick)
-        ]
-        assert values[0] is not None, f"lbd has no trial of {fault}"
-        return Row(label, "ms", values[0], values[1], aim)
-
-    return [
-        row("owner's power cut → clients served, 99th percentile", POWER_CUT, 0.99, lambda one: one.outage, "300 ms"),
-        row("daemon killed → ARP answered again, 99th percentile", KILLED, 0.99, lambda one: one.silence, "300 ms"),
-        row("planned stop, clients' longest gap, worst", STOPPED, 1, lambda one: one.outage, "0 ms"),
-        row("upgrade, clients' longest gap, worst", UPGRADED, 1, lambda one: one.outage, "0 ms"),
-    ]
-
-
 def machine() -> str:
     """What the figures were measured on, for a person."""
     version = subprocess.run(["keepalived", "--version"], text=True, capture_output=True).stderr.split()
-    return f"{_hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
+    return f"{pages.hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
 
 
-def _hardware() -> str:
-    return f"{platform.machine()}, {os.cpu_count()} cores, Linux {platform.release().split('-')[0]}"
-
-
-def page(text: str, samples: list[Sample], requests: str = "") -> str:
-    """The text of docs/failover.md with new figures between its markers: the tables of `samples`, and the table of
-    `requests`. What was not measured stays as it is."""
-    measured = f"Measured on {time.strftime('%-d %B %Y')}"
-    parts = {}
-    if requests:
-        parts["requests"] = f"{measured}: {_hardware()}.\n\n{requests}"
-    if samples:
-        parts |= {"machine": f"{measured}: {machine()}.", "clients": kinds(samples), "faults": table(samples)}
-    for name, part in parts.items():
-        begin, end = f"<!-- begin generated: {name} -->", f"<!-- end generated: {name} -->"
-        text = f"{text[:text.index(begin)]}{begin}\n\n{part}\n\n{text[text.index(end):]}"
-    return text
+def page(text: str, samples: list[Sample], requests: str, trials: int) -> str:
+    """The text of docs/failover.md with the tables of `samples` and the table of `requests` between its markers."""
+    run = pages.provenance(f"bench-failover TRIALS={trials}", machine())
+    parts = {"machine": run, "requests": requests, "clients": kinds(samples), "faults": table(samples)}
+    return pages.filled(text, parts)

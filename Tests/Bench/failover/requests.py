@@ -1,5 +1,5 @@
 """What clients lose when a node fails with its pods or gives up its address: new requests and open connections,
-directly and through Traefik, with and without the bypass.
+directly and through Traefik, with this program and with the last release.
 
 kube-proxy and Traefik are real. Kubernetes would drop the dead pod after about 50 s, long after a trial has ended, so
 no controller for that runs.
@@ -19,11 +19,13 @@ from dataclasses import dataclass
 from lab import traefik
 from lab.node import LbdNode
 from lab.objects import endpoint, endpoints
+from lab.released import released_version
 from lab.scope import Scope
 from lab.waiting import eventually
 
 from .. import objects
 from ..bed import Bed
+from ..comparison import released_name, released_program
 from ..progress import say
 from ..table import aligned, percentile
 
@@ -35,7 +37,7 @@ _TRIAL_SECONDS = 4
 _STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
 _SHUTDOWN_SECONDS = 0.5
 """At a reboot, between the end of the pods and the end of the link."""
-_TRIALS_WITHOUT_BYPASS = 2
+_RELEASED_TRIALS = 2
 _OPEN_COUNT = 10
 """How many connections are open on each path before the fault."""
 _OPEN_INTERVAL_SECONDS = 0.2
@@ -73,7 +75,7 @@ class Sample:
 
     fault: str
     path: str
-    has_bypass: bool
+    program: str
     sent: int
     lost: list[float]
     late: list[float]
@@ -124,6 +126,7 @@ class Site(Scope):
     trial measures both paths, and two nodes own nothing."""
 
     def _begin(self) -> None:
+        self._program = "lbd"
         self._bed = bed = self._open.enter_context(Bed())
         self._open.enter_context(bed.control.data_path(bed.lan, bed.folder))
         self._pods = bed.start_pods()
@@ -153,12 +156,20 @@ class Site(Scope):
         self._open.callback(process.kill)
         process.start()
 
-    def switch_bypass_off(self) -> None:
-        """Restarts the daemons with `bypass: false`."""
+    def downgrade(self) -> None:
+        """Restarts the daemons with the last release."""
         self._settle()
+        self._program = released_name()
+        self._bed.use(released_program())
         for node in self._bed.nodes:
-            node.write_settings(bypass=False)
+            if self._is_before_0_4:
+                del node.settings["election"]
+                node.write_settings()
             node.restart()
+
+    @property
+    def _is_before_0_4(self) -> bool:
+        return self._program != "lbd" and released_version() < (0, 4)
 
     def trial(self, fault: Fault) -> list[Sample]:
         """Inflicts the fault under both clients, and repairs it."""
@@ -171,7 +182,7 @@ class Site(Scope):
             start, results = self._under_requests(lambda: self._inflict(fault, node))
         samples = [
             Sample(
-                fault.name, path, node.settings.get("bypass", True), len(found),
+                fault.name, path, self._program, len(found),
                 lost=[begin - start for begin, seconds in found if seconds is None],
                 late=[begin - start for begin, seconds in found if seconds and seconds > _LATE_SECONDS],
                 slowest=max(seconds or 0 for _, seconds in found), survivors=survivors[path],
@@ -182,7 +193,7 @@ class Site(Scope):
             f"{one.path} {len(one.lost)} lost, {len(one.late)} late, last {one.last:.2f} s, {one.survivors} survive"
             for one in samples
         ))
-        if any(one.has_bypass and one.last > _STILL_FAILING_SECONDS for one in samples):
+        if any(one.program == "lbd" and one.last > _STILL_FAILING_SECONDS for one in samples):
             for each, mark in zip(bed.nodes, marks):
                 say("\n".join([f"log of {each.name}:", *each.process.lines(mark)]))
         if fault.has_server:
@@ -207,7 +218,8 @@ class Site(Scope):
             (node.exclude if fault.is_label else node.stop)()
             return start
         if fault.is_planned:
-            node.process.signal(signal.SIGUSR2)
+            # Before 0.4, a shutdown is an ordinary stop.
+            node.process.signal(signal.SIGTERM if self._is_before_0_4 else signal.SIGUSR2)
             node.process.wait()
             self._pods[node.name].kill()
             time.sleep(_SHUTDOWN_SECONDS)
@@ -296,23 +308,22 @@ class Site(Scope):
 
 
 def measure(trials: int) -> list[Sample]:
-    """So many trials of each fault with the bypass, and a few without."""
+    """So many trials of each fault, and a few with the last release."""
     traefik.program()
     samples = []
     with Site() as site:
-        for has_bypass, rounds in ((True, trials), (False, min(trials, _TRIALS_WITHOUT_BYPASS))):
-            if not has_bypass:
-                site.switch_bypass_off()
+        for program, rounds in (("lbd", trials), (released_name(), min(trials, _RELEASED_TRIALS))):
+            if program != "lbd":
+                site.downgrade()
             for number in range(1, rounds + 1):
-                say(f"requests {'with' if has_bypass else 'without'} the bypass, round {number} of {rounds}")
+                say(f"requests with {program}, round {number} of {rounds}")
                 for fault in FAULTS:
-                    if has_bypass or fault.ends_node:
-                        samples += site.trial(fault)
+                    samples += site.trial(fault)
     return samples
 
 
 def table(samples: list[Sample]) -> str:
-    """A line for each fault, setting and path, in Markdown. Counts of requests are means per trial."""
+    """A line for each fault, program and path, in Markdown. Counts of requests are means per trial."""
 
     def last(chosen: list[Sample], share: float) -> str:
         if percentile([len(one.lost + one.late) for one in chosen], share) == 0:
@@ -320,14 +331,14 @@ def table(samples: list[Sample]) -> str:
         seconds = percentile([one.last for one in chosen], share)
         return "still failing" if seconds > _STILL_FAILING_SECONDS else f"{seconds:.2f} s"
 
-    lines = [["what happens", "bypass", "path", "trials", "lost", "late", "slowest", "last began: median", "worst"]]
+    lines = [["what happens", "program", "path", "trials", "lost", "late", "slowest", "last began: median", "worst"]]
     lines[0].append("connections that survive")
     for fault in FAULTS:
         name = fault.name
-        for has_bypass, setting in ((True, "on"), (False, "off")):
+        for program in dict.fromkeys(one.program for one in samples):
             for path in _PORTS:
-                key = (fault.name, has_bypass, path)
-                chosen = [one for one in samples if (one.fault, one.has_bypass, one.path) == key]
+                key = (fault.name, program, path)
+                chosen = [one for one in samples if (one.fault, one.program, one.path) == key]
                 if not chosen:
                     continue
                 counts = sum(len(one.lost) for one in chosen), sum(len(one.late) for one in chosen)
@@ -335,6 +346,6 @@ def table(samples: list[Sample]) -> str:
                 cells.append(f"{max(one.slowest for one in chosen):.1f} s")
                 cells += [last(chosen, 0.5), last(chosen, 1)]
                 cells.append(f"{sum(one.survivors for one in chosen)} of {len(chosen) * _OPEN_COUNT}")
-                lines.append([name, setting, path, str(len(chosen)), *cells])
+                lines.append([name, program, path, str(len(chosen)), *cells])
                 name = ""
     return aligned(lines, left=3)

@@ -23,9 +23,10 @@ _MOST_ROUNDS = 10
 
 
 def all_contenders(trials: int) -> list[Sample]:
-    """So many trials of each fault for lbd, on seven nodes as well, and fewer for keepalived at both paces; a quarter of
-    them besides while lbd's pages are read."""
-    found = lbd(trials) + lbd_with_readers(max(1, trials // 4)) + lbd_on_seven(trials)
+    """So many trials of each fault for lbd, the last release and lbd on seven nodes, and fewer for keepalived at both
+    paces; a quarter of them besides while lbd's pages are read."""
+    found = lbd(trials) + _with_server(Lbd(is_released=True), trials)
+    found += _with_server(Lbd(has_readers=True), max(1, trials // 4)) + lbd_on_seven(trials)
     rounds = min(trials, _MOST_ROUNDS)
     for advert, cells in _CELLS.items():
         found += _cells(advert, rounds, min(cells, rounds))
@@ -49,19 +50,14 @@ def lbd(trials: int) -> list[Sample]:
         return runner.samples
 
 
-def lbd_with_readers(trials: int) -> list[Sample]:
-    """Trials of lbd while clients read the pages of its nodes, slowly."""
-    say(f"failover of lbd with slow readers, {trials} rounds")
-    with Lbd(has_readers=True) as contender, contender.probed() as prober:
-        runner = Trials(contender, prober, tells_logs=True)
-        _rounds(runner, FAULTS, trials)
-        return runner.samples
-
-
 def lbd_on_seven(trials: int) -> list[Sample]:
     """Trials of lbd on seven nodes."""
-    say(f"failover of lbd on {len(SEVEN)} nodes, {trials} rounds")
-    with Lbd(SEVEN) as contender, contender.probed() as prober:
+    return _with_server(Lbd(SEVEN), trials)
+
+
+def _with_server(contender: Lbd, trials: int) -> list[Sample]:
+    say(f"failover of {contender.name}, {trials} rounds")
+    with contender, contender.probed() as prober:
         runner = Trials(contender, prober, tells_logs=True)
         _rounds(runner, FAULTS, trials)
         return runner.samples
