@@ -57,7 +57,7 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb
+  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -172,11 +172,11 @@ appliance-trixie appliance-bookworm: appliance-%: root packages-check $(PROGRAM)
 	cd Tests/Appliance && LBD_SUITE=$* LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
 	  $(PYTEST) $(APPLIANCE_TESTS)
 
-check-arm64: root packages-check release $(DEB_ARM64) ## an arm64 machine that boots, emulated: Debian's kernel, systemd, lbd
+check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 machines that boot, with pages of 4 and 16 KiB: Debian's kernels, systemd, lbd
 	@scripts/install-packages $(ARM64_PACKAGES)
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/arm64/root.sh >/dev/null
-	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
+	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
 	  $(PYTEST) arm64
 
 check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (needs micromamba)
@@ -222,33 +222,23 @@ check-release: root ## everything, for a release: also fuzzing, upgrades, a seco
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
 
-bench: root $(DEB) ## figures of lbd, each beside a floor in the same run (BENCH_SERVICES=1000: a smaller cold start; TRIALS=100; ONLY=bypass or names)
-	@scripts/require-swift
-	@scripts/install-packages $(BENCH_PACKAGES)
-	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MODULE) Bench.commands.bench $(ONLY:%=--%)
-ifndef ONLY
-	@echo "In simulation, packets and bytes a second from each node: beats, gossip, direct messages"
-	@SIM_COST=1 $(SWIFT) test --filter 'Simulation\.CostTests' | grep '^|'
-endif
+# Benchmarks measure the packaged program: users run it, and the last release was built in the same way.
+BENCH := LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB) $(RUN_MODULE)
 
-bench-failover: root ## what faults cost, beside keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests; needs micromamba)
-	@scripts/require-swift
+packages-bench:
 	@scripts/install-packages $(BENCH_PACKAGES)
-	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
-bench-api-server: root ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
-	@scripts/require-swift
-	@scripts/install-packages $(BENCH_PACKAGES)
-	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.api_server
+bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass or names)
+	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
-soak-alarms: root ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
-	@scripts/require-swift
-	@scripts/install-packages $(BENCH_PACKAGES)
-	@$(MAKE) --no-print-directory release
-	LBD_BINARY=$(CURDIR)/$(RELEASE) $(RUN_MODULE) Bench.commands.alarms
+bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests; needs micromamba)
+	$(BENCH) Bench.commands.failover --docs docs $(ONLY:%=--%)
+
+bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
+	$(BENCH) Bench.commands.api_server
+
+soak-alarms: root packages-bench $(PACKAGED) ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
+	$(BENCH) Bench.commands.alarms
 
 soak-calm: packages-build ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
 	$(SWIFT) build --build-tests
