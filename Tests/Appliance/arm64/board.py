@@ -9,6 +9,7 @@ import socket
 import subprocess
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 from lab.lan import Host
 from lab.process import Process
@@ -36,10 +37,22 @@ _LINK = "[Match]\nMACAddress={mac}\n\n[Link]\nName={name}\n"
 _NETWORK = "[Match]\nName={name}\n\n[Network]\nAddress={address}/24\n"
 
 
+class Model(NamedTuple):
+    """A Pi's processor, and the flavour of Debian's kernel that has the page size of that Pi's own."""
+
+    cpu: str
+    kernel: str
+    page_bytes: int
+
+
+MODELS = {"pi4": Model("cortex-a72", "arm64", 4096), "pi5": Model("cortex-a76", "arm64-16k", 16384)}
+
+
 class Board:
     """A host of the LAN that is an arm64 machine: off, with the package and these files on its disk, until `boot`."""
 
-    def __init__(self, host: Host, package: Path, files: dict[str, str], folder: Path) -> None:
+    def __init__(self, model: Model, host: Host, package: Path, files: dict[str, str], folder: Path) -> None:
+        self.model = model
         self.host = host
         self.console_log = folder / "console.log"
         self._folder = folder
@@ -167,10 +180,11 @@ class Board:
                 "-device", f"virtio-net-pci,netdev={name},mac={self._mac(name)},romfile=",
             )
         ]
+        (kernel,), (initrd,) = (self._root.glob(f"boot/{name}*-{self.model.kernel}") for name in ("vmlinuz", "initrd"))
         return [
-            "qemu-system-aarch64", "-M", "virt", "-cpu", "cortex-a72", "-smp", "2", "-m", "1024",
+            "qemu-system-aarch64", "-M", "virt", "-cpu", self.model.cpu, "-smp", "2", "-m", "1024",
             "-nodefaults", "-display", "none", "-no-reboot",
-            "-kernel", str(self._root / "vmlinuz"), "-initrd", str(self._root / "initrd.img"),
+            "-kernel", str(kernel), "-initrd", str(initrd),
             "-append", "root=/dev/vda rw console=ttyAMA0 quiet",
             "-drive", f"file={self._image},format=raw,if=virtio,cache=unsafe",
             "-serial", f"file:{self.console_log}",

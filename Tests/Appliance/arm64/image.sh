@@ -28,4 +28,4 @@ chroot /mnt/root bash -euc '
 ' >&2
 : >/mnt/root/etc/machine-id
 umount /mnt/root/proc
-mke2fs -q -t ext4 -d /mnt/root "$image" 1G
+mke2fs -q -t ext4 -d /mnt/root "$image" 2G

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from board import Board
+from board import MODELS, Board
 from lab import objects
 from lab.kube import KubeControlPlane
 from lab.lan import Lan
@@ -25,17 +25,18 @@ ADDRESS = "192.168.2.128"
 def lan(control: KubeControlPlane) -> Iterator[Lan]:
     """The home network with one node, whose objects are in the cluster with a Service that it can serve."""
     with Lan((NODE,), control=control.namespace) as lan:
+        version = "v1" if control.version >= (1, 21) else "v1beta1"
         control.apply(
-            objects.node(lan.nodes[NODE]), objects.service("web"), objects.endpoints("web", [NODE], version="v1beta1")
+            objects.node(lan.nodes[NODE]), objects.service("web"), objects.endpoints("web", [NODE], version=version)
         )
         yield lan
 
 
-@pytest.fixture
-def board(lan: Lan, control: KubeControlPlane, package: Path, folder: Path) -> Iterator[Board]:
+@pytest.fixture(params=MODELS)
+def board(request, lan: Lan, control: KubeControlPlane, package: Path, tmp_path: Path) -> Iterator[Board]:
     """The node as a machine that is off, with the package and the node's two files on its disk."""
     files = {"/etc/lbd/pools.yaml": POOL, "/etc/lbd/kubeconfig": control.kubeconfig_for("lbd").read_text()}
-    board = Board(lan.nodes[NODE], package, files, folder)
+    board = Board(MODELS[request.param], lan.nodes[NODE], package, files, tmp_path)
     try:
         yield board
     finally:
@@ -48,6 +49,7 @@ def test_a_board_boots_announces_and_goes(
     """systemd starts lbd, which is READY, gives the Service its address and answers for it; a power-off is a planned stop."""
     board.boot()
     assert board.run("uname --machine") == "aarch64\n"
+    assert int(board.run("getconf PAGESIZE")) == board.model.page_bytes
     assert board.run("systemctl is-active lbd") == "active\n"
 
     def is_serving() -> bool:
@@ -73,15 +75,15 @@ def test_a_board_boots_announces_and_goes(
 def _figures(board: Board) -> str:
     """What it costs there, for a person."""
     pid = board.run("systemctl show lbd --value --property=MainPID").strip()
-    memory = dict(line.split(":") for line in board.run(f"cat /proc/{pid}/status").splitlines() if line.startswith("Rss"))
+    memory = dict(line.split(":") for line in board.run(f"cat /proc/{pid}/status").splitlines() if "rss" in line.lower())
     started = board.run("systemctl show lbd --property=ExecMainStartTimestampMonotonic,ActiveEnterTimestampMonotonic")
     times = dict(line.split("=") for line in started.splitlines())
     ready = int(times["ActiveEnterTimestampMonotonic"]) - int(times["ExecMainStartTimestampMonotonic"])
     boot = int(times["ActiveEnterTimestampMonotonic"]) / 1e6
-    anonymous = int(memory["RssAnon"].split()[0]) / 1000
+    anonymous, resident = (int(memory[key].split()[0]) * 1024 / 1e6 for key in ("RssAnon", "VmRSS"))
     return (
         f"arm64, emulated: {board.run('uname --kernel-release').strip()}; READY {boot:.1f} s after the kernel's start, "
-        f"{ready / 1e3:.0f} ms after its own; RssAnon {anonymous:.1f} MB"
+        f"{ready / 1e3:.0f} ms after its own; RssAnon {anonymous:.1f} MB, resident set {resident:.1f} MB"
     )
 
 
