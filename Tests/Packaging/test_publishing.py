@@ -33,7 +33,8 @@ def _published(folder: Path, view: int) -> str:
 
 def test_the_page_of_a_release_says_what_is_new_and_how_to_install(tmp_path: Path) -> None:
     created = _published(tmp_path, view=1)
-    assert "release\ncreate\n--verify-tag\n--title\nlbd 1.2\n--notes\n* " in created
+    assert "release\ncreate\n--verify-tag\n--title\nlbd 1.2\n--notes\n" in created
+    assert "\n* " in created and "\n[ " not in created
     assert "curl -fsSL https://apt.example.org/lbd/install | sudo sh" in created and " -- " not in created
     assert created.endswith("v1.2\nlbd_1.2_arm64.deb\n")
     # A second run replaces the packages.
