@@ -70,8 +70,11 @@ package final class ClusterView: Sendable {
     package var hasPools: Bool { instance.allocator.hasPools }
     /// Whether this node assigns the addresses.
     package var isLeader: Bool { instance.allocator.isLeader }
-    /// The Services that lbd serves, in no order. This goes through all of them.
-    package var services: [Service] { instance.cluster.services.values.filter(instance.settings.serves) }
+    /// The Services that lbd serves, at no cost. Another thread may read them.
+    package var services: ServedServices {
+        ServedServices(
+            all: instance.cluster.services, settings: instance.settings, count: instance.allocator.serviceCount)
+    }
     /// The parts `services`, `endpoints` and `ingresses` at once, at no cost.
     package var routing: Routing {
         let cluster = instance.cluster

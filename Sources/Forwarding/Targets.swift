@@ -45,7 +45,7 @@ extension Targets {
 
     /// Reads the `services` by kube-proxy's rules. `hosts` are the addresses of the nodes, by name.
     init(
-        _ services: [Service], slices: some Sequence<EndpointSlice>, hosts: [String: [IPAddress]],
+        _ services: some Sequence<Service>, slices: some Sequence<EndpointSlice>, hosts: [String: [IPAddress]],
         liveNodes: Set<String>, nodeName: String, gossipPort: UInt16
     ) {
         (self.liveNodes, self.gossipPort) = (liveNodes, gossipPort)

@@ -1,3 +1,4 @@
+import Balancer
 import KubeWatch
 import Wire
 
@@ -10,7 +11,7 @@ struct Assignment: Hashable, Sendable {
         var confirmedAt: Instant?
     }
 
-    var services: [Service]
+    var services: ServedServices
     var ingresses: [Ingress]
     var nodes: [String]
     var reservations: Reservations

@@ -44,8 +44,8 @@ struct NameTable {
     /// The table for the `services` that lbd serves. The `nodes` keep their names, also while they are switched off,
     /// and so do the devices that this node has `heard`.
     init(
-        services: [Service], ingresses: [Ingress], nodes: [String], reservations: Reservations = Reservations(),
-        heard: [String: Reservations.Device] = [:], today: Int = 0
+        services: some Sequence<Service>, ingresses: [Ingress], nodes: [String],
+        reservations: Reservations = Reservations(), heard: [String: Reservations.Device] = [:], today: Int = 0
     ) {
         self.reservations = reservations
         nodeNames = Set(nodes.map { "\($0.prefix { $0 != "." }).local" })
@@ -80,10 +80,9 @@ struct NameTable {
 
     /// At most `limit` of the `services`, since going through more at each change would take too long. The
     /// namespaces with the most are left out.
-    private mutating func uncrowded(_ services: [Service]) -> [Service] {
-        guard services.count > Self.limit else { return services }
+    private mutating func uncrowded(_ services: some Sequence<Service>) -> [Service] {
         let counts = Dictionary(services.lazy.map { ($0.metadata.key.namespace, 1) }, uniquingKeysWith: +)
-        var left = services.count
+        var left = counts.values.reduce(0, +)
         for (namespace, count) in counts.sorted(by: { ($0.value, $0.key) > ($1.value, $1.key) }) where left > Self.limit
         {
             crowded.append(namespace)
