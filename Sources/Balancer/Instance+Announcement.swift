@@ -121,7 +121,7 @@ extension Instance {
         let services = holders.map(\.key).sorted()
         let nodes = advertisedNodes(for: address, of: services)
         let candidates = candidates(for: address, heldBy: holders, advertisedBy: nodes)
-        let isAnnounced = candidates?.voters.isEmpty == false || !advertisers(of: address).isEmpty
+        let isAnnounced = candidates?.voters.isEmpty == false || !advertisers(of: address, heldBy: holders).isEmpty
         return Claimants(
             services: services, remembered: isToRemember(holders, at: address, advertisedBy: nodes) ? services : [],
             interfaces: interfaces(for: address, of: services), candidates: candidates,

@@ -48,9 +48,9 @@ extension Instance {
         }
         let keys = holders.map(\.key)
         let labels = cluster.nodes[settings.nodeName]?.labels ?? [:]
-        let routes = advertisements(in: pool, for: keys).filter { advertisement in
+        let routes = advertisements(in: pool, for: keys).filter { [peerings = speaker.peerings] advertisement in
             advertisement.nodeSelectors.choose(labels)
-                && (advertisement.peers.isEmpty || speaker.peerings.contains { advertisement.isFor($0.peer) })
+                && (advertisement.peers.isEmpty || peerings.contains { advertisement.isFor($0.peer) })
         }.compactMap { $0.route(for: address) }
         guard !routes.isEmpty else { return nil }
         // If other nodes are better off, the routers are to send the traffic there.
@@ -67,8 +67,9 @@ extension Instance {
 
     /// The advertisements of `pool` that are for one of these Services.
     private func advertisements(in pool: Pool, for keys: [ObjectKey]) -> [Advertisement] {
-        pool.advertisements.filter { advertisement in
-            keys.contains { advertisement.serviceSelectors.choose(cluster.services[$0]?.labels ?? [:]) }
+        // Capturing self would copy the Instance for each address.
+        pool.advertisements.filter { [services = cluster.services] advertisement in
+            keys.contains { advertisement.serviceSelectors.choose(services[$0]?.labels ?? [:]) }
         }
     }
 
@@ -82,9 +83,12 @@ extension Instance {
 
     /// The nodes that announce `address` to routers, as far as this one knows, ascending.
     func advertisers(of address: IPAddress) -> [String] {
-        guard isAdvertised(address) else { return [] }
-        let holders = holders(of: address)
-        guard let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return [] }
+        isAdvertised(address) ? advertisers(of: address, heldBy: holders(of: address)) : []
+    }
+
+    /// The same for a caller that has looked up the `holders`.
+    func advertisers(of address: IPAddress, heldBy holders: [Holder]) -> [String] {
+        guard isAdvertised(address), let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return [] }
         return (try? speakers(for: address, of: holders.map(\.key), among: serving, ready: holders.readyLocalNodes))
             ?? []
     }
@@ -107,9 +111,10 @@ extension Instance {
     ) throws(Hindrance) -> [String] {
         let peers = allocator.pools.peers
         guard !peers.isEmpty else { throw .noPeers }
-        let applying = pool(advertising: address).map { advertisements(in: $0, for: keys) } ?? []
-        return try nodes.election.speakers(among: serving, ready: ready) { name in
-            let labels = cluster.nodes[name]?.labels ?? [:]
+        var applying: [Advertisement] = []
+        if let pool = pool(advertising: address) { applying = advertisements(in: pool, for: keys) }
+        return try nodes.election.speakers(among: serving, ready: ready) { [objects = cluster.nodes] name in
+            let labels = objects[name]?.labels ?? [:]
             let own = peers.filter { $0.nodeSelectors.choose(labels) }
             return applying.contains { $0.nodeSelectors.choose(labels) && own.contains(where: $0.isFor) }
         }
