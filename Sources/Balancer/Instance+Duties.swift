@@ -51,7 +51,7 @@ extension Instance {
             { $0.ownership.exchange.tellConcessions(in: &$1) }, at: { [$0.ownership.exchange.concessions.nextDeadline] }
         ),
         Duty({ $0.ownership.exchange.sendAnswers(in: &$1) }, at: { [$0.ownership.exchange.answers.nextDeadline] }),
-        Duty({ $0.announce(in: &$1) }, at: { [$0.announcer.backlog.dueAt] }),
+        Duty({ $0.announce(in: &$1) }, at: { [$0.announcer.backlog.pacer.dueAt] }),
         Duty({ $0.fetchConnections(in: &$1) }),
         Duty({ $0.probeAhead(in: &$1) }, at: { [$0.detectsConflicts ? $0.allocator.conflictDetection.dueAt : nil] }),
         Duty({ $0.speak(in: &$1) }),
@@ -72,13 +72,17 @@ extension Instance {
         Duty({ $0.depart(in: &$1) }, at: { $0.knowledge.departure?.deadlines ?? [] }),
     ]
 
-    /// Whether `event` is one of the possibly thousands of items in a first list, and nothing is due. No decision
-    /// depends on an item before its list has ended, which is an event too.
+    /// Whether nothing is due, and `event` is one of possibly thousands of items that need no decision before their
+    /// list ends: any item of a first list, or an unchanged Service in a new leader's. The end is an event too.
     func canDutiesWait(after event: Event, at now: Instant) -> Bool {
-        guard case .starting = knowledge, case .change(let change) = event, case .upserted = change,
-            change.kind == .service || change.kind == .endpointSlice
+        guard case .change(let change) = event, case .upserted(let object) = change, lastWake.map({ now < $0 }) != false
         else { return false }
-        return !cluster.isListed(change.kind) && lastWake.map { now < $0 } != false
+        if case .starting = knowledge {
+            return (change.kind == .service || change.kind == .endpointSlice) && !cluster.isListed(change.kind)
+        }
+        guard allocator.leadership.needsList, case .service(let service) = object else { return false }
+        // Any item confirms the view, which disputed addresses are waiting for.
+        return cluster.services[service.metadata.key] == service && ownership.unconfirmed.disputed.isEmpty
     }
 
     /// Does everything that is due.

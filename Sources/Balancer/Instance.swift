@@ -68,8 +68,8 @@ public struct Instance: Sendable {
         // A daemon that wakes long after its timer was stopped meanwhile. This comes first: the event may have waited,
         // and deadlines may have passed.
         if let due = lastWake { noticeAbsence(of: due.duration(to: now), in: &turn) }
-        dispatch(event, in: &turn)
         let canWait = canDutiesWait(after: event, at: now)
+        dispatch(event, in: &turn)
         if canWait { api.sendEvents(in: &turn) } else if !knowledge.isOver { act(in: &turn) }
         if wasLeader, !allocator.isLeader, !knowledge.isLeaving { allocator.endTerm(in: &turn) }
         if !canWait, !knowledge.isOver { report(in: &turn) }
@@ -157,7 +157,8 @@ public struct Instance: Sendable {
         case .timer:
             // A timer that fired slightly early is set again.
             lastWake = nil
-            announcer.backlog.resume()
+            announcer.backlog.pacer.resume()
+            allocator.pacer.resume()
         case .warning(about: let key, let reason, let message):
             if let service = cluster.services[key] { turn.tell(service, .warning, reason, message) }
         case .notice(about: let key, let reason, let message):

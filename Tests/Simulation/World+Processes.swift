@@ -26,7 +26,8 @@ extension World {
         settings.election.failsBack = scenario.failsBack
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
         // So do some with thousands of addresses.
-        if instance.isMultiple(of: 2) { daemon.balancer?.announcer.backlog.limit = 1 }
+        if instance.isMultiple(of: 2) { daemon.balancer?.announcer.backlog.pacer.limit = 1 }
+        if instance.isMultiple(of: 3) { daemon.balancer?.allocator.pacer.limit = 2 }
         daemon.isAlive = true
         startBeats(of: daemon, instance: instance)
         startBypass(of: daemon)

@@ -6,17 +6,22 @@ extension Allocator {
     /// How many Services may wait for new addresses while others are known to be free.
     private static let patientLimit = 16
 
-    /// Decides about the queued Services, until the limit of status writes under way is reached.
+    /// Decides about the queued Services, up to the limits of a turn and of status writes under way.
     mutating func assign(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         if renumbering.takeReview(at: turn.now) { queueAll(cluster) }
         resumeDisputes(of: cluster, in: &turn)
-        decideQueued(of: cluster, through: &outbox, in: &turn)
-        planSwaps(of: cluster, through: &outbox, in: &turn)
-        decideQueued(of: cluster, through: &outbox, in: &turn)
+        var allowance = pacer.allowance(at: turn.now)
+        decideQueued(of: cluster, allowance: &allowance, through: &outbox, in: &turn)
+        if allowance > 0 { planSwaps(of: cluster, through: &outbox, in: &turn) }
+        decideQueued(of: cluster, allowance: &allowance, through: &outbox, in: &turn)
+        pacer.endTurn(yields: allowance == 0, at: turn.now)
     }
 
-    private mutating func decideQueued(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        while outbox.statusCount < Outbox.statusLimit, let key = assignments.next(at: turn.now) {
+    private mutating func decideQueued(
+        of cluster: Cluster, allowance: inout Int, through outbox: inout Outbox, in turn: inout Turn
+    ) {
+        while allowance > 0, outbox.statusCount < Outbox.statusLimit, let key = assignments.next(at: turn.now) {
+            allowance -= 1
             guard let service = cluster.services[key], assignments.pending[key] == nil else { continue }
             decide(service, in: &turn)
             considerRush()
@@ -53,10 +58,12 @@ extension Allocator {
     /// Queues all Services. Those with an address come first, so that a duplicate is repaired before anything new is
     /// given away. Those that ask for an address are next, so that no other gets it by chance.
     mutating func queueAll(_ cluster: Cluster) {
-        let keys = cluster.services.keys.sorted()
-        for key in keys where book.entries[key] != nil { assignments.queue.append(key) }
-        for key in keys where cluster.services[key]?.namesAddress == true { assignments.queue.append(key) }
-        for key in keys { assignments.queue.append(key) }
+        var rest: [ObjectKey] = []
+        for key in cluster.services.keys.sorted() {
+            if book.entries[key] != nil { assignments.queue.append(key) } else { rest.append(key) }
+        }
+        for key in rest where cluster.services[key]?.namesAddress == true { assignments.queue.append(key) }
+        for key in rest { assignments.queue.append(key) }
         resumeSwaps(of: cluster)
     }
 

@@ -15,6 +15,8 @@ struct Allocator {
     /// The interfaces whose networks hold addresses that are probed before they are given.
     private(set) var probedInterfaces: Set<UInt32> = []
     var assignments = Assignments()
+    /// A new leader decides about every Service, and so does one with new pools.
+    var pacer = Pacer(limit: 300)
     /// Whether a Service waits until a new address is known to be free, rather than get one that another Service had.
     var sparesRemembered = true
     /// The Services of other load balancers' classes that nobody serves, and since when.
@@ -292,7 +294,7 @@ struct Allocator {
     /// When `act` may have something to do.
     func nextDeadlines(with outbox: Outbox) -> [Instant] {
         let review = isLeader ? renumbering.reviewDue : nil
-        let own = [relistPause, review, slowWriteDue(among: outbox)].compactMap { $0 }
+        let own = [relistPause, review, pacer.dueAt, slowWriteDue(among: outbox)].compactMap { $0 }
         return own + assignments.nextDeadlines + bindingsLease.nextDeadlines(isLeader: isLeader)
     }
 

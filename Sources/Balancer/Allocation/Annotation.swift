@@ -52,7 +52,7 @@ extension Service {
 
     /// The annotations that begin like MetalLB's and whose name is not known but resembles a known one, ascending.
     var misspeltAnnotations: [MisspeltAnnotation] {
-        annotations.keys.filter { $0.hasPrefix("metallb") }.sorted().compactMap { key in
+        annotations.keys.filter { $0 != Self.poolAnnotation && $0.hasPrefix("metallb") }.sorted().compactMap { key in
             let name = key.drop { $0 != "/" }.dropFirst()
             let isRead = Annotation.prefixes.contains { prefix in Annotation.known.contains { key == prefix + $0 } }
             guard !isRead, let meant = Spelling.nearest(to: String(name), among: Annotation.known) else { return nil }

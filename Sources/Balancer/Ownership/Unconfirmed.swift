@@ -5,7 +5,7 @@ import Wire
 struct Unconfirmed {
     private var addresses: Set<IPAddress> = []
     /// Those of them that this node would take, going by its view.
-    private var disputed: Set<IPAddress> = []
+    private(set) var disputed: Set<IPAddress> = []
 
     func contains(_ address: IPAddress) -> Bool { addresses.contains(address) }
 

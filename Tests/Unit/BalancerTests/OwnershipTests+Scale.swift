@@ -8,7 +8,7 @@ extension OwnershipTests {
     @Test func theEndOfAnAbsenceJudgesOnlyWhatIsLostAtOnce() {
         var rig = pair()
         rig.send(.heartbeat(.late(by: .seconds(3))))
-        rig.node.announcer.backlog.limit = 1
+        rig.node.announcer.backlog.pacer.limit = 1
         let lost = Array(Self.first.suffix(3))
         rig.send(Group.claims(lost, by: "pi2", epoch: 2, answering: rig.question))
         #expect(rig.networkDirectives.contains(.answer(true)))

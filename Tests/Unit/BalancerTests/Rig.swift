@@ -15,6 +15,7 @@ struct Rig: Clocked {
     var answersStatus = true
     var answersLeases = true
     var answersEvents = true
+    var answersLists = true
     /// What the routing tables say, and whether the gateways answer at once.
     var gateways: [Gateway] = []
     /// Questions for the clients that were heard lately.
@@ -233,6 +234,7 @@ struct Rig: Clocked {
         case .event:
             if answersEvents { send(.wrote(id, .done(nil))) }
         case .relist(let kind):
+            guard answersLists else { return }
             if kind == .service {
                 for service in services.values.sorted(by: { $0.metadata.key < $1.metadata.key }) {
                     send(.change(.upserted(.service(service))))
