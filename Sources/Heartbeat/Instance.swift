@@ -315,7 +315,10 @@ public struct Instance: Sendable {
             directives.append(send(.inquiry(number: inquiry.number, node: node), to: .member(node)))
         }
         guard inquiry.deadline <= now else { return }
-        if inquiry.silentCount > 0 || !inquiry.hasWitnesses {
+        // Without a witness, this node may be the one that is cut off. It must have reported that before it frees
+        // addresses, and a late packet of any node delays the report.
+        let mayDecideAlone = aloneSince != nil || !hasAddresses(node)
+        if inquiry.silentCount > 0 || !inquiry.hasWitnesses && mayDecideAlone {
             giveUp(node, at: now, &directives)
         } else {
             ask(about: node, at: now, using: &rng, &directives)

@@ -60,14 +60,12 @@ import Wire
 
     /// A node that is cut off from all and comes back takes nothing from anybody, nor has others do so: what it has
     /// come to believe of them meanwhile does not count.
-    @Test(arguments: [0, 5]) func whoWasCutOffTakesNothing(lossPercent: Int) {
-        let count = Sample.cuts.count
-        let findings = (0..<count).compactMap { seed in
-            Trial.whatOneThatWasCutOffTakes(seed: seed, lossPercent == 0 ? .fair : .drizzle).map {
-                "seed \(seed): \($0)"
-            }
+    @Test(arguments: Seeds.batches(of: .cuts), [0, 5]) func whoWasCutOffTakesNothing(seeds: Seeds, lossPercent: Int) {
+        for seed in seeds.numbers {
+            let again = Seeds.command(for: seed, test: #function, suite: "FailoverTests")
+            let finding = Trial.whatOneThatWasCutOffTakes(seed: seed, lossPercent == 0 ? .fair : .drizzle)
+            #expect(finding == nil, "Again: \(again)")
         }
-        #expect(findings.isEmpty)
     }
 
     /// The old owner may reply by TCP or ARP just before its first heartbeat arrives, as it would behind a firewall.

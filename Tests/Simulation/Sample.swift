@@ -52,7 +52,7 @@ struct Sample {
     static let clients = Sample(few: 15, many: 60)
     static let stops = Sample(few: 10, many: 25)
     static let returns = Sample(few: 10, many: 25)
-    static let cuts = Sample(few: 15, many: 50)
+    static let cuts = Sample(few: 15, many: 50, onceFailed: [17])
     static let silence = Sample(few: 10, many: 30)
     static let coldStarts = Sample(few: 5, many: 30)
     static let coldStartsBesideAHost = Sample(few: 5, many: 20)

@@ -321,6 +321,27 @@ import Wire
         #expect(network.told.contains { $0.by == "pi1" && $0.report == .alone(false) })
     }
 
+    /// One packet of a node without addresses still arrives after the cut, at any moment of the inquiries.
+    @Test(arguments: Array(stride(from: Int64(0), through: 300, by: 10)))
+    func aLatePacketDoesNotHideIsolation(delayMilliseconds: Int64) {
+        var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
+        network.handle(.claims(count: 1), by: "pi2")
+        network.handle(.steady(true), by: "pi3")
+        network.run(for: .seconds(1))
+        network.cuts = Set(["pi2", "pi3"].flatMap { [["pi1", $0], [$0, "pi1"]] })
+        network.run(for: .milliseconds(delayMilliseconds))
+        let finding = Packet.Body.finding(number: 0, node: "pi2", silenceMilliseconds: 0)
+        network.handle(.received(Packet(sender: "pi3", instance: 3, counter: 1_000, body: finding)), by: "pi1")
+        network.run(for: .seconds(1))
+        var isAlone = false
+        var verdicts: [Bool] = []
+        for told in network.told where told.by == "pi1" {
+            if case .alone(let value) = told.report { isAlone = value }
+            if case .silent = told.report { verdicts.append(isAlone) }
+        }
+        #expect(verdicts == [true])
+    }
+
     /// Three nodes without addresses. pi1 has not heard the others for some time, and learns that pi2 has taken one.
     private func newOwner(afterMilliseconds delay: Int64) -> Network {
         var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
