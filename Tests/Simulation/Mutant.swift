@@ -124,7 +124,7 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
-            scenario.mutations.beatTiming.inquiryCount = 0
+            scenario.mutations.beatTiming.inquiryCount = 1
             scenario.mutations.beatTiming.directCount = 1
         },
     ]
