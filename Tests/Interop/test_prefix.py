@@ -54,10 +54,16 @@ def serve(cluster: Cluster, *families: str) -> Callable[[], list[str]]:
 
 def assert_answered(cluster: Cluster, *addresses: str) -> None:
     """One node answers for each address: to ndisc6, and to a kernel that wants to send something there."""
-    for address in addresses:
-        found = eventually(f"one answers for {address}", lambda a=address: stations(cluster.lan.client, a), 10)
+    client = cluster.lan.client
+
+    def has_one_owner(address: str) -> bool:
+        found = stations(client, address)
         assert len(found) == 1, found
-        assert resolve(cluster.lan.client, address) == found[0]
+        return resolve(client, address) == found[0]
+
+    # Nodes that get a prefix at the same moment may both announce before they hear of each other.
+    for address in addresses:
+        eventually(f"one node answers for {address}", lambda a=address: has_one_owner(a), 10)
 
 
 def test_a_service_moves_to_the_new_prefix(router: tuple[Cluster, Radvd]) -> None:
