@@ -141,7 +141,7 @@ simulation: packages-build ## all seeds of the simulation, and the bugs that it 
 	$(AS_OWNER) scripts/check-traces 10
 
 soak: packages-build ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
-	$(SWIFT) build --build-tests
+	$(BUILD_TESTS)
 	SIM_SEEDS=$(or $(SEEDS),10000) SIM_FROM=$(or $(FROM),1000000) \
 	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.(SimulationTests|FailoverTests)'
 
@@ -241,7 +241,7 @@ soak-alarms: root packages-bench $(PACKAGED) ## half an hour of a busy machine a
 	$(BENCH) Bench.commands.alarms
 
 soak-calm: packages-build ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
-	$(SWIFT) build --build-tests
+	$(BUILD_TESTS)
 	SIM_MINUTES=$$(($(or $(HOURS),24) * 60 / 8)) \
 	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.FailoverTests/nothingMovesWithoutReason'
 
