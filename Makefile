@@ -13,7 +13,8 @@ PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
 AS_OWNER := scripts/as-owner
 SWIFT := $(AS_OWNER) swift
 BUILD_TESTS := $(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
-SWIFT_SOURCES := Package.swift Sources Tests
+# In batches: with --parallel, swift format opens all its files at once, and Debian's default limit is 1024.
+SWIFT_FORMAT := find Package.swift Sources Tests -name '*.swift' -print0 | xargs --null --max-args=500 $(SWIFT) format
 RELEASE := .build/release/lbd
 # The program in this machine's package. `make check` tests it and need not build another.
 PACKAGED := .build/packaged/usr/bin/lbd
@@ -123,11 +124,11 @@ screenshots: root packages-check build ## the web page in several states and siz
 
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
-	$(SWIFT) format lint --strict --parallel --recursive $(SWIFT_SOURCES)
+	$(SWIFT_FORMAT) lint --strict --parallel
 	scripts/lint-scripts
 
 format: ## put the sources into shape
-	$(SWIFT) format --in-place --parallel --recursive $(SWIFT_SOURCES)
+	$(SWIFT_FORMAT) --in-place --parallel
 
 check-quick: packages-quick ## unit tests, the docs, and a few hundred seeds of the simulation; needs no root
 	$(BUILD_TESTS)
