@@ -13,10 +13,13 @@ private func bytes(_ hex: String) -> [UInt8] {
 private let web = "03 776562 05 6c6f63616c 00"
 
 @Suite struct MessageTests {
-    @Test(arguments: [
+    // Not inline: Swift 6.0.3 crashes on string interpolation in the arguments of @Test.
+    static let responses = [
         ("192.168.1.240", "0001 8001 00000078 0004 c0a801f0", "000e \(web) 00 01 40"),
         ("fd00::1", "001c 8001 00000078 0010 fd000000000000000000000000000001", "0011 \(web) 00 04 00000008"),
-    ])
+    ]
+
+    @Test(arguments: responses)
     func aResponseHasTheAddressAndAnNSECRecord(text: String, record: String, nsec: String) throws {
         let wire = bytes("0000 8400 0000 0002 0000 0000 \(web) \(record) \(web) 002f 8001 00000078 \(nsec)")
         let message = Message(isResponse: true, answers: ResourceRecord.set("web.local", [address(text)]))
@@ -43,7 +46,7 @@ private let web = "03 776562 05 6c6f63616c 00"
         #expect(message.authorities.map(\.address) == [address("192.168.1.5")])
     }
 
-    @Test(arguments: ["", "c00c 0001 0001", "01 61 c00c 0001 0001", "c0ff 0001 0001", "40 61", "\(web) 0001"])
+    @Test(arguments: ["", "c00c 0001 0001", "01 61 c00c 0001 0001", "c0ff 0001 0001", "40 61", web + " 0001"])
     func aBadQuestionIsRejected(question: String) {
         #expect(throws: WireError.self) { try Message(bytes("0000 0000 0001 0000 0000 0000" + question)[...]) }
     }

@@ -33,8 +33,8 @@ import Wire
         #expect(lines(both).isEmpty)
     }
 
-    @Test func pinholesNeedAGlobalAddressAndEqualPorts() {
-        let local = IPAddress("fd00::1")!
+    @Test func pinholesNeedAGlobalAddressAndEqualPorts() throws {
+        let local = try #require(IPAddress("fd00::1"))
         #expect(lines(source("8443:443", at: [six, four])) == ["8443/tcp 192.168.2.128:443"])
         #expect(lines(source("443", at: [local, four])) == ["443/tcp 192.168.2.128:443"])
         #expect(lines(source("8443:443", at: [six]))[0].contains("do not translate"))
@@ -50,8 +50,8 @@ import Wire
         #expect(lines(deleted).isEmpty)
     }
 
-    @Test func aGrantedPortStaysWithItsService() {
-        let sources = [source("443"), source("443", name: "app", at: [IPAddress("192.168.2.129")!])]
+    @Test func aGrantedPortStaysWithItsService() throws {
+        let sources = [source("443"), source("443", name: "app", at: [try #require(IPAddress("192.168.2.129"))])]
         #expect(Wishes(sources, granted: []).forwards.map(\.service) == ["default/app"])
         #expect(Wishes(sources, granted: [forward(443)]).forwards == [forward(443)])
     }
