@@ -62,7 +62,8 @@ import Testing
             if case .failure(let error) = result { codes.append(error.code) }
         }
         #expect(files.flush(within: .seconds(20)))
-        #expect(codes == [EACCES])
+        // Containers mount /sys read-only.
+        #expect(codes == [EACCES] || codes == [EROFS])
     }
 
     // Swift 6.0.3 crashes on string interpolation inside @Test.

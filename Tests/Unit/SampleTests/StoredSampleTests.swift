@@ -40,8 +40,17 @@ import Wire
     /// Opens a copy of the release's state or runtime directory, since opening changes it.
     private func withCopy(of name: String, in release: Release, _ body: (String) throws -> Void) throws {
         let copy = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-sample-\(UUID())")
-        try FileManager.default.copyItem(at: release.directory.appendingPathComponent(name), to: copy)
         defer { try? FileManager.default.removeItem(at: copy) }
+        // File by file: with Swift 6.0.3, copyItem fails on these directories for an ordinary user.
+        let original = release.directory.appendingPathComponent(name)
+        for path in try FileManager.default.subpathsOfDirectory(atPath: original.path) {
+            let (source, target) = (original.appendingPathComponent(path), copy.appendingPathComponent(path))
+            let type = try FileManager.default.attributesOfItem(atPath: source.path)[.type] as? FileAttributeType
+            if type == .typeDirectory { continue }
+            let parent = target.deletingLastPathComponent()
+            try FileManager.default.createDirectory(at: parent, withIntermediateDirectories: true)
+            try Data(contentsOf: source).write(to: target)
+        }
         try body(copy.path)
     }
 
