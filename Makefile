@@ -86,7 +86,7 @@ build: packages-build ## the daemon with debugging symbols: .build/debug/lbd
 	$(SWIFT) build --product lbd
 
 release: packages-build ## the daemon as it is shipped: .build/release/lbd
-	@echo "Building lbd (about five minutes the first time)"
+	@echo "Building lbd (about 15 minutes the first time)"
 	$(SWIFT) build --configuration release --product lbd --static-swift-stdlib
 
 $(RELEASE): release
@@ -100,7 +100,7 @@ $(PACKAGED): $(DEB)
 deb: root $(ARCH:%=dist/lbd_$(VERSION)_%.deb) ## the Debian packages in dist/, as root (ARCH=arm64: only the Pi's)
 
 $(DEBS): dist/lbd_$(VERSION)_%.deb: $(DEB_SOURCES) | packages-deb
-	@echo "Building the $* package in a clean Debian 13 (about ten minutes and 3 GB the first time)"
+	@echo "Building the $* package in a clean Debian 13 (about 20 minutes and 3 GB the first time)"
 	scripts/make-deb $* dist
 	@touch $@
 
