@@ -8,6 +8,7 @@ between two answers.
 from __future__ import annotations
 
 import http.client
+import os
 import signal
 import socket
 import ssl
@@ -38,8 +39,9 @@ _AT_ONCE = 64
 _SETTLE_SECONDS = 120
 _PAUSE_SECONDS = 0.5
 """Between two looks at the nodes, each of which starts several programs."""
-_CELLS = 4
-"""How many clusters with keepalived are tried at once: a round takes two minutes, most of it waiting."""
+_CELLS = min(4, max(1, len(os.sched_getaffinity(0)) // 2))
+"""How many clusters with keepalived are tried at once: a round takes two minutes, most of it waiting. Each gets two
+cores, so that its API servers can restart in time."""
 _TAKEOVER_SECONDS = 90
 """keepalived finds out after half a minute that an API server is dead."""
 
@@ -326,7 +328,7 @@ class Client(Scope):
 def keepalived(trials: int) -> list[Sample]:
     """So many trials of each fault for keepalived, on several clusters at once."""
     cells = min(_CELLS, trials)
-    say(f"keepalived: {trials} rounds on {cells} clusters at once")
+    say(f"keepalived: {trials} rounds, {cells} at a time")
     command = ["-m", "Bench.commands.api_server", "--keepalived"]
     return [Sample(**record) for record in cell_samples(command, trials, cells)]
 
