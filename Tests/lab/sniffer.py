@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import bisect
 import contextlib
 import ipaddress
 import select
@@ -14,6 +15,7 @@ from dataclasses import dataclass
 
 from .lan import Host
 from .scope import Scope, in_background
+from .waiting import eventually
 
 _ETH_P_ARP = 0x0806
 _SOL_PACKET = 263
@@ -103,6 +105,7 @@ class Sniffer(Scope):
         self._host = host
         self._packets: list[Packet] = []
         self._probed: set[str] = set()
+        self._probe_times: list[float] = []
         self._moves: list[tuple[float, float, str | None]] = []
         self._returns: list[tuple[float, float]] = []
         self._ended = threading.Event()
@@ -167,9 +170,12 @@ class Sniffer(Scope):
         return not self.answers_for(address, start)
 
     def longest_silence(self, address: str, since: float, until: float) -> float:
-        """The longest time in seconds without a reply for an address that was asked for all the while."""
+        """The longest time in seconds without a reply for an address that was asked for all the while.
+        It is counted in requests, so time in which a busy machine kept the sniffer from asking is no outage."""
+        eventually("the sniffer still asks", lambda: self._probe_times and self._probe_times[-1] >= until)
         times = [since, *(packet.time for packet in self.answers_for(address, since) if packet.time < until), until]
-        return max(later - earlier for earlier, later in zip(times, times[1:]))
+        asked = [bisect.bisect(self._probe_times, instant) for instant in times]
+        return max(later - earlier for earlier, later in zip(asked, asked[1:])) * _PROBE_INTERVAL_SECONDS
 
     @contextlib.contextmanager
     def move(self, address: str | None = None, settle: float = 2, returns: bool = False) -> Iterator[None]:
@@ -230,6 +236,7 @@ class Sniffer(Scope):
                 self._receive()
             if time.monotonic() >= next_probe:
                 next_probe = max(next_probe + _PROBE_INTERVAL_SECONDS, time.monotonic())
+                self._probe_times.append(time.monotonic())
                 for address in self._probed:
                     with contextlib.suppress(OSError):
                         self._socket.send(request(self._host, address))
