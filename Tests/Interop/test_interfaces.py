@@ -104,6 +104,12 @@ def _active_slave(node: LbdNode) -> str:
     return str(slave)
 
 
+def _plug_in(switch: Namespace, port: str) -> None:
+    """Returns when the port forwards frames, which can take the kernel a second."""
+    switch.ip("link", "set", port, "up")
+    eventually(f"{port} forwards", lambda: "state forwarding" in switch.ip("-details", "link", "show", port))
+
+
 @pytest.mark.links("bond")
 @pytest.mark.parametrize("bearer", ["bond0", "br0"])
 def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: LbdNode, bearer: str) -> None:
@@ -135,7 +141,7 @@ def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: Lb
             eventually("it is announced anew", lambda pulled=pulled: announcements(pulled) >= 2)
             sniffer.wait_for_answer(address, HANG_SECONDS)
             assert sniffer.longest_silence(address, pulled, time.monotonic()) < 3
-            single.lan.switch.ip("link", "set", port, "up")
+            _plug_in(single.lan.switch, port)
         sniffer.assert_single_answerer(address)
     assert _answerers(single.lan.client.namespace, "eth0", address) == {host.mac}
     assert not re.search(f"announcing {address} .* on (?!{bearer}$)", (single.folder / "lbd.log").read_text(), re.M)
