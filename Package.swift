@@ -208,7 +208,7 @@ let package = Package(
             "SampleTests",
             dependencies: [
                 "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Config", "Reporting",
-                "ClusterSetup", "Shell", "TestFiles",
+                "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Shell", "TestFiles",
             ]),
         unitTests("NetLinkTests", dependencies: ["NetLink", "Wire"]),
         unitTests("ARPTests", dependencies: ["Wire", "System", "ARP", "TestClock", "TestFiles"]),

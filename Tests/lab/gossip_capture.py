@@ -27,6 +27,20 @@ USER_KINDS = {
 }
 """lbd's own messages, which travel in memberlist's user messages."""
 
+HANDOVER_KINDS = {
+    1: "handover-list", 2: "handover-next", 3: "handover-page", 4: "handover-redirect", 5: "handover-expire",
+    6: "handover-done", 7: "handover-end", 8: "handover-busy", 9: "handover-hold",
+}
+"""The types of lbd's message 12, which hands open connections over."""
+
+
+def _user_kind(message: bytes) -> str:
+    if message[0] == 12:  # The type follows the sender's name and a number.
+        return HANDOVER_KINDS[message[7 + message[2]]]
+    if message[0] == 1 and message[31 + message[18]] & 0x80:  # The top bit of the interval.
+        return "steady-beat"
+    return USER_KINDS[message[0]]
+
 
 @dataclass(frozen=True)
 class Captured:
@@ -49,7 +63,7 @@ class Captured:
             starts = [2 + 2 * plain[1]]
             for length in struct.unpack_from(f"!{plain[1] - 1}H", plain, 2):
                 starts.append(starts[-1] + length)
-        return [USER_KINDS[plain[at + 1]] if plain[at] == 8 else MEMBERLIST_KINDS[plain[at]] for at in starts]
+        return [_user_kind(plain[at + 1:]) if plain[at] == 8 else MEMBERLIST_KINDS[plain[at]] for at in starts]
 
 
 class GossipCapture(Scope):

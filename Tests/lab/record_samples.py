@@ -9,25 +9,36 @@ from __future__ import annotations
 
 import argparse
 import base64
+import contextlib
 import json
 import os
 import shutil
 import signal
+import socket
 import tempfile
 from pathlib import Path
 from typing import Any
 
-from lab import objects, samples
+from lab import forwards, objects, samples
 from lab.cluster import Cluster
 from lab.firewall import without_gossip
-from lab.gossip_capture import MEMBERLIST_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture
+from lab.gossip_capture import HANDOVER_KINDS, MEMBERLIST_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture
 from lab.neighbours import resolve
 from lab.node import lbd_binary
 from lab.released import released_binary
 from lab.samples import SECONDS, Version
 from lab.shares import SHARE, wait_for_carriers
 from lab.standin.control import StandInControlPlane
+from lab.traffic import Flow
 from lab.waiting import eventually
+
+_SERVICE_RULES = """
+add table ip web
+add chain ip web prerouting {{ type nat hook prerouting priority dstnat; }}
+add rule ip web prerouting ip daddr {} tcp dport 80 dnat to numgen inc mod 2 map {{ 0 : {}, 1 : {} }}:8080
+add chain ip web postrouting {{ type nat hook postrouting priority srcnat; }}
+add rule ip web postrouting ct status dnat masquerade
+"""
 
 
 class Recorder:
@@ -62,6 +73,9 @@ class Recorder:
         enroll = (str(lbd_binary()), "enroll", "--kubeconfig", str(self.control.kubeconfig_for("admin")))
         self.store("etc/kubeconfig", self.control.namespace.run(*enroll, timeout=SECONDS).stdout)
         self.cluster.config_map(samples.pools(self.version))
+        if self.version >= (0, 4):
+            # Its UID identifies the cluster in saved.json.
+            self.control.apply(objects.service("kubernetes", type="ClusterIP"))
         samples.start(self.cluster)
 
     def serve(self) -> None:
@@ -90,6 +104,11 @@ class Recorder:
         if self.version >= (0, 3):
             wait_for_carriers(self.cluster, wanted["shared"])
             eventually("the names", lambda: self.node.saved.read_text().count(".local") == len(wanted), SECONDS)
+        if self.version >= (0, 4):
+            forwards.annotate(self.cluster, "web", "80")
+            forwards.wait_for_states(self.cluster, "open")
+            eventually("the forward is saved", lambda: "PCP" in self.node.saved.read_text(), SECONDS)
+            eventually("the Lease of the names", lambda: "shared.local" in str(self.cluster.leases()), SECONDS)
         resolve(self.cluster.lan.client, wanted["web"], SECONDS)
         layer2 = [address for name, address in wanted.items() if name != "routed"]
         eventually("all is saved", lambda: all(each in self.node.saved.read_text() for each in layer2), SECONDS)
@@ -151,8 +170,42 @@ class Recorder:
         self.node.kill()
         user_kinds = [kind for number, kind in USER_KINDS.items() if number < 10 or self.version >= (0, 3)]
         self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *user_kinds)
+        if self.version >= (0, 4):
+            self.hand_over()
         lines = [f"{kind} {each.sender} {each.payload.hex()}\n" for kind, each in sorted(self.messages.items())]
         self.store("messages.txt", "".join(lines))
+
+    def hand_over(self) -> None:
+        """Moves `web` with more open connections than fit into one message. Their pods are on the other nodes."""
+        lan, address = self.cluster.lan, samples.addresses(self.version)["web"]
+        self.node.start()
+        samples.wait_announced(self.node, self.version)
+        pods = [lan.add_pod(name, "web") for name in ("blackberry", "raspberry")]
+        rules = _SERVICE_RULES.format(address, *(pod.address for pod in pods))
+        for host in lan.nodes.values():
+            host.namespace.run("nft", "-f", "-", stdin=rules)
+        with contextlib.ExitStack() as ends:
+            for pod in pods:
+                with pod.namespace.entered():
+                    ends.enter_context(socket.create_server((pod.address, 8080)))
+            for _ in range(40):
+                ends.enter_context(Flow(lan.client.namespace, address).connect(may_retransmit=True))
+            self.capture.packets.clear()
+            self.node.exclude()
+            # Only a slow kernel causes `busy`, which has no body.
+            self.collect("steady-beat", *set(HANDOVER_KINDS.values()) - {"handover-busy"})
+        self.node.exclude(False)
+
+    def store_bypass(self) -> None:
+        """The status while a node is bypassed, and what the next daemon finds after an upgrade in that time."""
+        samples.wait_announced(self.node, self.version)
+        self.cluster.lan.isolate("raspberry")
+        eventually("the bypass", lambda: "bypassed" in str(self.node.status().get("bypasses")), SECONDS)
+        self.store_json("bypass-status.json", samples.status_json(self.node))
+        self.node.process.signal(signal.SIGUSR1)
+        self.node.process.wait(SECONDS)
+        self.store("run/bypass.json", (self.node.folder / "run/bypass.json").read_bytes())
+        self.cluster.lan.rejoin("raspberry")
 
     def store_mirror_of_resources(self) -> None:
         """The mirror has another form while MetalLB's custom resources are the pools."""
@@ -186,6 +239,8 @@ def main() -> None:
                 recorder.store_reports()
                 recorder.store_state()
                 recorder.store_messages()
+                if version >= (0, 4):
+                    recorder.store_bypass()
                 if version >= (0, 2):
                     recorder.store_mirror_of_resources()
             except AssertionError:

@@ -19,9 +19,11 @@ from .bird import LOCAL_ASN, ROUTER_ASN, Bird
 from .cluster import Cluster
 from .dhcp import Dnsmasq
 from .fixtures import running
+from .miniupnpd import HomeRouter
 from .node import REPOSITORY, UNPROBED, LbdNode
 from .routers import ROUTER, ipv6
 from .standin.control import StandInControlPlane
+from .standin.health import healthy_proxies
 from .varlink import Varlink
 from .waiting import eventually
 
@@ -65,13 +67,14 @@ address-pools:
 
 @contextlib.contextmanager
 def sample_cluster(version: Version, folder: Path) -> Iterator[Cluster]:
-    """Three nodes whose daemons do not run yet, an empty stand-in, and a router with BGP and DHCP."""
+    """Three nodes whose daemons do not run yet, an empty stand-in, and a router with BGP, DHCP and PCP."""
     settings: dict[str, Any] = {"election": {"preferred": True, "failback": True}}
     if version >= (0, 2):
         settings["hostAddresses"] = [{"address": "192.168.2.10", "check": "tcp://127.0.0.1:7946"}]
+    common = {"portForwarding": True} if version >= (0, 4) else {}
     with contextlib.ExitStack() as ends:
         plane = ends.enter_context(running(lambda namespace: StandInControlPlane(namespace, folder / "control")))
-        cluster = ends.enter_context(contextlib.closing(Cluster(plane, folder, UNPROBED)))
+        cluster = ends.enter_context(contextlib.closing(Cluster(plane, folder, UNPROBED | common)))
         cluster.bring_up()
         cluster.nodes["gooseberry"].write_settings(**settings)
         ends.enter_context(ipv6(cluster))
@@ -80,6 +83,11 @@ def sample_cluster(version: Version, folder: Path) -> Iterator[Cluster]:
         hosts = {name: node.host.address for name, node in cluster.nodes.items()}
         bird = Bird(cluster.lan.switch, ROUTER, hosts, folder / "bird", has_bfd=version >= (0, 2))
         ends.enter_context(contextlib.closing(bird.start()))
+        if version >= (0, 4):
+            for host in cluster.lan.nodes.values():
+                host.namespace.sysctl("net.ipv6.conf.all.forwarding", 1)
+            ends.enter_context(healthy_proxies(cluster.lan))
+            ends.enter_context(HomeRouter(cluster.lan, folder)).start("PCP")
         yield cluster
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 
 from booted import Booted
 from debian import SCRIPTS, Package
+from lab.released import released_binary, released_version
 
 _INSTALL = ("dpkg", "--install")
 """Without a terminal dpkg fails if it has a question about a configuration file."""
@@ -30,10 +31,7 @@ _SAVED = {
 
 def _released() -> Package:
     """The released package, built from history."""
-    made = subprocess.run(
-        [SCRIPTS / "released-build"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True
-    )
-    return Package(Path(made.stdout.strip()).with_name("lbd.deb"))
+    return Package(released_binary().with_name("lbd.deb"))
 
 
 def _owners(system: Booted) -> dict[str, str]:
@@ -88,7 +86,8 @@ def test_an_upgrade_and_a_downgrade_keep_everything(booted: Booted, package: Pac
 def test_unedited_settings_follow_the_package(booted: Booted, package: Package, tmp_path: Path) -> None:
     old = Package(Path(shutil.copy(_released().path, tmp_path / "old.deb")))
     new = Package(Path(shutil.copy(package.path, tmp_path / "new.deb")))
-    shipped = (old.unpack(tmp_path / "old") / "etc/lbd/lbd.yaml").read_text()
+    place = "etc/lbd" if released_version() < (0, 4) else "usr/share/lbd/etc"
+    shipped = (old.unpack(tmp_path / "old") / place / "lbd.yaml").read_text()
     present = (SCRIPTS.parent / "debian/etc/lbd.yaml").read_text()
     for each, text in ((old, shipped), (new, present), (old, shipped)):
         booted.run(*_INSTALL, f"/mnt/{each.path.name}")

@@ -5,6 +5,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Connections
 @testable import Heartbeat
 
 /// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
@@ -50,7 +51,7 @@ import Wire
         let known = (UInt8.min...UInt8.max).filter { kind in
             let decoders: [() throws -> Void] = [
                 { _ = try Heartbeat.Packet([kind]) }, { _ = try DirectMessage([kind]) },
-                { _ = try ClientMessage([kind], at: Self.now) },
+                { _ = try ClientMessage([kind], at: Self.now) }, { _ = try Connections.Message([kind]) },
             ]
             return decoders.contains { decode in
                 guard case .failure(let error) = Result(catching: decode) else { return true }
@@ -111,7 +112,7 @@ import Wire
     }
 
     /// Checks the content of a message, and returns its kind.
-    private func check(_ message: Message, from sender: String) throws -> String {
+    private func check(_ message: SWIM.Message, from sender: String) throws -> String {
         switch message {
         case .ping(let ping):
             #expect(Release.nodes[ping.node] != nil && ping.node != sender)
@@ -207,7 +208,9 @@ import Wire
             case .finding(_, let reported, let silence) = try heartbeat("inquiry-finding", of: release),
             case .answer(let bytes, to: _) = try direct("answer", of: release).body
         else { throw CocoaError(.coderReadCorrupt) }
-        #expect(missed == "gooseberry" && reported == "gooseberry" && silence < 60_000)
+        // Since 0.4, nodes without addresses send heartbeats too.
+        let senders: Set = release.isAtLeast("0.4") ? Set(Release.nodes.keys) : ["gooseberry"]
+        #expect(senders.isSuperset(of: [missed, reported]) && silence < 60_000)
         // Nodes that compute different digests would ask each other for their registers for ever.
         var known = Registers()
         for entry in try registers(in: bytes) { _ = known.merge(entry.register, at: entry.address) }
@@ -217,15 +220,42 @@ import Wire
         #expect(beat == Beat(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
     }
 
+    @Test(arguments: Release.since("0.4")) func heartbeatsOfANodeWithoutAddressesOpen(_ release: Release) throws {
+        guard case .beat(let beat) = try heartbeat("steady-beat", of: release) else {
+            throw CocoaError(.coderReadCorrupt)
+        }
+        #expect(beat.isSteady && beat.claimCount == 0)
+        #expect(beat.intervalMilliseconds < 1_000)
+    }
+
+    @Test(arguments: Release.since("0.4"), ["list", "next", "page", "redirect", "expire", "done", "end", "hold"])
+    func handoverMessagesOpen(_ release: Release, type: String) throws {
+        let (sender, bytes) = try payload("handover-\(type)", of: release)
+        let message = try Connections.Message(bytes)
+        #expect(message.sender == sender && message.bytes == bytes)
+        #expect("\(message.body)".hasPrefix(type))
+        switch message.body {
+        case .list(let range): #expect(release.owned.contains(range.lowerBound.description))
+        case .next(let page): #expect(page == 1)
+        case .page(let connections, _, _), .expire(let connections):
+            let paths = connections.map { "\($0.client.address) \($0.destination) \($0.peer.address)" }
+            #expect(Set(paths) == ["192.168.2.50 192.168.2.130:80 10.77.0.11"])
+        case .redirect(let connections):
+            #expect(Set(connections.map { "\($0.client.address) \($0.server.port)" }) == ["10.77.0.11 8080"])
+        case .done, .end, .busy, .hold: break
+        }
+    }
+
     @Test(arguments: Release.since("0.3")) func clientMessagesOpen(_ release: Release) throws {
         #expect(try payload("clients-wanted", of: release).bytes == ClientMessage.wanted.bytes(at: Self.now))
         let bytes = try payload("clients", of: release).bytes
         let message = try ClientMessage(bytes, at: Self.now)
         guard case .clients(let clients) = message, !clients.isEmpty else { throw CocoaError(.coderReadCorrupt) }
-        // The router asks for the address that it has leased.
+        // The router asks for the address that it has leased, and for the one to which it forwards a port.
         let expected = [
             "192.168.2.50 02:00:c0:a8:02:32 192.168.2.130 02:00:c0:a8:02:0b",
             "192.168.2.1 02:01:c0:a8:02:01 192.168.2.60 02:00:c0:a8:02:0b",
+            "192.168.2.1 02:01:c0:a8:02:01 192.168.2.130 02:00:c0:a8:02:0b",
         ]
         for client in clients {
             #expect(

@@ -52,6 +52,15 @@ struct Release: CustomTestStringConvertible {
         }
     }
 
+    /// The Leases by name.
+    func leases() throws -> [String: Lease] {
+        var leases: [String: Lease] = [:]
+        for case .lease(let lease) in try objects(.lease, in: "cluster/leases.json") {
+            leases[lease.metadata.key.name] = lease
+        }
+        return leases
+    }
+
     /// The gossip's secret, from the Secret that the leader created.
     func secret() throws -> [UInt8] {
         var keys: [String: [UInt8]] = [:]

@@ -31,6 +31,7 @@ import Wire
         var tested: Set = ["state/gossip.json", "state/instance", "state/saved.json", "run/inheritance.json"]
         if release.isAtLeast("0.2") { tested.formUnion(["state/history", "state/history/0.json"]) }
         if release.isAtLeast("0.3") { tested.insert("state/clients") }
+        if release.isAtLeast("0.4") { tested.insert("run/bypass.json") }
         let paths = try FileManager.default.subpathsOfDirectory(atPath: release.directory.path)
         #expect(Set(paths.filter { $0.hasPrefix("state/") || $0.hasPrefix("run/") }) == tested)
     }
@@ -76,6 +77,10 @@ import Wire
                 guard release.layer2Services[name] != nil else { continue }
                 expected.announced[service.metadata.uid] = [text]
                 expected.remembered[address] = [service.metadata.key]
+            }
+            if release.isAtLeast("0.4") {
+                expected.leases.holders[try #require(IPAddress("192.168.2.60"))] = "default/leased"
+                expected.leases.clusterID = try #require(services["kubernetes"]).metadata.uid
             }
             #expect(state.saved == expected && state.tables["names"] ?? [:] == names)
             try expectJSON(state.encode(expected), contains: release.bytes("state/saved.json"))
@@ -133,7 +138,9 @@ import Wire
 
         guard release.isAtLeast("0.2") else { return }
         let resources = try PoolsReader.read(release.bytes("etc/pools-from-resources.yaml"), file: "pools.yaml")
-        #expect(resources.pools.map { "\($0.name) \($0.ranges)" } == ["home [192.168.2.128-192.168.2.200]"])
+        // Since 0.4, the ConfigMap's DHCP pool counts beside the resources.
+        let pools = ["home [192.168.2.128-192.168.2.200]"] + (release.isAtLeast("0.4") ? ["router []"] : [])
+        #expect(resources.pools.map { "\($0.name) \($0.ranges)" } == pools)
         // Only the resources in the comments name the interface.
         #expect(resources.pools.flatMap(\.l2Advertisements).flatMap(\.interfaces) == ["eth0"])
     }
@@ -145,7 +152,7 @@ import Wire
         }
         let shipped = try release.text("etc/lbd.yaml")
         #expect(try read(shipped) == Config.Configuration(hostname: "pi"))
-        let uncommented = try read(shipped.replacing(#/(?m)^#(?=\w|  )/#, with: ""))
+        let uncommented = try read(shipped.replacing(#/(?m)^#(?=\w|  |- )/#, with: ""))
         #expect(uncommented.node == "raspberrypi")
         #expect(uncommented.kubernetes.loadBalancerClass == "example.org/lbd")
         #expect(uncommented.gossip.secretFile == "/etc/lbd/gossip-secret")
@@ -165,10 +172,7 @@ import Wire
     }
 
     @Test(arguments: Release.all) func theLeasesOpen(_ release: Release) throws {
-        var leases: [String: Lease] = [:]
-        for case .lease(let lease) in try release.objects(.lease, in: "cluster/leases.json") {
-            leases[lease.metadata.key.name] = lease
-        }
+        var leases = try release.leases()
         func take(_ name: String) throws -> Lease {
             defer { leases[name] = nil }
             return try #require(leases[name])
@@ -191,7 +195,9 @@ import Wire
             let bindings = Bindings.bindings(in: text).map { "\($0.service) \($0.address)" }
             #expect(bindings.sorted() == ["default/first 192.168.2.128", "default/second 192.168.2.129"])
         }
-        #expect(leases.isEmpty, "a new Lease needs a test")
+        // FeatureSampleTests opens these.
+        let rest = release.isAtLeast("0.4") ? ["lbd-forwards", "lbd-names"] : []
+        #expect(leases.keys.sorted() == rest, "a new Lease needs a test")
     }
 
     @Test(arguments: Release.all) func theServicesOpen(_ release: Release) throws {
@@ -207,9 +213,11 @@ import Wire
 
     /// During an upgrade the present `lbd status` asks an older daemon.
     @Test(arguments: Release.all) func theStatusKeepsEveryKey(_ release: Release) throws {
-        for file in release.isAtLeast("0.2") ? ["status.json", "page-status.json"] : ["status.json"] {
+        let files = ["0.1": "status.json", "0.2": "page-status.json", "0.4": "bypass-status.json"]
+        for (since, file) in files where release.isAtLeast(since) {
             let status = try JSONDecoder().decode(NodeStatus.self, from: Data(release.bytes(file)))
-            #expect(status.version.hasPrefix(release.name + ".") && status.leader == "gooseberry")
+            #expect(status.version.hasPrefix(release.name + "."))
+            #expect(status.leader == "gooseberry" || status.bypasses != nil)
             let addresses = status.services.flatMap(\.addresses).map(\.address)
             #expect(Set(addresses) == Set(release.services.values))
             try expectJSON(JSONEncoder().encode(status), contains: release.bytes(file))
