@@ -30,7 +30,7 @@ UNDISTURBED := test_moving.py test_moving_page.py
 ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_restart_moves_nothing_and_loses_nothing \
   test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade
 VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
-DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs kubernetes monitoring systemd)
+DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs/*.[58] kubernetes monitoring systemd)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
 DEB_ARM64 := dist/lbd_$(VERSION)_arm64.deb
 ARCHITECTURES := amd64 arm64
@@ -46,7 +46,7 @@ BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev li
   libexpat1-dev libnftnl-dev libmnl-dev libncurses6 libsqlite3-0 libxml2
 QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-yaml
 DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
-DEB_PACKAGES := make git mmdebstrap systemd-container debian-archive-keyring
+DEB_PACKAGES := make git rsync mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
@@ -58,7 +58,8 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench
+  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
+  test quick-tests optimized-tests docs-tests always
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
@@ -86,8 +87,7 @@ build: packages-build ## the daemon with debugging symbols: .build/debug/lbd
 	$(SWIFT) build --product lbd
 
 release: packages-build ## the daemon as it is shipped: .build/release/lbd
-	@echo "Building lbd (about 15 minutes the first time)"
-	$(SWIFT) build --configuration release --product lbd --static-swift-stdlib
+	jobs=$$(scripts/build-jobs release); $(SWIFT) build --jobs $$jobs --configuration release --product lbd --static-swift-stdlib
 
 $(RELEASE): release
 
@@ -97,10 +97,10 @@ $(PACKAGED): $(DEB)
 	$(AS_OWNER) dpkg-deb --extract $< .build/packaged
 	@touch $@
 
-deb: root $(ARCH:%=dist/lbd_$(VERSION)_%.deb) ## the Debian packages in dist/, as root (ARCH=arm64: only the Pi's)
+deb: root $(ARCH:%=dist/lbd_$(VERSION)_%.deb) ## the Debian packages in dist/, as root (ARCH=arm64: only the Pi's; CLEAN=1: compile everything again)
 
-$(DEBS): dist/lbd_$(VERSION)_%.deb: $(DEB_SOURCES) | packages-deb
-	@echo "Building the $* package in a clean Debian 13 (about 20 minutes and 3 GB the first time)"
+$(DEBS): dist/lbd_$(VERSION)_%.deb: $(DEB_SOURCES) $(if $(filter 1,$(CLEAN)),always) | packages-deb
+	@echo "Building the $* package in a clean Debian 13"
 	scripts/make-deb $* dist
 	@touch $@
 

@@ -18,10 +18,11 @@ step() {
     local what=$1 usual_seconds=$2
     shift 2
     say "$what (about $usual_seconds s on two cores)"
-    local started=$SECONDS status=0
+    local started=$SECONDS status=0 left=$((1800 + 30 * usual_seconds)) # enough for one core of a Pi
     "$@" </dev/null >"$work/log" 2>&1 &
     pid=$!
     while kill -0 "$pid" 2>/dev/null; do
+        ((left--)) || die "$what does not end; its last output:"$'\n'"$(tail -n 40 "$work/log")"
         sleep 1
         local gone=$((SECONDS - started))
         if ((gone % 10 == 0)); then say "  $what: $gone s of about $usual_seconds s"; fi
@@ -53,17 +54,20 @@ end_work() {
     rm -rf --one-file-system "$work"
 }
 
+# Takes the lock NAME until the script ends.
+lock() {
+    mkdir -p "$cache"
+    exec 9>"$cache/$1.lock"
+    flock --nonblock 9 || {
+        say 'another build is under way; waiting for it'
+        flock --timeout 3600 9 || die 'the other build does not end'
+    }
+}
+
 # Prints the folder NAME of the cache. Where it is missing, FUNCTION makes it, as "$work/result".
 keep() {
     local result=$cache/$1 make=$2
-    if [[ ! -e $result ]]; then
-        mkdir -p "$cache"
-        exec 9>"$cache/$topic.lock"
-        flock --nonblock 9 || {
-            say 'another build is under way; waiting for it'
-            flock --timeout 3600 9 || die 'the other build does not end'
-        }
-    fi
+    [[ -e $result ]] || lock "$topic"
     if [[ ! -e $result ]]; then
         rm -rf --one-file-system "$cache/$topic".?????? # of one that was killed
         begin_work

@@ -12,7 +12,10 @@ import pytest
 
 from debian import REPOSITORY, run
 
-_OURS = ("build-arm64-0123456789ab/usr", "released-2f5fc05", "kubernetes-1.34.3", "deb.Xa81zQ", "debian-root.lock")
+_OURS = (
+    "build-arm64-0123456789ab/usr", "released-2f5fc05", "kubernetes-1.34.3", "deb.Xa81zQ", "debian-root.lock",
+    "tree-arm64-0123456789ab/lbd", "tree-arm64.lock",
+)
 _ALONE = ("unshare", "--pid", "--fork", "--kill-child", "--mount-proc")
 """What else runs on this machine is not seen."""
 

@@ -9,6 +9,9 @@ from typing import Any
 HANG_SECONDS = 90
 """The default limit of a wait. It is there to end a hang, so a busy machine must not reach it."""
 
+BUILD_SECONDS = 3600
+"""The same for a download or a build."""
+
 
 def eventually(what: str, look: Callable[[], Any], timeout: float = HANG_SECONDS, pause: float = 0.1) -> Any:
     """What `look` gives, once that is true; it looks again after each pause. A failed assertion in it counts as no."""
