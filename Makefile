@@ -20,10 +20,9 @@ RELEASE := .build/release/lbd
 PACKAGED := .build/packaged/usr/bin/lbd
 # The program that the tests of the whole daemon run.
 PROGRAM := $(RELEASE)
-# The demo needs no Swift on this machine: without it, it runs the program of the package, which `make install` then uses.
-DEMO_PROGRAM := $(if $(shell command -v swift),$(RELEASE),$(PACKAGED))
-# Most of what the interop tests do is to wait: so many of them run side by side, each in networks of its own.
-WORKERS := 6
+DEMO_PROGRAM := .build-demo/$(if $(shell command -v swift),release,portable)/lbd
+# So many files of interop tests run side by side, each in networks of its own.
+WORKERS := 8
 # These look for gaps of tenths of a second, so they run when the others are done.
 UNDISTURBED := test_moving.py test_moving_page.py
 # What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass.
@@ -113,6 +112,16 @@ apt-repo: root ## a signed apt repository for a web server, as root: dist/apt (U
 	@URL="$(URL)" scripts/make-apt-repo "$(KEY)" dist/apt
 	@$(MAKE) --no-print-directory deb
 	URL="$(URL)" scripts/make-apt-repo "$(KEY)" dist/apt $(DEBS)
+
+# The demo's program is not optimized, so that it builds fast. `release` compiles whole modules, which is faster still.
+.build-demo/release/lbd: packages-build
+	@echo "Building lbd without optimization"
+	jobs=$$(scripts/build-jobs demo); $(SWIFT) build --jobs $$jobs --scratch-path .build-demo --product lbd \
+	  --configuration release -Xswiftc -Onone -debug-info-format none
+
+# The same on a machine without Swift.
+.build-demo/portable/lbd: packages-deb
+	scripts/make-demo-program $@
 
 demo: root ## three nodes, a router and a client in network namespaces (HOLD=1: keep it up; KUBE=real: a real API server)
 	@scripts/install-packages $(DEMO_PACKAGES)

@@ -7,7 +7,6 @@ the stand-in. The output fits into 60 lines. Exit status: 0 done, 1 a step faile
 from __future__ import annotations
 
 import contextlib
-import http.client
 import os
 import pty
 import select
@@ -34,6 +33,7 @@ from lab.kubelet import Kubelet
 from lab.lan import Lan
 from lab.node import LbdNode, lbd_binary
 from lab.proxies import KubeProxies
+from lab.requests import LATE_SECONDS, Outcome, request
 from lab.scope import Scope, in_background
 from lab.standin.control import StandInControlPlane
 from lab.standin.health import healthy_proxies
@@ -101,15 +101,12 @@ def wait_for(what: str, look: Callable[[], T | None]) -> T:
     raise RuntimeError(f"waited {LIMIT_SECONDS} s for {what}")
 
 
-def request(address: str) -> bool:
-    """Gets the page on a new connection. Returns whether that succeeded."""
-    # The timeout is below TCP's first retransmission, so a lost SYN counts as a failure.
-    with contextlib.closing(http.client.HTTPConnection(address, timeout=0.9)) as connection:
-        try:
-            connection.request("GET", "/")
-            return connection.getresponse().read().startswith(b"hello")
-        except (OSError, http.client.HTTPException):
-            return False
+def losses(outcomes: list[Outcome], cut: float) -> str:
+    """What the client experienced around a power cut at the instant `cut`."""
+    lost = [one.begin - cut for one in outcomes if one.is_lost]
+    late = [one.begin - cut for one in outcomes if one.is_late]
+    last = f" The last began {max(0, *lost, *late):.2f} s after the cut." if lost or late else ""
+    return f"Of {len(outcomes)} requests: {len(lost)} lost, {len(late)} late (over {LATE_SECONDS} s).{last}"
 
 
 class Demo(Scope):
@@ -220,7 +217,10 @@ class Demo(Scope):
         for node in self.nodes.values():
             wait_for(f"{count} endpoints", lambda: node.assert_knows("default", "web", count))
         with self.lan.client.namespace.entered():
-            wait_for(f"responses from {self.address}", lambda: all(request(self.address) for _ in range(20)))
+            wait_for(
+                f"responses from {self.address}",
+                lambda: not any(request(self.address, timeout=LATE_SECONDS).is_lost for _ in range(20)),
+            )
 
     def serve(self) -> None:
         """Enrolls the cluster, creates a Service and requests its page."""
@@ -251,12 +251,12 @@ class Demo(Scope):
         )
 
         # The pool's threads inherit the laptop's namespace.
-        with self.lan.client.namespace.entered(), ThreadPoolExecutor(64) as pool:
+        with self.lan.client.namespace.entered(), ThreadPoolExecutor(256) as pool:
             sent = []
 
             def send(count: int) -> None:
                 for _ in range(count):
-                    sent.append((time.monotonic(), pool.submit(request, self.address)))
+                    sent.append(pool.submit(request, self.address))
                     pause(PAUSE_SECONDS)
 
             send(50)
@@ -265,14 +265,13 @@ class Demo(Scope):
             while not cut.done():
                 send(1)
             send(100)
-            while not all(each.result() for _, each in sent[-75:-50]):  # These have had the time to finish.
+            # These have had the time to finish.
+            while not all(each.done() and not each.result().is_lost for each in sent[-75:-50]):
                 assert time.monotonic() < deadline, f"requests to {self.address} keep failing"
                 send(25)
-        lost = [begin - cut.result() for begin, each in sent if not each.result()]
         heir = wait_for("a new owner", self._owner)
         say(f"The laptop connects every {PAUSE_SECONDS * 1000:.0f} ms. {name} loses power, and {heir} takes over.")
-        last = f" The last of them began {max(0, *lost):.2f} s after the cut." if lost else ""
-        print(f"  {len(lost)} of {len(sent)} requests were lost.{last}", flush=True)
+        print(f"  {losses([each.result() for each in sent], cut.result())}", flush=True)
         self.curl()
         self.show(heir, "lbd status | grep -A1 BYPASS")
 

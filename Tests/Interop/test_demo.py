@@ -52,7 +52,9 @@ def test_it_shows_a_failover_in_60_lines(tmp_path: Path) -> None:
         assert demo.wait(LIMIT_SECONDS) == 0, output.read_text()
     text = output.read_text()
     assert len(text.splitlines()) <= 60 and text.splitlines()[-1] == SUCCESS, text
-    assert re.search(r"[1-9]\d* of \d+ requests were lost\. The last of them began \d+\.\d\d s after", text), text
+    # A SYN that is dropped during the failover is sent again, so most of these requests are only late.
+    ((lost, late),) = re.findall(r"requests: (\d+) lost, (\d+) late .* The last began \d+\.\d\d s after", text)
+    assert int(lost) < int(late), text
     dead = re.findall(r"(\w+) loses power", text)[0]
     assert f"hello from web-{dead}" not in text.partition("loses power")[2]
     assert re.search(rf"default/web +{dead} +unreachable +bypassed", text), text

@@ -20,6 +20,7 @@ from lab import traefik
 from lab.node import LbdNode
 from lab.objects import endpoint, endpoints
 from lab.released import released_version
+from lab.requests import LOST_SECONDS, Outcome, request
 from lab.scope import Scope
 from lab.waiting import eventually
 
@@ -30,8 +31,6 @@ from ..progress import say
 from ..table import aligned, percentile
 
 _INTERVAL_SECONDS = 0.02
-_LATE_SECONDS = 0.5
-_LOST_SECONDS = 5
 _BEFORE_SECONDS = 0.5
 _TRIAL_SECONDS = 4
 _STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
@@ -88,17 +87,6 @@ class Sample:
     def last(self) -> float:
         """When the last lost or late request began; 0 if none began after the fault."""
         return max([0.0, *self.lost, *self.late])
-
-
-def _request(address: str, port: int, timeout: float = _LOST_SECONDS) -> tuple[float, float | None]:
-    """Gets the page on a new connection. Returns when that began, and how long it took unless it failed."""
-    begin = time.monotonic()
-    with contextlib.closing(http.client.HTTPConnection(address, port, timeout)) as connection:
-        with contextlib.suppress(OSError, http.client.HTTPException):
-            connection.request("GET", "/")
-            if connection.getresponse().read() == b"hello\n" and (seconds := time.monotonic() - begin) < timeout:
-                return begin, seconds
-    return begin, None
 
 
 def _ask(connection: http.client.HTTPConnection) -> str | None:
@@ -183,8 +171,8 @@ class Site(Scope):
         samples = [
             Sample(
                 fault.name, path, self._program, len(found),
-                lost=[begin - start for begin, seconds in found if seconds is None],
-                late=[begin - start for begin, seconds in found if seconds and seconds > _LATE_SECONDS],
+                lost=[one.begin - start for one in found if one.is_lost],
+                late=[one.begin - start for one in found if one.is_late],
                 slowest=max(seconds or 0 for _, seconds in found), survivors=survivors[path],
             )
             for path, found in results.items()
@@ -250,7 +238,7 @@ class Site(Scope):
 
     def _connect(self, port: int, doomed: str) -> http.client.HTTPConnection:
         def attempt() -> http.client.HTTPConnection | None:
-            connection = http.client.HTTPConnection(self._address, port, _LOST_SECONDS)
+            connection = http.client.HTTPConnection(self._address, port, LOST_SECONDS)
             if _ask(connection) != doomed:
                 return connection
             connection.close()
@@ -262,7 +250,7 @@ class Site(Scope):
 
     def _under_requests(
         self, inflict: Callable[[], float]
-    ) -> tuple[float, dict[str, list[tuple[float, float | None]]]]:
+    ) -> tuple[float, dict[str, list[Outcome]]]:
         """The instant of the fault, and the requests by path. They begin on time however many others hang."""
         count = round((_BEFORE_SECONDS + _TRIAL_SECONDS) / _INTERVAL_SECONDS)
         # The pool's threads inherit the client's namespace.
@@ -273,7 +261,7 @@ class Site(Scope):
                 time.sleep(max(0.0, begin + number * _INTERVAL_SECONDS - time.monotonic()))
                 if number == round(_BEFORE_SECONDS / _INTERVAL_SECONDS):
                     fault = pool.submit(inflict)
-                sent.append({path: pool.submit(_request, self._address, port) for path, port in _PORTS.items()})
+                sent.append({path: pool.submit(request, self._address, port) for path, port in _PORTS.items()})
         return fault.result(), {path: [each[path].result() for each in sent] for path in _PORTS}
 
     def _settle(self) -> LbdNode:
@@ -288,7 +276,7 @@ class Site(Scope):
             pod.start()
         with self._bed.lan.client.namespace.entered():
             ports = [*_PORTS.values()] * 20
-            eventually("all requests succeed", lambda: all(_request(self._address, port, 0.3)[1] for port in ports))
+            eventually("all requests succeed", lambda: all(request(self._address, port, 0.3)[1] for port in ports))
         eventually(
             "no node is excluded",
             lambda: not any("problem" in each for status in self._bed.whole_statuses() for each in status["members"]),
