@@ -12,7 +12,16 @@ PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
 # Builds run as the owner of the checkout, also under sudo.
 AS_OWNER := scripts/as-owner
 SWIFT := $(AS_OWNER) swift
-BUILD_TESTS := $(SWIFT) build --build-tests -Xswiftc -warnings-as-errors
+# The Swift tests have two builds: one compiles fast, the other runs fast. Both have only line numbers to debug with.
+TEST_FLAGS := --build-tests -debug-info-format none \
+  $(addprefix -Xswiftc ,-gline-tables-only -warnings-as-errors -index-ignore-system-modules)
+QUICK_TEST := $(AS_OWNER) scripts/swift-test .build
+OPTIMIZED_TEST := $(AS_OWNER) scripts/swift-test .build-optimized
+SIMULATIONS := ^(Simulation\.|SWIMTests\.NetworkTests/)
+SLOW_TESTS = $(shell grep '^[A-Za-z]' Tests/slow.txt | paste --serial --delimiters='|')
+# What the Python tests run: ONLY=… is an expression for pytest's -k, and VARIANTS=1 adds those in Tests/variants.txt.
+SELECTION = $(if $(ONLY),-k '$(ONLY)',$(if $(filter 1,$(VARIANTS)),,-m 'not variant'))
+DOCS_TEST = $(AS_OWNER) $(PYTEST) $(SELECTION) --quiet Tests/Docs
 # In batches: with --parallel, swift format opens all its files at once, and Debian's default limit is 1024.
 SWIFT_FORMAT := find Package.swift Sources Tests -name '*.swift' -print0 | xargs --null --max-args=500 $(SWIFT) format
 RELEASE := .build/release/lbd
@@ -43,14 +52,14 @@ RELEASES := 0.1 0.2 0.3 0.4
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
   libexpat1-dev libnftnl-dev libmnl-dev libncurses6 libsqlite3-0 libxml2
-QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-yaml
+QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-pytest-timeout python3-yaml
 DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
 DEB_PACKAGES := make git rsync mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
-CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-xdist procps rsync jq conntrack strace \
+CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-timeout python3-pytest-xdist procps jq conntrack strace \
   arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd miniupnpd miniupnpd-nftables avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
@@ -139,21 +148,30 @@ lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 format: ## put the sources into shape
 	$(SWIFT_FORMAT) --in-place --parallel
 
-check-quick: packages-quick ## unit tests, the docs, and a few hundred seeds of the simulation; needs no root
-	$(BUILD_TESTS)
-	$(SWIFT) test --skip-build --parallel
-	$(AS_OWNER) scripts/check-traces 3
-	cd Tests/Docs && $(PYTEST) --quiet
+quick-tests: packages-quick
+	$(SWIFT) build $(TEST_FLAGS)
 
-simulation: packages-build ## all seeds of the simulation, and the bugs that it has to find
-	$(BUILD_TESTS)
-	SIM_MANY=1 $(SWIFT) test --skip-build --parallel --filter '^(Simulation\.|SWIMTests\.NetworkTests/)'
+optimized-tests: packages-build
+	LBD_OPTIMIZE=1 $(SWIFT) build $(TEST_FLAGS) --scratch-path .build-optimized
+
+test: quick-tests ## the Swift tests whose names match ONLY=regex, also slow ones
+	$(QUICK_TEST) --filter '$(or $(ONLY),$(error Say which tests, for example: make test ONLY=PingTests))'
+
+check-quick: quick-tests ## unit tests, the docs, and a few seeds of the simulation; needs root only to install packages
+	@echo "The tests in Tests/slow.txt are left to make check"
+	@SIM_SEEDS=1 $(QUICK_TEST) --skip '$(SLOW_TESTS)'
+	$(DOCS_TEST)
+
+docs-tests: quick-tests
+	$(DOCS_TEST)
+
+simulation: optimized-tests ## all seeds of the simulation, and the bugs that it has to find (ONLY=regex)
+	SIM_MANY=1 LBD_TEST_SECONDS=3000 $(OPTIMIZED_TEST) --filter '$(or $(ONLY),$(SIMULATIONS))'
 	$(AS_OWNER) scripts/check-traces 10
 
-soak: packages-build ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
-	$(BUILD_TESTS)
-	SIM_SEEDS=$(or $(SEEDS),10000) SIM_FROM=$(or $(FROM),1000000) \
-	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.(SimulationTests|FailoverTests)'
+soak: optimized-tests ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
+	SIM_SEEDS=$(or $(SEEDS),10000) SIM_FROM=$(or $(FROM),1000000) LBD_TEST_SECONDS=$$((900 + 60 * $(or $(SEEDS),10000))) \
+	  $(OPTIMIZED_TEST) --filter 'Simulation\.(SimulationTests|FailoverTests)'
 
 fuzzers: packages-check
 	$(AS_OWNER) Tests/Fuzz/build.sh
@@ -161,16 +179,20 @@ fuzzers: packages-check
 fuzz: packages-check ## two minutes of fuzzing from the kept corpus
 	$(AS_OWNER) Tests/Fuzz/run.sh 13
 
-interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces
+INTEROP = cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) $(SELECTION) --dist=loadfile --ignore=upgrade
+
+interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces (ONLY=name; VARIANTS=1)
 	Tests/lab/kube_build.sh
 	Tests/lab/helm_build.sh
-	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) --durations=10 \
-	  --numprocesses=$(WORKERS) --dist=loadfile --ignore=upgrade $(UNDISTURBED:%=--ignore=%)
-	cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) \
-	  --numprocesses=2 --dist=loadfile $(UNDISTURBED)
+ifdef ONLY
+	$(INTEROP) --numprocesses=2
+else
+	$(INTEROP) --numprocesses=$(WORKERS) --durations=10 $(UNDISTURBED:%=--ignore=%)
+	$(INTEROP) --numprocesses=2 $(UNDISTURBED)
+endif
 
 packaging: root packages-check $(DEB) ## the Debian package, looked at and installed
-	cd Tests/Packaging && $(PYTEST) --durations=5 --ignore=release --ignore=upgrade
+	cd Tests/Packaging && $(PYTEST) $(SELECTION) --durations=5 --ignore=release --ignore=upgrade
 
 appliance: appliance-trixie appliance-bookworm ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
 
@@ -180,18 +202,18 @@ appliance-trixie appliance-bookworm: appliance-%: root packages-check $(PROGRAM)
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/rig/root.sh $* >/dev/null
 	cd Tests/Appliance && LBD_SUITE=$* LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTEST) $(APPLIANCE_TESTS)
+	  $(PYTEST) $(SELECTION) $(APPLIANCE_TESTS)
 
 check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 machines that boot, with pages of 4 and 16 KiB: Debian's kernels, systemd, lbd
 	@scripts/install-packages $(ARM64_PACKAGES)
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/arm64/root.sh >/dev/null
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
-	  $(PYTEST) arm64
+	  $(PYTEST) --timeout=3600 arm64
 
 check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
-	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) kubeadm
+	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) --timeout=3600 kubeadm
 
 check-upgrade: root packages-check $(PACKAGED) ## from each release and back, node by node and by the package (RELEASES=0.3: from one)
 	for release in $(RELEASES); do \
@@ -201,33 +223,34 @@ check-upgrade: root packages-check $(PACKAGED) ## from each release and back, no
 	  (cd Tests/Packaging && $(PYTEST) upgrade); \
 	done
 
-# The Debian systems of the packaging and appliance tests. Making them is mostly waiting for downloads.
+# The Debian systems of the packaging and appliance tests.
+SUITES = trixie $(if $(filter 1,$(VARIANTS)),bookworm)
 test-systems:
-	cd Tests/Packaging && $(PYTHON) -c 'import debian; [debian.packaging_root(suite) for suite in debian.SUITES]'
-	Tests/Appliance/rig/root.sh trixie
-	Tests/Appliance/rig/root.sh bookworm
+	for suite in $(SUITES); do \
+	  (cd Tests/Packaging && PYTHONPATH=.. $(PYTHON) -c "import debian; debian.packaging_root('$$suite')"); \
+	  Tests/Appliance/rig/root.sh $$suite; \
+	done
 
-# appliance-trixie takes longer than the two targets beside it together, so it is also the last to restore the sysctls.
+# appliance-trixie takes longer than the targets beside it together, so it is also the last to restore the sysctls.
 real-programs: $(PACKAGED)
 	scripts/meanwhile '$(MAKE) test-systems' $(MAKE) interop PROGRAM=$(PACKAGED)
-	$(MAKE) --jobs=2 --output-sync=target appliance-trixie packaging appliance-bookworm PROGRAM=$(PACKAGED)
+	$(MAKE) --jobs=2 --output-sync=target $(SUITES:%=appliance-%) packaging PROGRAM=$(PACKAGED)
 
-# Tests of real programs mostly wait, and builds and the simulation know no clock, so the two kinds share the time. The
-# seeds of check-quick are among those of the simulation.
+# The simulation knows no clock, so it gets the processor time that the tests of real programs leave.
 check: root packages-check ## everything but what check-release adds
 	$(MAKE) lint
 	scripts/meanwhile '$(MAKE) simulation' $(MAKE) --jobs=1 real-programs
-	$(SWIFT) test --skip-build --parallel --skip '^Simulation\.'
-	cd Tests/Docs && $(PYTEST) --quiet
+	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
+	LBD_BINARY=$(CURDIR)/$(PACKAGED) $(DOCS_TEST)
 
-check-release: root ## everything, for a release: also fuzzing, upgrades, a second build of both packages, piuparts, arm64, false alarms
-	$(MAKE) check
+check-release: root ## everything, for a release: also clean builds, all variants, Debian 12, fuzzing, upgrades, piuparts, arm64, false alarms
+	$(MAKE) deb CLEAN=1
+	$(MAKE) check VARIANTS=1
 	$(MAKE) fuzz
 	$(MAKE) check-upgrade
 	$(MAKE) check-kubeadm
-	$(MAKE) deb
 	@scripts/install-packages $(RELEASE_PACKAGES)
-	cd Tests/Packaging && $(PYTEST) --durations=5 release
+	cd Tests/Packaging && $(PYTEST) --timeout=14400 --durations=5 release
 	$(MAKE) check-arm64
 	$(MAKE) soak-calm
 	$(MAKE) soak-alarms
@@ -250,10 +273,9 @@ bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API se
 soak-alarms: root packages-bench $(PACKAGED) ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
 	$(BENCH) Bench.commands.alarms
 
-soak-calm: packages-build ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
-	$(BUILD_TESTS)
-	SIM_MINUTES=$$(($(or $(HOURS),24) * 60 / 8)) \
-	  $(SWIFT) test --skip-build --parallel --filter 'Simulation\.FailoverTests/nothingMovesWithoutReason'
+soak-calm: optimized-tests ## 24 simulated hours of a lossy network: no address changes its owner (HOURS=24)
+	SIM_MINUTES=$$(($(or $(HOURS),24) * 60 / 8)) LBD_TEST_SECONDS=$$((900 * $(or $(HOURS),24))) \
+	  $(OPTIMIZED_TEST) --filter 'Simulation\.FailoverTests/nothingMovesWithoutReason'
 
 clean: ## remove what was built here, and as root what builds and tests keep in /var/cache/lbd
 	@scripts/clean

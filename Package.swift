@@ -6,13 +6,17 @@ func library(_ name: String, _ pkgConfig: String? = nil, debian package: String?
     .systemLibrary(name: name, pkgConfig: pkgConfig, providers: package.map { [.apt([$0])] })
 }
 
-/// For what the simulation runs a million times: without this, its thousand seeds take minutes in a debug build. A
-/// whole module at once, with line numbers as the only debug information, compiles and runs faster than file by file.
-let optimized: [SwiftSetting] = [
+/// Optimizes in a debug build too. A whole module at once, with line numbers as the only debug information, compiles and
+/// runs faster than file by file.
+let alwaysOptimized: [SwiftSetting] = [
     .unsafeFlags(
         ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-gline-tables-only"],
         .when(configuration: .debug))
 ]
+
+/// For what the simulation runs a million times. It runs some twenty times faster and compiles several times slower, so
+/// only the Makefile's builds in .build-optimized ask for it.
+let optimized = Context.environment["LBD_OPTIMIZE"] == nil ? [] : alwaysOptimized
 
 /// For what runs seldom: a smaller program matters more there than speed.
 let small: [SwiftSetting] = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
@@ -56,7 +60,7 @@ let package = Package(
         library("CLinux"),
 
         .target(name: "Crypto", dependencies: ["CCrypto"]),
-        .target(name: "Wire", swiftSettings: optimized),
+        .target(name: "Wire", swiftSettings: alwaysOptimized),
         .target(name: "Varlink", dependencies: ["Wire"]),
         .target(name: "Heartbeat", dependencies: ["Wire"], swiftSettings: optimized),
         .target(name: "System", dependencies: ["Wire", "CLinux"]),

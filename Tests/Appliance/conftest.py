@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from lab import logs
 from lab.cluster import Fleet
 from lab.fixtures import folder, keep_fleet, lend, running  # noqa: F401 (for pytest)
 from lab.fixtures import pytest_configure, pytest_keyboard_interrupt, pytest_runtest_makereport  # noqa: F401 (so too)
@@ -45,9 +46,9 @@ def kernel() -> Iterator[None]:
 
 
 @pytest.fixture(scope="session")
-def control(folder: Path) -> Iterator[KubeControlPlane]:  # noqa: F811
+def control(request: pytest.FixtureRequest, folder: Path) -> Iterator[KubeControlPlane]:  # noqa: F811
     """The real control plane, up."""
-    with running(lambda namespace: KubeControlPlane(namespace, folder / "control")) as plane:
+    with running(lambda namespace: KubeControlPlane(namespace, logs.note(request.node, folder / "control"))) as plane:
         yield plane
 
 

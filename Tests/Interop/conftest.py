@@ -1,5 +1,5 @@
-"""The tests of a file share one real control plane and one cluster, and leave them as they found them. Files share
-neither, since chance decides which one follows which. A test beside the stand-in has a cluster of its own."""
+"""The tests of a file share one control plane and one cluster, and leave them as they found them. Files share
+neither, since chance decides which one follows which. A test with `standin_cluster` has a cluster of its own."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from lab.cluster import Cluster
+from lab.control import ControlPlane
 from lab.fixtures import folder  # noqa: F401 (pytest finds it here)
 from lab.fixtures import pytest_configure, pytest_keyboard_interrupt, pytest_runtest_makereport  # noqa: F401 (so too)
 from lab.fixtures import folder_of, has_passed, keep_fleet, lend, nodes_alone, running, use
@@ -20,16 +21,17 @@ from lab.neighbours import address6
 from lab.node import UNPROBED, LbdNode, lbd_binary
 from lab.pools import POOL6
 from lab.routers import ipv6
+from lab.standin.cluster import StandInCluster
 from lab.standin.control import StandInControlPlane
 from lab.uml import move_inside
 
 
 _LONGEST = (
-    "bypass", "bypass_lifecycle", "fitness", "connections", "forwarding", "namesakes", "large_input",
-    "port_forwards", "dhcp_device", "deleted", "recipes", "names", "port_refusals",
-    "gossip", "enroll", "dhcp", "placement", "outage", "doctor", "unreachable", "host_addresses", "takeover",
-    "interfaces", "tiles", "bgp_peers", "isolation", "alertmanager", "bgp", "other_servers", "shares", "ndp",
-    "server_changes", "files", "conflicts", "page", "one_way", "data_path", "prefix", "leader", "demo", "samples", "k3s",
+    "names", "dhcp_device", "enroll", "gossip", "connections", "dhcp", "interfaces", "unreachable", "doctor",
+    "forwarding", "host_addresses", "port_forwards", "takeover", "placement", "shares", "deleted", "fitness", "bypass",
+    "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers", "isolation", "files",
+    "conflicts", "tiles", "outage", "demo", "bearers", "prefix", "leader", "ping", "port_refusals", "data_path",
+    "requests", "server_changes", "metallb", "status", "samples", "k3s",
 )
 """The files that take longest: they begin first, so that no worker is left with one at the end."""
 
@@ -48,24 +50,29 @@ def _binary() -> None:
 
 
 @pytest.fixture(scope="module")
-def control(request: pytest.FixtureRequest, folder: Path) -> Iterator[KubeControlPlane]:  # noqa: F811
-    """The real control plane, up."""
-    with running(lambda namespace: KubeControlPlane(namespace, folder_of(request, folder))) as plane:
+def control(request: pytest.FixtureRequest, folder: Path) -> Iterator[ControlPlane]:  # noqa: F811
+    """The real control plane, up; the stand-in for a file with the mark `standin`."""
+    is_standin = request.node.get_closest_marker("standin") is not None
+    make = StandInControlPlane if is_standin else KubeControlPlane
+    with running(lambda namespace: make(namespace, folder_of(request, folder))) as plane:
+        if is_standin:
+            plane.apply(*yaml.safe_load_all(MANIFEST.read_text()))
         yield plane
 
 
 @pytest.fixture(scope="module")
-def fleets(control: KubeControlPlane) -> Iterator[list[Cluster]]:
+def fleets(control: ControlPlane) -> Iterator[list[Cluster]]:
     """Keeps the cluster, and ends it before its control plane."""
     yield from keep_fleet()
 
 
 @pytest.fixture
 def cluster(
-    request: pytest.FixtureRequest, fleets: list[Cluster], control: KubeControlPlane, folder: Path  # noqa: F811
+    request: pytest.FixtureRequest, fleets: list[Cluster], control: ControlPlane, folder: Path  # noqa: F811
 ) -> Iterator[Cluster]:
     """A cluster of three nodes with lbd, without Services, and with the pool 192.168.2.128/25."""
-    yield from lend(request, fleets, lambda own: Cluster(control, own), folder)
+    make = StandInCluster if isinstance(control, StandInControlPlane) else Cluster
+    yield from lend(request, fleets, lambda own: make(control, own), folder)
 
 
 @pytest.fixture
@@ -89,6 +96,9 @@ def standin_cluster(request: pytest.FixtureRequest, folder: Path) -> Iterator[Ca
         if has_passed(request):
             for each in made:
                 each.check()
+        # A planned stop takes a second on each node, and the stand-in does not outlive the test.
+        for node in (node for each in made for node in each.nodes.values()):
+            node.kill()
 
 
 @pytest.fixture

@@ -15,6 +15,8 @@ from lab.cluster import Cluster
 from lab.routers import ROUTER, ROUTER6, cut_seen_by_bfd, ipv6, peers_with, pools, told_by
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 
 @contextlib.contextmanager
 def _router(

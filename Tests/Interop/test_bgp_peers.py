@@ -17,6 +17,8 @@ from lab.node import lbd_binary
 from lab.routers import ROUTER, ROUTER6, cut_seen_by_bfd, example, ipv6, peers_with, pools, told_by
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 PASSWORD = "gooseberry"
 COMMUNITIES = "communities: ['64512:7', 'no-export']"
 

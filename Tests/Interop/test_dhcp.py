@@ -11,6 +11,8 @@ from lab.dhcp import Dhcpd, Dnsmasq, Server
 from lab.node import LbdNode
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 POOL = "address-pools:\n- {name: home, protocol: layer2, addresses: [dhcp]}\n"
 FIRST, LAST = "192.168.2.60", "192.168.2.99"
 LEASE_SECONDS = 30

@@ -16,6 +16,8 @@ from lab.node import LbdNode
 from lab.sniffer import open_socket, request
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 LEASED = "- {name: home, protocol: layer2, addresses: [dhcp]}\n"
 FIXED = "- {name: fixed, protocol: layer2, addresses: [192.168.2.128/25], auto-assign: false}\n"
 HEAD = "address-pools:\n"

@@ -8,12 +8,15 @@ import signal
 import time
 from collections.abc import Callable
 
+import pytest
 from lab.cluster import Cluster
 from lab.lan import Host
 from lab.manager import ServiceManager
 from lab.node import LbdNode
 from lab.sniffer import decode, open_socket, request
 from lab.waiting import eventually
+
+pytestmark = pytest.mark.standin
 
 
 class Prober:

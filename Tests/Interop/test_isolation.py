@@ -11,6 +11,8 @@ from lab.lan import Lan
 from lab.node import LbdNode
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 AT_ONCE_SECONDS = 5
 """A generous `without waiting` on a busy machine of two cores; far below every Lease's duration."""
 
@@ -52,8 +54,6 @@ def test_who_was_cut_off_takes_nothing(
         time.sleep(0.1)
     assert not [line for line in node.process.lines(lines) if " announcing " in f" {line}" and " on eth0" in line]
     cluster.wait_settled()
-    # Its watches may still be stalled, so it could miss the next test's Services. The fixture starts a new one.
-    cluster.data_path.kill(node.name)
 
 
 def test_an_owner_that_nobody_hears_is_replaced(cluster: Cluster) -> None:

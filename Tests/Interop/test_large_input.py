@@ -6,8 +6,10 @@ from __future__ import annotations
 import contextlib
 import ipaddress
 import resource
+import select
 import socket
 import struct
+import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -186,13 +188,20 @@ def _invented(number: int, address: str) -> bytes:
 
 def _wait_for_nodes(opened: socket.socket, host: Host, addresses: set[str]) -> None:
     """Until the nodes with these addresses have read all earlier requests, so that no socket overflows."""
-    for address in addresses:
-        opened.send(request(host, address))
     waiting = set(addresses)
-    while waiting:
-        packet = decode(opened.recv(2048), 0)
-        if packet is not None and packet.opcode == 2 and packet.target_ip == host.address:
-            waiting.discard(packet.sender_ip)
+
+    def have_answered() -> bool:
+        # A daemon that stalls can lose a request, so each attempt asks again.
+        for address in waiting:
+            opened.send(request(host, address))
+        end = time.monotonic() + 1
+        while waiting and (left := end - time.monotonic()) > 0 and select.select([opened], [], [], left)[0]:
+            packet = decode(opened.recv(2048), 0)
+            if packet is not None and packet.opcode == 2 and packet.target_ip == host.address:
+                waiting.discard(packet.sender_ip)
+        return not waiting
+
+    eventually("an answer from each node", have_answered, pause=0)
 
 
 def test_a_hundred_thousand_clients_of_a_shared_address(six: Cluster) -> None:

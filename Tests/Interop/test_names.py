@@ -17,6 +17,8 @@ from lab.node import UNPROBED, LbdNode
 from lab.pools import POOL
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 
 class Home:
     """A cluster with Avahi on every host. The client is a printer, by its name."""

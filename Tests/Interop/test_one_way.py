@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import time
 
+import pytest
 from lab.cluster import Cluster
 from lab.firewall import without_first_arp_replies, without_gossip
 from lab.waiting import eventually
+
+pytestmark = pytest.mark.standin
 
 
 def test_a_deaf_node_silences_nobody(cluster: Cluster) -> None:

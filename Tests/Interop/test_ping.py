@@ -22,7 +22,7 @@ from lab.pod_cluster import PodCluster, lan_addresses, load_balancer_addresses, 
 from lab.pools import POOL6
 from lab.proxies import KubeProxies
 from lab.routers import pools
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 NFTABLES, IPTABLES, _ = NODES
 FOUR, SIX = "192.168.2.128", "fd00:2::1000"
@@ -231,7 +231,9 @@ def test_the_life_of_an_address(single: LbdNode) -> None:
 
         mark = single.process.mark()
         single.restart()
+        deadline = time.monotonic() + HANG_SECONDS
         while not any("is alive" in line for line in single.process.lines(mark)):
+            assert time.monotonic() < deadline, "the daemon does not start"
             assert single.is_running and all(ping.ask(10) for ping in pings), "a restart loses no request"
 
         assert single.stop() == 0

@@ -6,9 +6,12 @@ import contextlib
 import time
 from pathlib import Path
 
+import pytest
 from lab.cluster import Cluster
 from lab.node import LbdNode
 from lab.sniffer import open_socket, request
+
+pytestmark = pytest.mark.standin
 
 REQUESTS = 400
 PAUSE_SECONDS = 0.0025

@@ -11,6 +11,8 @@ from lab.lan import Host
 from lab.node import LbdNode
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 
 def _promiscuity(host: Host) -> tuple[int, int]:
     """By how many the node's `eth0` is asked to take in everything, and all that is for groups."""

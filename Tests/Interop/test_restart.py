@@ -5,8 +5,11 @@ from __future__ import annotations
 import time
 from typing import Any
 
+import pytest
 from lab.cluster import Cluster
 from lab.waiting import eventually
+
+pytestmark = pytest.mark.standin
 
 COUNT = 6
 

@@ -2,8 +2,11 @@
 
 from pathlib import Path
 
+import pytest
 from lab.cluster import Cluster
 from lab.process import Process
+
+pytestmark = pytest.mark.standin
 
 
 def test_packet_sockets_are_closed_by_another_thread(cluster: Cluster) -> None:

@@ -15,6 +15,8 @@ from lab.pools import POOL
 from lab.standin.health import healthy_proxies
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 PAGE = "http://192.168.2.11:7472/"
 
 

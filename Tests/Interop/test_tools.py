@@ -11,6 +11,8 @@ from lab.lan import Host
 from lab.neighbours import knock, neighbour, resolve
 from lab.waiting import eventually
 
+pytestmark = pytest.mark.standin
+
 AT_ONCE_SECONDS = 5
 
 

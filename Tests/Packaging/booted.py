@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import select
 import subprocess
 import sys
 import time
@@ -62,7 +63,7 @@ class Booted(Scope):
     def ip(self, *argv: str) -> str:
         """What this machine's ip(8) says of the system's network; the system has none of its own."""
         command = ("nsenter", f"--target={self._leader}", "--net", "ip", *argv)
-        return subprocess.run(command, check=True, text=True, capture_output=True).stdout
+        return subprocess.run(command, check=True, text=True, capture_output=True, timeout=_TIMEOUT_SECONDS).stdout
 
     def serve(self, folder: Path) -> str:
         """Has this machine serve `folder` to the system, by a web server at its own loopback address; gives that."""
@@ -85,6 +86,7 @@ class Booted(Scope):
         assert server.stdout is not None
         self._open.enter_context(server)
         self._open.callback(server.kill)
+        assert select.select([server.stdout], [], [], _TIMEOUT_SECONDS)[0], "the web server hangs"
         assert server.stdout.readline().startswith("Serving"), "the web server does not start"
 
     def property(self, name: str, unit: str = "lbd") -> str:
@@ -120,7 +122,7 @@ class Booted(Scope):
     def _end(self) -> None:
         if self._nspawn is not None:
             self._nspawn.kill()
-            self._nspawn.wait()
+            self._nspawn.wait(_TIMEOUT_SECONDS)
 
 
 def _only_child(pid: int) -> int | None:

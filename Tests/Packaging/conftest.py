@@ -9,7 +9,6 @@ import pytest
 
 from booted import Booted
 from debian import Package, built_package, packaging_root
-from lab.fixtures import pytest_runtest_makereport  # noqa: F401 (pytest finds it here)
 from signer import Signer
 
 

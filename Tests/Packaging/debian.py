@@ -9,6 +9,9 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
+from lab.cache import cached
+from lab.waiting import BUILD_SECONDS
+
 REPOSITORY = Path(__file__).resolve().parents[2]
 SCRIPTS = REPOSITORY / "scripts"
 ARCHITECTURE = subprocess.run(
@@ -40,7 +43,7 @@ def run(*argv: str | Path, check: bool = True, env: dict[str, str] | None = None
     """The outcome of a command of this machine; with what it printed in the error if it failed."""
     outcome = subprocess.run(
         argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-        env=None if env is None else {**os.environ, **env},
+        env=None if env is None else {**os.environ, **env}, timeout=BUILD_SECONDS,
     )
     assert not check or outcome.returncode == 0, f"{argv} ended with status {outcome.returncode}\n{outcome.stdout}"
     return outcome
@@ -48,11 +51,7 @@ def run(*argv: str | Path, check: bool = True, env: dict[str, str] | None = None
 
 def debian_root(name: str, *options: str, suite: str = "trixie") -> Path:
     """A Debian system made with options of mmdebstrap, or kept from an earlier run. To be left as it is."""
-    made = subprocess.run(
-        [SCRIPTS / "debian-root", name, suite, *options], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True
-    )
-    assert made.returncode == 0, f"there is no Debian system {name}: see above"
-    return Path(made.stdout.strip())
+    return cached(SCRIPTS / "debian-root", name, suite, *options)
 
 
 def packaging_root(suite: str = "trixie") -> Path:

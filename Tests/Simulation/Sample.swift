@@ -1,9 +1,9 @@
 import Foundation
 
-/// How many seeds a test goes through: `few` in `make check-quick`, which is to answer within two minutes, and `many`
-/// in `make simulation`, which sets `SIM_MANY`; or as many as `SIM_SEEDS` says.
+/// How many seeds a test goes through: `few` by default, and `many` in `make simulation`, which sets `SIM_MANY`; or as
+/// many as `SIM_SEEDS` says, which `make check-quick` sets to 1.
 ///
-/// A seed takes 0.05 to 0.3 s of processor time. Most mutants show in the first fifty.
+/// With optimization, a seed takes 0.05 to 0.3 s of processor time. Most mutants show in the first fifty.
 struct Sample {
     static let isLarge = ProcessInfo.processInfo.environment["SIM_MANY"] != nil
 

@@ -33,6 +33,6 @@ struct Seeds: CustomTestStringConvertible {
 
     /// What runs the seed of a test again.
     static func command(for seed: UInt64, test: String, suite: String = "SimulationTests") -> String {
-        "SIM_SEED=\(seed) swift test --filter 'Simulation.\(suite)/\(test.prefix { $0 != "(" })'"
+        "SIM_SEED=\(seed) make test ONLY='Simulation.\(suite)/\(test.prefix { $0 != "(" })'"
     }
 }

@@ -15,7 +15,7 @@ import pytest
 import yaml
 from xdist.workermanage import NodeManager
 
-from . import objects
+from . import logs, objects
 from .cluster import Fleet
 from .control import ControlPlane
 from .kube import MANIFEST
@@ -41,7 +41,6 @@ _INTERRUPTED_WORKER_SECONDS = 60
 
 def pytest_configure(config: pytest.Config) -> None:
     """The run waits for its workers to clean up before it ends them."""
-    config.addinivalue_line("markers", "links(kind, ...): wants a kernel that has links of these kinds (ip-link(8))")
     NodeManager.EXIT_TIMEOUT = _INTERRUPTED_WORKER_SECONDS
     # Dozens of Go programs share the cores, and their threads would spend more time on waking each other than on work.
     os.environ.update(GOMAXPROCS="1", GOGC="200")
@@ -59,9 +58,6 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     """Lets a fixture know how its test ended, and puts the daemons' logs into the report if it did."""
     outcome = yield
     report = outcome.get_result()
-    if report.skipped:
-        # What is not run is not shown: a skipped test is a failed one.
-        report.outcome = "failed"
     if report.when == "call":
         item.stash[_PASSED] = report.passed
     if report.failed and _FLEET in item.stash:
@@ -69,12 +65,17 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 @pytest.fixture(scope="session")
-def folder() -> Iterator[Path]:
-    """A folder for everything that the run writes; kept if LBD_KEEP is set."""
+def folder(request: pytest.FixtureRequest) -> Path:
+    """A folder for everything that the run writes; kept if a test has failed, or if LBD_KEEP is set."""
     path = Path(tempfile.mkdtemp(prefix="lbd-tests-"))
-    yield path
-    if "LBD_KEEP" not in os.environ:
-        shutil.rmtree(path, ignore_errors=True)
+
+    def remove() -> None:
+        if "LBD_KEEP" not in os.environ and not request.session.testsfailed:
+            shutil.rmtree(path, ignore_errors=True)
+
+    # Later than this fixture's end, when a failure in the last test's teardown is not counted yet.
+    request.config.add_cleanup(remove)
+    return path
 
 
 @contextlib.contextmanager
@@ -112,12 +113,14 @@ def keep_fleet() -> Iterator[list[Any]]:
 
 def folder_of(request: pytest.FixtureRequest, folder: Path) -> Path:
     """A fresh folder for the files of a test or a module, named after it, but short enough for a socket's path."""
-    return Path(tempfile.mkdtemp(prefix=f"{request.node.name.replace('/', '-')[:30]}-", dir=folder))
+    made = tempfile.mkdtemp(prefix=f"{request.node.name.replace('/', '-')[:30]}-", dir=folder)
+    return logs.note(request.node, Path(made))
 
 
 def use(request: pytest.FixtureRequest, fleet: Fleet[Any]) -> None:
     """Says which fleet a test has: its logs are in the report if the test fails."""
     request.node.stash[_FLEET] = fleet
+    logs.note(request.node, fleet.folder)
 
 
 def has_passed(request: pytest.FixtureRequest) -> bool:

@@ -42,7 +42,7 @@ class Hosts(Scope):
     def _begin(self) -> None:
         self.lan = self._open.enter_context(Lan(self._names))
         secret = self._folder / "gossip-secret"
-        secret.write_text(subprocess.run(["openssl", "rand", "-hex", "32"], capture_output=True, text=True).stdout)
+        secret.write_text(subprocess.check_output(["openssl", "rand", "-hex", "32"], text=True, timeout=60))
         settings = self._settings | {"gossip": self._settings["gossip"] | {"secretFile": str(secret)}}
         for name in self._names:
             node = LbdNode(self.lan, name, None, self._folder, settings)

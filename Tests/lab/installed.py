@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import contextlib
 import http.client
-import subprocess
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -15,6 +14,7 @@ from typing import Any
 import yaml
 
 from . import objects
+from .cache import cached
 from .control import APIError, ControlPlane
 from .kubelet import status
 from .lan import Host, Lan
@@ -119,8 +119,7 @@ CHART = Installation("metallb-", "app.kubernetes.io/name", "app.kubernetes.io/co
 
 def helm() -> Path:
     """The program, fetched first if it must be."""
-    script = Path(__file__).with_name("helm_build.sh")
-    return Path(subprocess.run([script], check=True, text=True, stdout=subprocess.PIPE).stdout.strip(), "helm")
+    return cached(Path(__file__).with_name("helm_build.sh")) / "helm"
 
 
 class Pods(Scope):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -22,6 +23,7 @@ from typing import Any
 
 import yaml
 
+from .cache import cached
 from .control import APIError, ControlPlane, write_kubeconfig
 from .lan import CONTROL_ADDRESS, Lan
 from .namespace import Namespace
@@ -40,10 +42,10 @@ _OLD_NAMES = {"endpoints": "endpoint", "garbage-collector": "garbagecollector"}
 _USERS = {"admin": "system:masters", "kube-proxy": "", "kubelet": "system:nodes"}
 
 
+@functools.cache
 def programs() -> Path:
     """The folder of etcd, kubectl, kube-apiserver and the rest, made first if it must be."""
-    script = Path(__file__).with_name("kube_build.sh")
-    return Path(subprocess.run([script], check=True, text=True, stdout=subprocess.PIPE).stdout.strip())
+    return cached(Path(__file__).with_name("kube_build.sh"))
 
 
 class KubeControlPlane(ControlPlane):

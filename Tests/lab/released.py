@@ -6,17 +6,17 @@ import functools
 import subprocess
 from pathlib import Path
 
+from .cache import cached
 from .node import REPOSITORY
 
 
 @functools.cache
 def released_binary() -> Path:
     """The released `lbd`, built from the git history where that was not done yet."""
-    build = REPOSITORY / "scripts/released-build"
-    return Path(subprocess.run([str(build)], check=True, stdout=subprocess.PIPE, text=True).stdout.strip())
+    return cached(REPOSITORY / "scripts/released-build")
 
 
 def released_version() -> tuple[int, ...]:
     """The version that the released `lbd` prints, such as (0, 2, 0)."""
-    printed = subprocess.run([released_binary(), "--version"], check=True, stdout=subprocess.PIPE, text=True).stdout
+    printed = subprocess.check_output([released_binary(), "--version"], text=True, timeout=60)
     return tuple(int(part) for part in printed.split()[1].split("."))

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import subprocess
 from pathlib import Path
 
+from .cache import cached
 from .control import ControlPlane
 from .lan import Lan, Pod
 from .objects import Json
@@ -15,8 +15,7 @@ PORT = 8000
 
 def program() -> Path:
     """Traefik, which is fetched the first time."""
-    script = Path(__file__).with_name("traefik_build.sh")
-    return Path(subprocess.run([script], check=True, text=True, stdout=subprocess.PIPE).stdout.strip(), "traefik")
+    return cached(Path(__file__).with_name("traefik_build.sh")) / "traefik"
 
 
 def process(control: ControlPlane, lan: Lan, pod: Pod, folder: Path) -> Process:

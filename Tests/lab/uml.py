@@ -17,6 +17,7 @@ from xml.etree import ElementTree
 
 import pytest
 
+from . import logs
 from .namespace import clean_up_when_interrupted
 from .node import lbd_binary
 
@@ -48,6 +49,7 @@ ip link set lo up
 cd {tests}
 timeout --kill-after=5 {seconds} {python} -m pytest -p no:cacheprovider -p no:xdist --color=no -q \\
   --junitxml=/run/out/results.xml {names} >/run/out/output 2>&1 </dev/null
+(cd /run/tmp && find . -name '*.log' -exec cp --parents --target-directory=/run/out {{}} +)
 echo o >/proc/sysrq-trigger
 sleep 60
 """
@@ -70,6 +72,9 @@ def move_inside(items: list[pytest.Item]) -> None:
         if not all(has_links(kind) for kind in kinds):
             assert item.parent is not None
             items[place] = Inside.from_parent(item.parent, name=item.name)
+            items[place].own_markers += item.own_markers
+            # The first of a file runs them all. `_boot` has the limit for that, and each test has its own inside.
+            items[place].add_marker(pytest.mark.timeout(0), append=False)
 
 
 @dataclass
@@ -99,7 +104,7 @@ class Inside(pytest.Item):
             names = [
                 item.name for item in self.session.items if isinstance(item, Inside) and item.parent is self.parent
             ]
-            self.parent.stash[_BOOT] = _boot(self.path, names)
+            self.parent.stash[_BOOT] = _boot(self.parent, names)
         boot = self.parent.stash[_BOOT]
         if boot.failures.get(self.name, "it did not run"):
             self.add_report_section("call", "in User Mode Linux", boot.output)
@@ -116,13 +121,14 @@ class Inside(pytest.Item):
         return self.path, None, f"{self.name} in User Mode Linux"
 
 
-def _boot(path: Path, names: list[str]) -> Boot:
-    """Runs these tests of a file. However it ends, nothing of it is left."""
+def _boot(file: pytest.Collector, names: list[str]) -> Boot:
+    """Runs these tests of a file. Nothing of it is left but the logs of a failure."""
     kernel = shutil.which("linux.uml")
     assert kernel, "this kernel lacks what the tests need, and there is no linux.uml: apt-get install user-mode-linux"
     folder = Path(tempfile.mkdtemp(prefix="lbd-uml-"))
+    has_failed = False
     try:
-        _write_init(folder, path, names)
+        _write_init(folder, file.path, names)
         console = _run(
             [
                 # All its processes end with this one, even where that is killed.
@@ -134,9 +140,13 @@ def _boot(path: Path, names: list[str]) -> Boot:
         )
         output, results = folder / "output", folder / "results.xml"
         failures = _failures(results) if results.exists() else {}
+        has_failed = any(failures.get(name, "it did not run") for name in names)
         return Boot(failures, output.read_text() if output.exists() else console)
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        if has_failed:
+            logs.note(file, folder)
+        else:
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 def _write_init(folder: Path, path: Path, names: list[str]) -> None:
@@ -166,7 +176,7 @@ def _run(argv: list[str], folder: Path, timeout: float) -> str:
             log.write(f"\nUser Mode Linux has not ended within {timeout} s\n".encode())
         finally:
             child.kill()
-            child.wait()
+            child.wait(_BOOT_SECONDS)
     return console.read_text(errors="replace")
 
 

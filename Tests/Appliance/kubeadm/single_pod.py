@@ -94,7 +94,7 @@ class Clients(Scope):
     def stop(self) -> None:
         """Sends no more requests. The connections stay open."""
         self._ended.set()
-        self._thread.join()
+        self._thread.join(60)
 
     def _run(self) -> None:
         try:

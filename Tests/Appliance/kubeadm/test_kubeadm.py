@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 import single_pod
+from lab import logs
 from lab.dhcp import Dnsmasq
 from lab.lan import NODES, Host, Lan
 from lab.node import REPOSITORY
@@ -71,9 +72,9 @@ class Home:
 
 
 @pytest.fixture(scope="module")
-def home(package: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
+def home(request: pytest.FixtureRequest, package: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Home]:
     with ExitStack() as ends:
-        yield Home(ends, package, tmp_path_factory.mktemp("kubeadm"))
+        yield Home(ends, package, logs.note(request.node, tmp_path_factory.mktemp("kubeadm")))
 
 
 def test_one_command_for_each_node_then_pull_any_plug(home: Home, capsys: pytest.CaptureFixture[str]) -> None:

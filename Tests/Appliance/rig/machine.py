@@ -17,6 +17,7 @@ import time
 from pathlib import Path
 from typing import Any
 
+from lab.cache import cached
 from lab.lan import Host
 from lab.scope import Scope
 
@@ -41,8 +42,7 @@ SUITE = os.environ.get("LBD_SUITE", "trixie")
 
 def base_root() -> Path:
     """The root that every machine's disk is laid over, made first if it must be."""
-    script = Path(__file__).with_name("root.sh")
-    return Path(subprocess.run([script, SUITE], check=True, text=True, stdout=subprocess.PIPE).stdout.strip())
+    return cached(Path(__file__).with_name("root.sh"), SUITE)
 
 
 class Machine:
@@ -114,7 +114,7 @@ class Machine:
                 self._nspawn.wait(5)
         if self.is_up:
             os.killpg(self._nspawn.pid, signal.SIGKILL)
-        self._nspawn.wait()
+        self._nspawn.wait(_BOOT_SECONDS)
         self._is_off()
 
     def close(self) -> None:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from lab.lan import Host, Pod
 from lab.scope import Scope, in_background
 from lab.sniffer import decode, open_socket, request
+from lab.waiting import HANG_SECONDS
 
 INTERVAL_SECONDS = 0.005
 ECHO_PORT = 9000
@@ -144,8 +145,9 @@ class Probe(Scope):
     def run_on(self, count: int = 200) -> None:
         """Waits until it has asked so many times more."""
         end = len(self.arp.sent) + count
+        deadline = time.monotonic() + count * INTERVAL_SECONDS + HANG_SECONDS
         while len(self.arp.sent) < end:
-            assert self._asker.is_alive(), "the probe has ended"
+            assert self._asker.is_alive() and time.monotonic() < deadline, "the probe has ended or hangs"
             time.sleep(INTERVAL_SECONDS)
 
     def assert_nothing_lost(self) -> None:

@@ -122,7 +122,7 @@ def _toolchain() -> Path:
 
 @pytest.mark.parametrize("suite", SUITES, indirect=True)
 def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) -> None:
-    demo, install, enroll, install_packages, check_quick, check, _ = _readme_commands()
+    demo, install, enroll, check_quick, check, _ = _readme_commands()
 
     for command in (demo, install, check):
         refusal = newcomer.enter(command.removeprefix("sudo "), check=False)
@@ -137,16 +137,12 @@ def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) ->
     sudo, options, path = "sudo", [], _USER_PATH
     if newcomer.suite == "bookworm":
         # Debian 12 has no Swift. The command says where to get it; this machine's toolchain stands for that download.
-        advice = newcomer.enter(install_packages, check=False)
+        advice = newcomer.enter(check_quick, check=False)
         assert "https://www.swift.org/install/linux/" in advice and _SUDO_WITH_PATH in advice
         sudo, options, path = _SUDO_WITH_PATH, [f"--bind-ro={_toolchain()}:/opt/swift"], f"{path}:/opt/swift/bin"
-    newcomer.enter(install_packages.replace("sudo", sudo), *options, path=path)
-    if newcomer.suite == "bookworm":
-        # make check has run the same tests with this toolchain. What is new is the bare system's libraries.
-        assert "https://www.swift.org/install/linux/" in newcomer.enter(check_quick, check=False)
-        newcomer.enter("make", *options, path=path)
-    else:
-        assert "runs are the same in two processes" in newcomer.enter(check_quick)
+    assert " passed" in newcomer.enter(check_quick.replace("sudo", sudo), *options, path=path)
+    # Once the packages are installed, it needs no root.
+    newcomer.enter(check_quick.removeprefix("sudo "), *options, path=path)
 
     # The release check has just run the whole check. What is new on a bare system is the packages that it installs:
     # they exist, and none of their services starts.

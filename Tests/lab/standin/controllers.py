@@ -159,6 +159,10 @@ table ip services {{
     type nat hook prerouting priority dstnat;
     {lines}
   }}
+  chain output {{
+    type nat hook output priority -100;
+    {lines}
+  }}
   chain postrouting {{
     type nat hook postrouting priority srcnat;
     ct status dnat masquerade

@@ -1,0 +1,47 @@
+"""For all Python tests: variants are marked, the time limit covers the cleanup, and a failure names its logs."""
+
+import re
+import signal
+
+import pytest
+from lab import logs
+
+_LIMIT = pytest.StashKey()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    """Marks the tests in variants.txt."""
+    lines = re.findall(r"(?m)^\w.*", (config.rootpath / "variants.txt").read_text())
+    variant = re.compile("|".join(re.escape(line).replace(r"\*", ".*") for line in lines))
+    for item in items:
+        if variant.fullmatch(item.nodeid):
+            item.add_marker("variant")
+
+
+@pytest.hookimpl(hookwrapper=True, optionalhook=True)
+def pytest_timeout_set_timer(item, settings):
+    """Repeats the alarm, since a `finally` block may hang too."""
+    item.stash[_LIMIT] = settings
+    yield
+    if signal.getitimer(signal.ITIMER_REAL)[0]:
+        signal.setitimer(signal.ITIMER_REAL, settings.timeout, settings.timeout)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_exception_interact(node):
+    """pytest-timeout cancels the alarm after a failure, before the fixtures are torn down."""
+    yield
+    if _LIMIT in node.stash:
+        node.ihook.pytest_timeout_set_timer(item=node, settings=node.stash[_LIMIT])
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item):
+    report = (yield).get_result()
+    if report.skipped:
+        # A test that cannot run fails.
+        report.outcome = "failed"
+    folders = logs.folders(item) if report.failed else []
+    if folders:
+        report.sections.append(("logs", "\n".join(f"The logs are in {folder}" for folder in folders)))
