@@ -16,7 +16,7 @@ from lab.node import REPOSITORY, lbd_binary
 from lab.routers import example
 
 DOCS = REPOSITORY / "docs"
-PAGES = [REPOSITORY / "README.md", *sorted(DOCS.glob("*.md"))]
+PAGES = [REPOSITORY / "README.md", REPOSITORY / "CONTRIBUTING.md", *sorted(DOCS.glob("*.md"))]
 _FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
 
 
@@ -64,7 +64,8 @@ def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) ->
 def test_the_sources_that_the_architecture_names_exist() -> None:
     sources = REPOSITORY / "Sources"
     modules = "|".join(module.name for module in sources.iterdir())
-    paths = re.findall(rf"(?<![\w/.])(?:{modules})/[A-Za-z][\w/+]*", (DOCS / "architecture.md").read_text())
+    text = (DOCS / "architecture.md").read_text() + (REPOSITORY / "CONTRIBUTING.md").read_text()
+    paths = re.findall(rf"(?<![\w/.])(?:{modules})/[A-Za-z][\w/+]*", text)
     assert len(paths) > 50
     assert [path for path in paths if not (sources / path).is_dir() and not (sources / f"{path}.swift").exists()] == []
 
