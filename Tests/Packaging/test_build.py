@@ -1,7 +1,6 @@
 """The package's build compiles only what has changed, with as many jobs as fit into memory."""
 
 import gzip
-import os
 import shutil
 
 import pytest
@@ -12,9 +11,9 @@ from lab.waiting import BUILD_SECONDS
 
 @pytest.fixture
 def checkout(tmp_path):
-    """A copy in which every file has a new time, as in a fresh clone."""
+    """A copy without what was built."""
     ignored = shutil.ignore_patterns(".git", ".build*", "dist", "__pycache__")
-    copy = shutil.copytree(REPOSITORY, tmp_path / "lbd", symlinks=True, ignore=ignored, copy_function=shutil.copy)
+    copy = shutil.copytree(REPOSITORY, tmp_path / "lbd", symlinks=True, ignore=ignored)
     run("git", "init", "--quiet", copy)
     return copy
 
@@ -34,22 +33,25 @@ def append(path, text):
     path.write_text(path.read_text() + text)
 
 
-def test_a_change_to_the_docs_compiles_nothing(checkout, root, unpacked):
-    before = objects(root)
-    assert len(before) > 100, "the cache has no build: run sudo make deb CLEAN=1"
+@pytest.mark.timeout(BUILD_SECONDS)
+def test_a_change_to_the_docs_compiles_nothing(checkout, root):
+    # The kept build may be of another checkout.
+    program, before = (build(checkout) / "usr/bin/lbd").read_bytes(), objects(root)
+    assert len(before) > 100
+    (checkout / "Sources/Reporting/Version.swift").touch()
     for name in ("README.md", "docs/lbd.8"):
         append(checkout / name, "A new line.\n")
     built = build(checkout)
     assert objects(root) == before
-    assert (built / "usr/bin/lbd").read_bytes() == (unpacked / "usr/bin/lbd").read_bytes()
+    assert (built / "usr/bin/lbd").read_bytes() == program
     for name in ("doc/lbd/README.md.gz", "man/man8/lbd.8.gz"):
         assert b"A new line." in gzip.decompress((built / "usr/share" / name).read_bytes())
 
 
 @pytest.mark.timeout(BUILD_SECONDS)
-def test_a_change_to_an_embedded_file_reaches_the_program_and_can_be_undone(checkout, root, unpacked):
+def test_a_change_to_an_embedded_file_reaches_the_program_and_can_be_undone(checkout, root):
     """Sources has only a symbolic link to this file."""
-    program, before = (unpacked / "usr/bin/lbd").read_bytes(), objects(root)
+    program, before = (build(checkout) / "usr/bin/lbd").read_bytes(), objects(root)
     append(checkout / "kubernetes/lbd.yaml", "# A new line.\n")
     assert (build(checkout) / "usr/bin/lbd").read_bytes() != program
     compiled = {path.parent.name for path, written in objects(root).items() if written != before[path]}
@@ -89,4 +91,4 @@ def test_the_user_can_choose_the_jobs(tmp_path, jobs, status, printed):
 def test_too_little_memory_stops_the_build_before_it_begins(checkout, tmp_path):
     done = on_a_pi(tmp_path, 700, "make", f"--directory={checkout}", "deb")
     assert done.returncode != 0 and "only 700 MB" in done.stdout and "sudo make deb ARCH=arm64" in done.stdout
-    assert not os.path.exists(tmp_path / "cache")
+    assert not (tmp_path / "cache").exists()
