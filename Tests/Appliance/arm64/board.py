@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from lab.lan import Host
 from lab.process import Process
+from lab.waiting import BUILD_SECONDS
 
 _HERE = Path(__file__).parent
 _BOOT_SECONDS = 300
@@ -153,7 +154,7 @@ class Board:
             place = folder / path.lstrip("/")
             place.parent.mkdir(parents=True, exist_ok=True)
             place.write_text(text)
-        subprocess.run([_HERE / "image.sh", self._root, package, folder, self._image], check=True)
+        subprocess.run([_HERE / "image.sh", self._root, package, folder, self._image], check=True, timeout=BUILD_SECONDS)
 
     def _mac(self, interface: str) -> str:
         """The hardware address of a card: on the LAN the host's."""
@@ -195,4 +196,4 @@ class Board:
 
 
 def _output(*argv: str | Path) -> str:
-    return subprocess.run(argv, check=True, text=True, stdout=subprocess.PIPE).stdout.strip()
+    return subprocess.run(argv, check=True, text=True, stdout=subprocess.PIPE, timeout=BUILD_SECONDS).stdout.strip()

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import yaml
 from images import pack
+from lab.cache import cached
 from lab.lan import NODES, Host, Lan
 from lab.process import Process
 from lab.scope import Scope
@@ -58,7 +59,7 @@ class RealCluster(Scope):
     def __init__(self, lan: Lan, folder: Path) -> None:
         self._lan = lan
         self._folder = folder
-        self._programs = Path(subprocess.check_output([_HERE / "programs.sh"], text=True).strip())
+        self._programs = cached(_HERE / "programs.sh")
         self._environment = os.environ | {"PATH": f"{self._programs}:{os.environ['PATH']}"}
         self._leaders: dict[str, str] = {}
         self.machines: dict[str, Machine] = {}
