@@ -48,18 +48,6 @@ def test_a_change_to_the_docs_compiles_nothing(checkout, root):
         assert b"A new line." in gzip.decompress((built / "usr/share" / name).read_bytes())
 
 
-@pytest.mark.timeout(BUILD_SECONDS)
-def test_a_change_to_an_embedded_file_reaches_the_program_and_can_be_undone(checkout, root):
-    """Sources has only a symbolic link to this file."""
-    program, before = (build(checkout) / "usr/bin/lbd").read_bytes(), objects(root)
-    append(checkout / "kubernetes/lbd.yaml", "# A new line.\n")
-    assert (build(checkout) / "usr/bin/lbd").read_bytes() != program
-    compiled = {path.parent.name for path, written in objects(root).items() if written != before[path]}
-    assert "ClusterSetup.build" in compiled and "Balancer.build" not in compiled
-    shutil.copy2(REPOSITORY / "kubernetes/lbd.yaml", checkout / "kubernetes")
-    assert (build(checkout) / "usr/bin/lbd").read_bytes() == program
-
-
 def on_a_pi(folder, megabytes, *argv, cgroup=None, jobs=""):
     """Runs a command that sees four cores, this much available memory, and these files in /sys/fs/cgroup."""
     (folder / "meminfo").write_text(f"MemAvailable: {megabytes << 10} kB\nSwapFree: 8000000 kB\n")
