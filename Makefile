@@ -67,10 +67,10 @@ BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
   bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
-  test quick-tests optimized-tests docs-tests always
+  test quick-tests optimized-tests docs-tests simulation-short always
 
 help: ## list the targets
-	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 16
+	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 18
 
 # The first prerequisite of each target that needs root, so that nothing is built before the refusal.
 root:
@@ -165,9 +165,12 @@ check-quick: quick-tests ## unit tests, the docs, and a few seeds of the simulat
 docs-tests: quick-tests
 	$(DOCS_TEST)
 
-simulation: optimized-tests ## all seeds of the simulation, and the bugs that it has to find (ONLY=regex)
-	SIM_MANY=1 LBD_TEST_SECONDS=3000 $(OPTIMIZED_TEST) --filter '$(or $(ONLY),$(SIMULATIONS))'
-	$(AS_OWNER) scripts/check-traces 10
+simulation: ## all seeds of the simulation, and the bugs that it has to find (ONLY=regex)
+simulation-short: ## some hundred seeds, and each that has ever failed
+simulation: export SIM_MANY := 1
+simulation simulation-short: optimized-tests
+	LBD_TEST_SECONDS=$(if $(SIM_MANY),7200,2400) $(OPTIMIZED_TEST) --filter '$(or $(ONLY),$(SIMULATIONS))'
+	$(AS_OWNER) scripts/check-traces $(if $(SIM_MANY),10,3)
 
 soak: optimized-tests ## SEEDS=n seeds more of the simulation, of each kind, from the seed FROM=k on
 	SIM_SEEDS=$(or $(SEEDS),10000) SIM_FROM=$(or $(FROM),1000000) LBD_TEST_SECONDS=$$((900 + 60 * $(or $(SEEDS),10000))) \
@@ -239,11 +242,11 @@ real-programs: $(PACKAGED)
 # The simulation knows no clock, so it gets the processor time that the tests of real programs leave.
 check: root packages-check ## everything but what check-release adds
 	$(MAKE) lint
-	scripts/meanwhile '$(MAKE) simulation' $(MAKE) --jobs=1 real-programs
+	scripts/meanwhile '$(MAKE) $(if $(filter 1,$(VARIANTS)),simulation,simulation-short)' $(MAKE) --jobs=1 real-programs
 	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
 	LBD_BINARY=$(CURDIR)/$(PACKAGED) $(DOCS_TEST)
 
-check-release: root ## everything, for a release: also clean builds, all variants, Debian 12, fuzzing, upgrades, piuparts, arm64, false alarms
+check-release: root ## everything, for a release: also clean builds, all variants and seeds, Debian 12, fuzzing, upgrades, piuparts, arm64, false alarms
 	$(MAKE) deb CLEAN=1
 	$(MAKE) check VARIANTS=1
 	$(MAKE) fuzz

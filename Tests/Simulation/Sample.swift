@@ -1,7 +1,7 @@
 import Foundation
 
-/// How many seeds a test goes through: `few` by default, and `many` in `make simulation`, which sets `SIM_MANY`; or as
-/// many as `SIM_SEEDS` says, which `make check-quick` sets to 1.
+/// How many seeds a test goes through: `few` in `make check`, and `many` in `make simulation`, which sets `SIM_MANY`;
+/// or as many as `SIM_SEEDS` says, which `make check-quick` sets to 1.
 ///
 /// With optimization, a seed takes 0.05 to 0.3 s of processor time. Most mutants show in the first fifty.
 struct Sample {
