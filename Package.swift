@@ -6,8 +6,8 @@ func library(_ name: String, _ pkgConfig: String? = nil, debian package: String?
     .systemLibrary(name: name, pkgConfig: pkgConfig, providers: package.map { [.apt([$0])] })
 }
 
-/// Optimizes in a debug build too. A whole module at once, with line numbers as the only debug information, compiles and
-/// runs faster than file by file.
+/// Optimizes in a debug build too. A whole module at once, with line numbers as the only debug information, compiles
+/// and runs faster than file by file.
 let alwaysOptimized: [SwiftSetting] = [
     .unsafeFlags(
         ["-O", "-whole-module-optimization", "-disable-batch-mode", "-num-threads", "2", "-gline-tables-only"],
