@@ -78,7 +78,7 @@ import Testing
     @Test func outcomesArriveOnTheLoop() throws {
         let loop = try Loop()
         let writer = try FileWriter(loop: loop)
-        writer.write(path: "/nonexistent/x", contents: [1], mode: 0o600) { result in
+        writer.write(path: "/proc/nonexistent/x", contents: [1], mode: 0o600) { result in
             if case .failure(let error) = result { loop.exit(error.code) } else { loop.exit(-1) }
         }
         #expect(try loop.run() == 2)
@@ -86,7 +86,7 @@ import Testing
 
     @Test func aFolderThatIsNotThereIsTold() {
         #expect(throws: Errno.self) {
-            try AtomicFile.write(path: "/nonexistent/pools.yaml", contents: [1], mode: 0o644)
+            try AtomicFile.write(path: "/proc/nonexistent/pools.yaml", contents: [1], mode: 0o644)
         }
     }
 
