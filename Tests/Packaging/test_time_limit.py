@@ -68,13 +68,27 @@ def test_a_run_that_passes_has_a_limit_and_leaves_no_logs(tmp_path, monkeypatch)
     assert not list(tmp_path.glob("lbd-tests-*"))
 
 
-def test_a_swift_test_that_hangs_is_ended_and_named(tmp_path):
-    """The program prints what Swift Testing does."""
-    program = tmp_path / "debug/lbdPackageTests.xctest"
+def run_swift_tests(folder, printed, end):
+    """Runs a program that prints what Swift Testing does."""
+    program = folder / "debug/lbdPackageTests.xctest"
     program.parent.mkdir()
-    lines = "◇ Test ends() started.\n◇ Test loops(seed:) started.\n✔ Test ends() passed after 0.001 seconds."
-    program.write_text(f"#!/bin/sh\necho '{lines}'\nexec sleep 100\n")
+    program.write_text(f"#!/bin/sh\necho '{printed}'\n{end}\n")
     program.chmod(0o755)
-    done = run(SCRIPTS / "swift-test", tmp_path, check=False, env={"LBD_TEST_SECONDS": "3"})
-    assert done.returncode != 0
-    assert done.stdout.splitlines()[2:] == ["  loops(seed:)", f"The log is in {tmp_path}/test.log"]
+    done = run(SCRIPTS / "swift-test", folder, check=False, env={"LBD_TEST_SECONDS": "3"})
+    _, *lines, last = done.stdout.splitlines()
+    assert done.returncode != 0 and last == f"The log is in {folder}/test.log"
+    return lines
+
+
+def test_a_swift_test_that_hangs_is_ended_and_named(tmp_path):
+    printed = "◇ Test ends() started.\n◇ Test loops(seed:) started.\n✔ Test ends() passed after 0.001 seconds."
+    assert run_swift_tests(tmp_path, printed, "exec sleep 100")[1:] == ["  loops(seed:)"]
+
+
+@pytest.mark.parametrize("start", [
+    "◇ Passing 1 argument text → a to reads(text:)",
+    "◇ Test case passing 1 argument text → a\nb to reads(text:) started.",
+], ids=["6.0", "6.3"])
+def test_the_failure_of_a_swift_test_is_shown(tmp_path, start):
+    failure = ["✘ Test reads(text:) recorded an issue", "Fatal error: Index out of range"]
+    assert run_swift_tests(tmp_path, "\n".join([start, *failure]), "exit 1") == failure
