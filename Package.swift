@@ -74,16 +74,22 @@ let package = Package(
         .target(name: "HTTP", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
         .target(name: "KubeWatch", dependencies: ["Wire", "System", "EventLoop", "CCurl", "CLinux"]),
         .target(
-            name: "Balancer",
-            dependencies: ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch"],
+            name: "Model", dependencies: ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
             swiftSettings: optimized),
+        .target(
+            name: "Balancer",
+            dependencies: [
+                "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model",
+            ],
+            swiftSettings: optimized),
+        .target(name: "Discovery", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"]),
         .target(name: "YAMLParser", dependencies: ["Wire", "CYAML"]),
         .target(name: "XMLReader", dependencies: ["CExpat"]),
         .target(
-            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
+            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
             swiftSettings: small),
         .target(
-            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
+            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
             swiftSettings: small),
         .target(name: "FeatureAPI", dependencies: ["Wire", "EventLoop", "KubeWatch", "Balancer", "Reporting"]),
         .target(
@@ -132,21 +138,21 @@ let package = Package(
         .target(
             name: "DoctorChecks",
             dependencies: [
-                "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Balancer",
-                "YAMLParser", "Config", "Reporting", "ClusterSetup",
+                "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
+                "Config", "Reporting", "ClusterSetup",
             ],
             swiftSettings: small),
         .target(
             name: "Shell",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
-                "Heartbeat", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web",
-                "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping",
+                "Heartbeat", "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI",
+                "MDNS", "Bypass", "Web", "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping",
             ]),
         .executableTarget(
             name: "lbd",
             dependencies: [
-                "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting",
+                "Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config", "Reporting",
                 "ClusterSetup", "DoctorChecks", "Shell", "CLinux",
             ], swiftSettings: small),
 
@@ -167,15 +173,15 @@ let package = Package(
         unitTests("HouseTests", dependencies: ["TestFiles"]),
         unitTests("SystemTests", dependencies: ["System", "Wire"]),
         unitTests("EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),
+        unitTests(
+            "DiscoveryTests", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model", "NetLink", "Discovery"]),
         unitTests("YAMLParserTests", dependencies: ["YAMLParser"]),
         unitTests(
             "ConfigTests",
-            dependencies: ["Wire", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser", "Config", "TestFiles"]),
+            dependencies: ["Wire", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser", "Config", "TestFiles"]),
         unitTests(
             "ReportingTests",
-            dependencies: [
-                "Wire", "System", "EventLoop", "Varlink", "Balancer", "Reporting", "TestFiles", "TestStatus",
-            ]),
+            dependencies: ["Wire", "System", "EventLoop", "Varlink", "Model", "Reporting", "TestFiles", "TestStatus"]),
         unitTests("MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
         unitTests(
             "BypassTests",
@@ -198,20 +204,20 @@ let package = Package(
         unitTests(
             "DoctorChecksTests",
             dependencies: [
-                "Wire", "NetLink", "DHCP", "KubeWatch", "Balancer", "Config", "Reporting", "ClusterSetup",
-                "DoctorChecks", "TestFiles", "TestStatus",
+                "Wire", "NetLink", "DHCP", "KubeWatch", "Model", "Config", "Reporting", "ClusterSetup", "DoctorChecks",
+                "TestFiles", "TestStatus",
             ]),
         unitTests(
             "ShellTests",
             dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer",
-                "Config", "Reporting", "Shell",
+                "Wire", "System", "EventLoop", "NetLink", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Discovery",
+                "Balancer", "Config", "Reporting", "Shell",
             ]),
         unitTests("lbdTests", dependencies: ["lbd", "TestFiles"]),
         unitTests(
             "SampleTests",
             dependencies: [
-                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Config", "Reporting",
+                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Balancer", "Config", "Reporting",
                 "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Shell", "TestFiles",
             ]),
         unitTests("NetLinkTests", dependencies: ["NetLink", "Wire"]),
@@ -220,12 +226,12 @@ let package = Package(
         unitTests("KubeWatchTests", dependencies: ["KubeWatch", "Wire", "EventLoop", "System", "TestClock"]),
         unitTests(
             "BalancerTests",
-            dependencies: ["Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
+            dependencies: ["Model", "Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
         .testTarget(
             name: "Simulation",
             dependencies: [
-                "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Balancer", "Reporting",
-                "Bypass", "Connections", "Shell",
+                "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
+                "Balancer", "Reporting", "Bypass", "Connections",
             ],
             swiftSettings: optimized),
     ],

@@ -25,34 +25,6 @@ public enum PoolsSource: Hashable, Sendable {
     }
 }
 
-/// A part of a pools configuration that is wrong. The rest is in force without it, or with what the part said before.
-public struct PoolsMistake: Hashable, Sendable {
-    /// The mistake, and what follows for the part, as people read it.
-    public var problem: String
-    /// The object in the cluster with the mistake; nil if that is the ConfigMap, or a file.
-    public var object: ResourceReference?
-
-    /// A mistake with these fields.
-    public init(_ problem: String, in object: ResourceReference? = nil) {
-        self.problem = problem
-        self.object = object
-    }
-}
-
-/// An object that a Kubernetes Event or a status is about.
-public struct ResourceReference: Hashable, Sendable {
-    /// Its kind.
-    public var kind: Kind
-    /// Its metadata.
-    public var metadata: ObjectMeta
-
-    /// Refers to this object.
-    public init(kind: Kind, metadata: ObjectMeta) {
-        self.kind = kind
-        self.metadata = metadata
-    }
-}
-
 /// What happens to the Balancer.
 public enum Event: Hashable, Sendable {
     /// The daemon has started; the first event. `saved` is nil if the state folder was empty, `handover` if no earlier

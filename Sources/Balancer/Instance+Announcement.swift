@@ -232,16 +232,10 @@ extension Instance {
         }
     }
 
-    /// The `services` after their address in a message. An address of `hostAddresses` has none, and one that was
-    /// inherited from the previous daemon may have none any more.
-    static func whose(_ services: [ObjectKey]) -> String {
-        services.isEmpty ? "" : " of " + services.map { "\"\($0)\"" }.joined(separator: ", ")
-    }
-
     private func record(
         _ address: IPAddress, _ announcement: Announcer.Announcement?, services: [ObjectKey], in turn: inout Turn
     ) {
-        let whose = Self.whose(services)
+        let whose = Move.whose(services)
         let names = (announcement?.interfaces ?? []).compactMap { localNetworks.name(of: $0) }
         let interfaces = names.joined(separator: ", ")
         if announcement == nil {

@@ -178,7 +178,7 @@ extension Instance {
     /// (b)).
     mutating func defend(_ address: IPAddress, against station: MACAddress, in turn: inout Turn) {
         guard let announcement = announcer.current[address] else { return }
-        let (subject, host) = ("\(address)\(Self.whose(announcement.services))", conflicts.stations.describe(station))
+        let (subject, host) = ("\(address)\(Move.whose(announcement.services))", conflicts.stations.describe(station))
         if conflicts.contest(address, by: station, at: turn.now) {
             warn(
                 "\(subject) is also used by another host, \(host): give one of them another address", at: address,

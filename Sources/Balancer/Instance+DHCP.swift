@@ -115,7 +115,7 @@ extension Instance {
         let isToWithdraw = !ownership.isWithdrawn(address) && candidates(for: address)?.haveRegisters == true
         let isToSurrender = allocator.isLeader && !allocator.dhcpLeases.isOver(address, at: turn.now)
         guard isToWithdraw || isToSurrender else { return false }
-        let subject = "\(address)\(Self.whose(services.map(\.metadata.key).sorted()))"
+        let subject = "\(address)\(Move.whose(services.map(\.metadata.key).sorted()))"
         warn(
             "the DHCP server no longer leases \(subject) to the cluster, and another host uses it, "
                 + "\(conflicts.stations.describe(station)): no node announces it any more",

@@ -62,7 +62,7 @@ extension Instance {
         for address in announcer.shares.act(in: &turn) {
             guard let refusal = announcer.shares.refusals[address], let keys = announcer.current[address]?.services
             else { continue }
-            let text = "\(address)\(Self.whose(keys)): \(refusal)"
+            let text = "\(address)\(Move.whose(keys)): \(refusal)"
             turn.record(.warning, .shareRefused, text, service: keys.first, address: address)
             for service in keys.compactMap({ cluster.services[$0] }) {
                 turn.tell(service, .warning, "ShareRefused", text)

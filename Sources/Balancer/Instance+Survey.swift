@@ -108,10 +108,3 @@ private struct Flaw {
     var address: IPAddress?
     var text: String
 }
-
-extension Prefix {
-    /// Whether some address of `range` is in the network.
-    func touches(_ other: AddressRange) -> Bool {
-        address.family == other.family && range.first <= other.last && other.first <= range.last
-    }
-}

@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import NetLink
 import Wire
 
@@ -143,7 +143,7 @@ package struct Configuration: Hashable, Sendable {
             leaseNamespace: kubernetes.leaseNamespace,
             loadBalancerClass: kubernetes.loadBalancerClass, allocation: allocate,
             election: election,
-            hostAddresses: hostAddresses.map { Balancer.HostAddress($0.addresses, isChecked: $0.check != nil) },
+            hostAddresses: hostAddresses.map { Model.HostAddress($0.addresses, isChecked: $0.check != nil) },
             hasCluster: kubernetes.isEnabled, bearsAddresses: placement != .none, probes: probes,
             withdraws: withdraws, isStrict: isStrict,
             configMap: kubernetes.configMapName,

@@ -1,6 +1,6 @@
 import BGP
-import Balancer
 internal import Glibc
+import Model
 import NetLink
 import System
 import Wire

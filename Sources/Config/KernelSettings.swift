@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import System
 
 /// The settings in force for an interface, from its own values and those for `all` (ip-sysctl in the kernel's

@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import YAMLParser
 
 /// Reads L2Advertisements: how nodes answer for pools by ARP and neighbour discovery.

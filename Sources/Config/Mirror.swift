@@ -1,4 +1,4 @@
-import Balancer
+import Model
 
 /// The text of `pools.yaml` while it mirrors the pools in the cluster.
 ///

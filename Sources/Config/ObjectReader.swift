@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import YAMLParser
 
 /// Finds the pools in manifests: in the text of a ConfigMap, or in MetalLB's custom resources.

@@ -1,6 +1,6 @@
 import BGP
-import Balancer
 import FoundationEssentials
+import Model
 import Wire
 
 /// Writes pools as MetalLB's ConfigMap would hold them. Every release reads this form, so that a node may go back to an

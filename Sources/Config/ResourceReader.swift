@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import YAMLParser
 
 /// The pools that an L2Advertisement or BGPAdvertisement is for.

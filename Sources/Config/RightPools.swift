@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import YAMLParser
 
 /// What was right of the pools when they were read last. A mistake in a part of a newer text leaves that part as it

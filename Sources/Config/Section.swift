@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import YAMLParser
 
 /// A mapping in a configuration. An unknown key is a mistake; a key with an empty value counts as absent.

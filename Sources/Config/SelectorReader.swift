@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import YAMLParser
 
 /// Reads selectors (metav1.LabelSelector).

@@ -1,9 +1,9 @@
-import Balancer
 import ClusterSetup
 import Config
 import DHCP
 import EventLoop
 internal import Glibc
+import Model
 import NetLink
 import Reporting
 import System

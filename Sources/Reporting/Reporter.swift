@@ -1,5 +1,5 @@
-import Balancer
 import EventLoop
+import Model
 import Wire
 
 /// What users see of the daemon: lines in the journal, and the one line that `systemctl status` shows.

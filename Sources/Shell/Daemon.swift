@@ -222,7 +222,7 @@ package final class Daemon: FeatureHost {
             loop: loop, report: report,
             onChange: { [unowned self] change in clusterChanged(change) },
             onOutcome: { [unowned self] number, outcome in
-                monitor.counts.finish(WriteID(number), outcome, at: loop.now)
+                monitor.counts.finish(number, outcome, at: loop.now)
                 handle(.wrote(WriteID(number), outcome))
             })
         self.cluster = cluster
@@ -298,7 +298,7 @@ package final class Daemon: FeatureHost {
     private func carryOut(_ directive: Directive) {
         switch directive {
         case .write(let id, let write):
-            monitor.counts.begin(id, at: loop.now)
+            monitor.counts.begin(id.rawValue, at: loop.now)
             cluster?.write(id.rawValue, write)
         case .createSecret(let id, _): cluster?.createSecret(id.rawValue, gossip?.fileSecret)
         case .gossip(let event): gossip?.handle(event)

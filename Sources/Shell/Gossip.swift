@@ -1,6 +1,7 @@
 import ARP
 import Balancer
 import Config
+import Discovery
 import EventLoop
 import Heartbeat
 import KubeWatch

@@ -1,6 +1,6 @@
-import Balancer
 internal import CLinux
 internal import Glibc
+import Model
 import YAMLParser
 
 /// A parsed command line.

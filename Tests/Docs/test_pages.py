@@ -75,7 +75,7 @@ def test_the_bgp_recipe_has_the_frr_configuration_that_the_interop_tests_run() -
 
 
 def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> None:
-    source = (REPOSITORY / "Sources/Balancer/ServiceLB.swift").read_text()
+    source = (REPOSITORY / "Sources/Model/Report/ServiceLB.swift").read_text()
     path, command = (re.findall(rf'let {name} =\s+"(.*)"', source)[0] for name in ("dropIn", "disableCommand"))
     text = " ".join((DOCS / "install.md").read_text().split())
     assert command.replace(r"\(dropIn)", path) in text
@@ -83,7 +83,7 @@ def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> Non
 
 
 def test_the_reasons_for_a_move_are_those_that_lbd_prints() -> None:
-    source = (REPOSITORY / "Sources/Balancer/Ownership/Move.swift").read_text()
+    source = (REPOSITORY / "Sources/Model/Report/Move.swift").read_text()
     printed = re.findall(r'case \.\w+: "(.*)"', source)
     assert re.findall(r"(?m)^\| `([a-z][\w -]+)` \|", (DOCS / "troubleshooting.md").read_text()) == printed
 

@@ -8,7 +8,7 @@ import SWIM
 import Wire
 
 @testable import Balancer
-@testable import Shell
+@testable import Discovery
 
 /// One node: its daemon, which is the Balancer, its part in the gossip, its beats and its ARP announcer, and what the
 /// Shell and the connections of that daemon would know.

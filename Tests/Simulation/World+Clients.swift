@@ -2,7 +2,7 @@ import ARP
 import SWIM
 import Wire
 
-@testable import Shell
+@testable import Discovery
 
 /// What the nodes tell each other about clients, as the Shell's `ClientKeeper` and `Gossip` do.
 extension World {

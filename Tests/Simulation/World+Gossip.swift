@@ -5,7 +5,7 @@ import SWIM
 import Wire
 
 @testable import Balancer
-@testable import Shell
+@testable import Discovery
 
 /// A connection between two members of the group: who has begun it, under which number of its own, and what it is told
 /// where nothing comes back.

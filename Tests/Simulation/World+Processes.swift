@@ -5,7 +5,7 @@ import SWIM
 import Wire
 
 @testable import Balancer
-@testable import Shell
+@testable import Discovery
 
 /// The daemons' processes, wired as the Shell wires them.
 extension World {

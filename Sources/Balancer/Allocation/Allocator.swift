@@ -197,7 +197,7 @@ struct Allocator {
     }
 
     /// This node is in these networks, as far as addresses are probed there.
-    mutating func adopt(_ networks: [ConflictDetection.Network]) {
+    mutating func adopt(_ networks: [LocalNetworks.Network]) {
         conflictDetection.networks = networks
         findProbedInterfaces()
     }

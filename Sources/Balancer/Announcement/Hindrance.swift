@@ -45,9 +45,8 @@ enum Hindrance: Error, Hashable, CustomStringConvertible {
         case .contested: "another host also uses the address, so no node announces it until the conflict ends"
         case .noEndpoint: "it has no ready endpoint"
         case .noEndpointNode: "\(Self.local), but none of its endpoints has a nodeName"
-        case .nodesDown(let nodes):
-            "\(Self.named(nodes)) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its endpoints"
-        case .noDaemon(let nodes): "\(Self.local), but lbd is not running where its endpoints are: \(Self.named(nodes))"
+        case .nodesDown(let nodes): Overview.Outage(nodesDown: nodes).cause
+        case .noDaemon(let nodes): "\(Self.local), but lbd is not running where its endpoints are: \(nodes.named)"
         case .ownerWithoutEndpoint(let node):
             "\(Self.local), but it has no endpoint on node \"\(node)\", which announces the shared address"
         case .noPeers: "its pool uses BGP, but no BGP peer is configured"
@@ -58,18 +57,12 @@ enum Hindrance: Error, Hashable, CustomStringConvertible {
                 + "interfaces and serviceSelectors"
         case .noNeighbour(among: .everywhere): "no live node is in the address's subnet"
         case .noNeighbour(among: .only(let nodes)):
-            "\(Self.local), but no live node in the address's subnet has an endpoint: they are on \(Self.named(nodes))"
+            "\(Self.local), but no live node in the address's subnet has an endpoint: they are on \(nodes.named)"
         case .noSpeaker(among: .everywhere): "no live node has a BGP peer"
         case .noSpeaker(among: .only(let nodes)):
-            "\(Self.local), but no live node with a BGP peer has an endpoint: they are on \(Self.named(nodes))"
+            "\(Self.local), but no live node with a BGP peer has an endpoint: they are on \(nodes.named)"
         case .barred(let nodes):
             nodes.prefix(3).map { "node \"\($0.node)\" may not announce it: \($0.reason)" }.joined(separator: "; ")
         }
-    }
-
-    /// `node "a"`, or `nodes "a", "b", "c" and 2 more`.
-    static func named(_ nodes: Set<String>) -> String {
-        let names = nodes.sorted().prefix(3).map { "\"\($0)\"" }.joined(separator: ", ")
-        return "\(nodes.count == 1 ? "node" : "nodes") \(names)\(nodes.count > 3 ? " and \(nodes.count - 3) more" : "")"
     }
 }

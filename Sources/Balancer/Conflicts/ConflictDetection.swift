@@ -35,12 +35,6 @@ struct ConflictDetection {
         case unknown
     }
 
-    /// A network that this node is in.
-    struct Network: Hashable {
-        var prefix: Prefix
-        var interfaceIndex: UInt32
-    }
-
     private var findings: [IPAddress: (finding: Finding, since: Instant)] = [:]
     private var underWay: Set<IPAddress> = []
     private var wanted: Set<IPAddress> = []
@@ -51,7 +45,7 @@ struct ConflictDetection {
     /// Whether more addresses are to be probed ahead than one batch holds.
     private var hasMore = false
     /// The networks in which addresses can be probed. Addresses elsewhere count as free.
-    var networks: [Network] = [] {
+    var networks: [LocalNetworks.Network] = [] {
         didSet { if networks != oldValue { isStale = true } }
     }
     /// Whether to look at once for addresses to probe.

@@ -49,11 +49,3 @@ struct DataPath: Hashable {
 
     var nextDeadline: Instant? { dueAt }
 }
-
-/// The state of a node's kube-proxy, which forwards the traffic that the node attracts.
-enum KubeProxy: String, Hashable {
-    /// It reports that it is healthy.
-    case healthy
-    /// It does not answer, or reports that it is not healthy.
-    case silent
-}

@@ -11,13 +11,15 @@ struct Advice: CustomStringConvertible {
         self.command = command
     }
 
-    init(nodesDown nodes: Set<String>) {
-        self.init(
-            "Check the power and network of \(Hindrance.named(nodes)), and that lbd runs there. With a replica on a "
-                + "second node, the Service would fail over.")
-    }
+    init(nodesDown nodes: Set<String>) { self.init(Overview.Outage(nodesDown: nodes).advice) }
 
     var description: String { command.map { "\(text) \($0)" } ?? text }
+}
+
+extension Overview.Outage {
+    init(_ kind: Kind, _ state: State = .down, cause: String, advice: Advice) {
+        self.init(kind, state, cause: cause, advice: advice.text, command: advice.command)
+    }
 }
 
 extension ObjectKey {
@@ -46,7 +48,7 @@ extension Hindrance {
             Advice(nodesDown: nodes)
         case .noDaemon(let nodes):
             Advice(
-                "Install and start lbd on \(Self.named(nodes)), move the pod, or let any node announce the Service:",
+                "Install and start lbd on \(nodes.named), move the pod, or let any node announce the Service:",
                 anyNode)
         case .noPeers:
             Advice("Add a BGP peer, or announce the pool in layer 2 mode: see man lbd-pools.yaml.")

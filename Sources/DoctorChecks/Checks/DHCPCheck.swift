@@ -1,5 +1,5 @@
-import Balancer
 import DHCP
+import Model
 import Wire
 
 /// Whether DHCP servers would hand out addresses of the pools.
@@ -78,7 +78,7 @@ enum DHCPCheck {
     }
 
     private static func findings(
-        _ server: IPv4Address, _ offers: [Offer], on name: String, _ pools: [Pool], _ naming: Naming
+        _ server: IPv4Address, _ offers: [DHCP.Offer], on name: String, _ pools: [Pool], _ naming: Naming
     ) -> [Finding] {
         let addresses = Set(offers.map(\.address)).sorted()
         let stations = Set(offers.map(\.station)).sorted().map(naming).joined(separator: ", ")

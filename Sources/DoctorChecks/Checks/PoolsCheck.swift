@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// Whether the pools fit the networks of this node and of the others.

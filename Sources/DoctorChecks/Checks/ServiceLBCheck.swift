@@ -1,5 +1,5 @@
-import Balancer
 import ClusterSetup
+import Model
 import YAMLParser
 
 /// Whether k3s's own load balancer, ServiceLB, serves the same Services, or has left its finalizer on them.

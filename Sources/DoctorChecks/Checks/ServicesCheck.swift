@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Reporting
 
 /// Which LoadBalancer Services are unreachable, why, and how to fix that.

@@ -1,5 +1,5 @@
 import ARP
-import Balancer
+import Model
 import Reporting
 import Wire
 

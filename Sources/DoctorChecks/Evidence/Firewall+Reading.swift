@@ -1,5 +1,5 @@
-import Balancer
 internal import Glibc
+import Model
 
 /// Gets the rules from the programs `iptables` and `nft`.
 extension Firewall {

@@ -1,5 +1,5 @@
-import Balancer
 import Config
+import Model
 import Reporting
 import Wire
 

@@ -1,5 +1,5 @@
-import Balancer
 import Config
+import Model
 import NetLink
 
 /// Reads the evidence for `KernelCheck` from /proc.

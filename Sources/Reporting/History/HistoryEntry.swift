@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// Something that happened, for people to read later.

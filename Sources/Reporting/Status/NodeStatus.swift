@@ -1,5 +1,5 @@
 import BGP
-import Balancer
+import Model
 import SWIM
 import Wire
 
@@ -143,7 +143,7 @@ package struct NodeStatus: Codable, Hashable {
 
 extension NodeStatus.Peer {
     /// The status of `session`, the one with `peer`, at `now`.
-    package init(_ peer: Balancer.Peer, _ session: BGP.Session, bfd: BFD.State?, at now: Instant) {
+    package init(_ peer: Model.Peer, _ session: BGP.Session, bfd: BFD.State?, at now: Instant) {
         address = peer.address.description
         port = Int(peer.port)
         asn = Int(peer.peerASN ?? session.negotiation?.asn ?? 0)

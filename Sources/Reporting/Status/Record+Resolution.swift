@@ -1,4 +1,4 @@
-import Balancer
+import Model
 
 extension Record {
     /// Whether this record says that the cause of `warning` is gone.

@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// What `lbd status` prints for people: plain text of at most 100 columns, where the names allow.

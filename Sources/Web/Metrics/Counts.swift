@@ -21,7 +21,7 @@ package struct Counts {
     /// How long no node had heard an owner when this one took its addresses over.
     private(set) var silences = Histogram(bounds: [0.1, 0.15, 0.2, 0.25, 0.3, 0.5, 1, 2.5, 5, 10, 30])
 
-    private var begun: [WriteID: Instant] = [:]
+    private var begun: [UInt64: Instant] = [:]
 
     package init() {}
 
@@ -41,12 +41,12 @@ package struct Counts {
     }
 
     /// A write begins.
-    package mutating func begin(_ id: WriteID, at now: Instant) {
+    package mutating func begin(_ id: UInt64, at now: Instant) {
         if begun.count < Self.writeLimit { begun[id] = now }
     }
 
     /// A write has ended.
-    package mutating func finish(_ id: WriteID, _ outcome: Outcome, at now: Instant) {
+    package mutating func finish(_ id: UInt64, _ outcome: Outcome, at now: Instant) {
         if let start = begun.removeValue(forKey: id) { writes.observe(start.duration(to: now)) }
         switch outcome {
         // Somebody else was quicker, which is part of the work.

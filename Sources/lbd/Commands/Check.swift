@@ -1,6 +1,6 @@
-import Balancer
 import Config
 internal import Glibc
+import Model
 import Reporting
 import Wire
 import YAMLParser

@@ -1,7 +1,7 @@
-import Balancer
 import Config
 import EventLoop
 internal import Glibc
+import Model
 import Reporting
 import Shell
 

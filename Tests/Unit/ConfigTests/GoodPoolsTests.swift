@@ -1,5 +1,5 @@
 import BGP
-import Balancer
+import Model
 import Testing
 import Wire
 

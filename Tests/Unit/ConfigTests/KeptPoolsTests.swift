@@ -1,5 +1,5 @@
-import Balancer
 import Foundation
+import Model
 import Testing
 
 @testable import Config

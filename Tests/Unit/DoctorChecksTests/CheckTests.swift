@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import NetLink
 import Testing
 import Wire
@@ -30,11 +30,11 @@ import Wire
 
     private static let router = MACAddress(rawValue: 0x0200_C0A8_0201)
 
-    private func offer(_ text: String, by server: String = "192.168.2.1") throws -> Offer {
-        Offer(interfaceIndex: 2, server: try address(server), station: Self.router, address: try address(text))
+    private func offer(_ text: String, by server: String = "192.168.2.1") throws -> DHCP.Offer {
+        DHCP.Offer(interfaceIndex: 2, server: try address(server), station: Self.router, address: try address(text))
     }
 
-    private func dhcp(_ offers: [Offer], unasked: [UInt32] = [], isPooled: Bool = true) throws -> [Finding] {
+    private func dhcp(_ offers: [DHCP.Offer], unasked: [UInt32] = [], isPooled: Bool = true) throws -> [Finding] {
         DHCPCheck.findings(
             SurveyTransport.Result(offers: offers, unasked: unasked), names: [2: "eth0"], pooled: isPooled ? [2] : [],
             pools: [try pool("home", "192.168.2.128", "192.168.2.255")], naming: { "\($0), Maker" })

@@ -1,6 +1,6 @@
-import Balancer
 import Foundation
 import KubeWatch
+import Model
 import TestFiles
 import Testing
 

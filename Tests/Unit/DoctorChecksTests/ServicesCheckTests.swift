@@ -1,6 +1,6 @@
-import Balancer
 import DHCP
 import KubeWatch
+import Model
 import TestStatus
 import Testing
 

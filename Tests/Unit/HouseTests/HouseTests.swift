@@ -21,11 +21,13 @@ import Testing
         "DHCP": ["Wire", "System", "EventLoop"],
         "HTTP": ["Wire", "System", "EventLoop"],
         "KubeWatch": ["Wire", "System", "EventLoop"],
-        "Balancer": ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch"],
+        "Model": ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
+        "Balancer": ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model"],
+        "Discovery": ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"],
         "YAMLParser": ["Wire"],
         "XMLReader": [],
-        "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Balancer", "YAMLParser"],
-        "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Balancer"],
+        "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
+        "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
         "FeatureAPI": ["Wire", "EventLoop", "KubeWatch", "Balancer", "Reporting"],
         "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
         "Bypass": [
@@ -44,26 +46,26 @@ import Testing
         ],
         "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
         "DoctorChecks": [
-            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Balancer", "YAMLParser",
+            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
             "Config", "Reporting", "ClusterSetup",
         ],
         "Shell": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass", "Web", "Netfilter",
-            "Connections", "Forwarding", "Ping", "PortMapping",
+            "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass",
+            "Web", "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping",
         ],
         "lbd": [
-            "Wire", "System", "EventLoop", "KubeWatch", "Balancer", "YAMLParser", "Config", "Reporting", "ClusterSetup",
+            "Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config", "Reporting", "ClusterSetup",
             "DoctorChecks", "Shell",
         ],
     ]
 
     /// The folders that decide and do no I/O; in those marked true, a folder `IO` is the shell.
     static let pureFolders: [(module: String, hasShell: Bool)] = [
-        ("Wire", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
+        ("Wire", false), ("Model", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
         ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true), ("Forwarding", true),
-        ("Ping", true), ("PortMapping", true),
+        ("Ping", true), ("PortMapping", true), ("Discovery", false),
     ]
 
     /// The C libraries.

@@ -1,5 +1,5 @@
-import Balancer
 import Foundation
+import Model
 import TestFiles
 import Testing
 

@@ -1,6 +1,6 @@
-import Balancer
 import EventLoop
 import Foundation
+import Model
 import Testing
 import Wire
 

@@ -4,7 +4,7 @@ import Testing
 import Varlink
 import Wire
 
-@testable import Balancer
+@testable import Model
 @testable import Reporting
 
 /// Text from users in `lbd status`, its JSON and its history.

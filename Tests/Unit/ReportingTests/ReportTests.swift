@@ -1,5 +1,5 @@
-import Balancer
 import EventLoop
+import Model
 import Testing
 
 @testable import Reporting

@@ -1,5 +1,5 @@
-import Balancer
 import FoundationEssentials
+import Model
 import TestStatus
 import Testing
 import Varlink

@@ -1,6 +1,7 @@
 import Testing
 import Wire
 
+@testable import Discovery
 @testable import SWIM
 @testable import Shell
 

@@ -1,0 +1,2 @@
+// Nearly every file here, and every caller, needs the model's values.
+@_exported public import Model

@@ -1,0 +1,84 @@
+import Model
+import NetLink
+import Wire
+
+/// How the pools fit a node's network, by the daemon's own rules. `lbd doctor` uses it beside a daemon, or without one.
+struct Surroundings: Sendable {
+    /// An address of a pool that no Service gets.
+    struct Barred: Hashable, Sendable {
+        /// The address.
+        var address: IPAddress
+        /// What it is, in words that complete "it is …".
+        var reason: String
+        /// Whether it is a mistake to correct. That a pool runs to the end of a subnet is common, and does no harm.
+        var isMistake: Bool
+        /// Whether the address should be removed from a node, rather than from the pool.
+        var isLeftover: Bool
+    }
+
+    private let links: [Link]
+    private let localNetworks: LocalNetworks
+    private let obstacles: Obstacles
+    private let others: [Presence]
+
+    /// The surroundings of the node `name`. `links` are its interfaces, `others` the other nodes' addresses with prefix
+    /// lengths by node name, and `gateways` those that this node knows.
+    init(node name: String, links: [Link], others: [String: [Prefix]], gateways: [IPAddress]) {
+        self.links = links.sorted { $0.interface.index < $1.interface.index }
+        localNetworks = LocalNetworks(links)
+        var presences = others.filter { $0.key != name }.mapValues { Presence(prefixes: $0, hasNamedInterface: false) }
+        self.others = presences.values.map { $0 }
+        presences[name] = localNetworks.presence
+        obstacles = Obstacles(presences: presences, nodes: [:], gateways: gateways)
+    }
+
+    /// The interfaces that addresses can be answered on, ascending by index.
+    var usable: [Link] { links.filter(\.isUsable) }
+
+    /// The usable interfaces that answer for addresses of `range`, ascending by index.
+    func interfaces(for range: AddressRange) -> [Link] {
+        // One address for each network that the range is part of.
+        let near = usable.flatMap(\.interface.addresses).filter { $0.touches(range) }.map {
+            max($0.range.first, range.first)
+        }
+        let indices = Set((near.isEmpty ? [range.first] : near).flatMap(localNetworks.interfaces(for:)))
+        return usable.filter { indices.contains($0.interface.index) }
+    }
+
+    /// The interfaces in a network of `range` that addresses cannot be answered on, with the reason for each.
+    func unused(near range: AddressRange) -> [(link: Link, reason: String)] {
+        links.filter { !$0.isUsable && $0.isIn(range) }.map { ($0, reason(for: $0)) }
+    }
+
+    /// Whether another node is in a network that `range` is part of.
+    func isElsewhere(_ range: AddressRange) -> Bool {
+        others.contains { $0.prefixes.contains { $0.touches(range) } }
+    }
+
+    /// The addresses of `pool` that no Service gets, ascending.
+    func barred(in pool: Pool) -> [Barred] {
+        obstacles.inside(pool).map { address, obstacle -> Barred in
+            let isLeftover = if case .leftover = obstacle { true } else { false }
+            return Barred(
+                address: address, reason: obstacle.description, isMistake: obstacle.isMistake, isLeftover: isLeftover)
+        }
+    }
+
+    /// Why addresses cannot be answered on an interface, in words that complete "it …".
+    private func reason(for link: Link) -> String {
+        let interface = link.interface
+        if let master = interface.masterIndex {
+            let name = links.first { $0.interface.index == master }?.interface.name ?? "another interface"
+            return "is part of \(name)"
+        }
+        if link.isExcluded { return "is excluded by `interfaces` in lbd.yaml" }
+        if !interface.isUp { return "is down, or has no link" }
+        return "does not use ARP or NDP"
+    }
+}
+
+extension Link {
+    fileprivate func isIn(_ range: AddressRange) -> Bool {
+        interface.addresses.contains { $0.touches(range) }
+    }
+}

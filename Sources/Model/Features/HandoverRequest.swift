@@ -1,0 +1,29 @@
+public import Wire
+
+/// Addresses that this node is about to take from a live owner, with their open connections.
+public struct HandoverRequest: Hashable, Sendable {
+    /// The addresses, ascending. An optional request has one.
+    public var addresses: [IPAddress]
+    /// The node that announces them now.
+    public var donor: String
+    /// Whether the addresses are to stay where they are unless all connections can go along.
+    public var isOptional: Bool
+    /// The other nodes that can rewrite the connections of their pods.
+    public var participants: Set<String>
+
+    /// A value with these fields.
+    package init(addresses: [IPAddress], donor: String, isOptional: Bool, participants: Set<String>) {
+        (self.addresses, self.donor, self.isOptional, self.participants) = (addresses, donor, isOptional, participants)
+    }
+}
+
+/// News of the handover of connections.
+public enum HandoverReport: Hashable, Sendable {
+    /// This node can give and take connections.
+    case supported
+    /// The connections of these addresses lead through this node now, as far as that was possible. A request that was
+    /// given up gets no report.
+    case fetched([IPAddress], from: String)
+    /// Whether another node is still fetching connections from this one.
+    case donating(Bool)
+}

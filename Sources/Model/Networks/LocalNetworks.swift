@@ -1,0 +1,235 @@
+import ARP
+import DHCP
+import NetLink
+import Wire
+
+/// On which of this node's interfaces an address is answered.
+package struct LocalNetworks: Hashable, Sendable {
+    /// A network that this node is in.
+    package struct Network: Hashable, Sendable {
+        /// This node's address, with the prefix length.
+        package var prefix: Prefix
+        /// The interface that has it.
+        package var interfaceIndex: UInt32
+    }
+
+    fileprivate struct Port: Hashable {
+        var index: UInt32
+        var name: String
+        var isNamed: Bool
+        var isWireless: Bool
+        var hardwareAddress: MACAddress?
+        var prefixes: [Prefix]
+        /// The secondary IPv4 addresses: those that came after another one of their network.
+        var secondaries: Set<Prefix>
+        var globalPrefixes: [GlobalPrefix]
+
+        /// The networks that it is in, without IPv6's link-local one, which every interface has.
+        var networks: Set<AddressRange> { Set(prefixes.filter { !$0.isLinkLocalIPv6 }.map(\.range)) }
+
+        /// Whether any address can be answered for on it.
+        var isPlaced: Bool { isNamed || prefixes.contains { !$0.isLinkLocalIPv6 } }
+
+        /// Whether it is in no network of this family.
+        func isUnnumbered(_ family: AddressFamily) -> Bool {
+            !prefixes.contains { $0.address.family == family && !$0.isLinkLocalIPv6 }
+        }
+    }
+
+    /// Whether the kernel's first list of interfaces has arrived.
+    package private(set) var isKnown = false
+    /// The usable interfaces, ascending by index.
+    private var ports: [Port] = []
+    /// All addresses of this host, on any interface, except those of loopback interfaces and IPv6's link-local ones.
+    package private(set) var addresses: Set<IPAddress> = []
+    /// The IPv4 networks of interfaces that are not usable here, by their names.
+    private var otherNetworks: [String: [Prefix]] = [:]
+    /// What the other nodes are told about the interfaces. Every event asks for it.
+    package private(set) var presence = Presence(prefixes: [], hasNamedInterface: false)
+
+    /// No interface is known yet.
+    package init() {}
+
+    /// The networks of these interfaces.
+    package init(_ links: [Link]) {
+        isKnown = true
+        addresses = Set(
+            links.filter { !$0.interface.isLoopback }.flatMap(\.interface.addresses).filter { !$0.isLinkLocalIPv6 }
+                .map(\.address))
+        ports = links.filter(\.isUsable).map { link in
+            Port(
+                index: link.interface.index, name: link.interface.name, isNamed: link.isNamed,
+                isWireless: link.isWireless, hardwareAddress: link.interface.macAddress,
+                prefixes: link.interface.addresses,
+                secondaries: Set(link.interface.states.filter(\.value.isSecondary).keys),
+                globalPrefixes: GlobalPrefix.all(of: link.interface))
+        }.sorted { $0.index < $1.index }
+        for link in links where !link.isUsable && !link.interface.isLoopback {
+            let prefixes = link.interface.addresses.filter { $0.address.family == .ipv4 }
+            if !prefixes.isEmpty { otherNetworks[link.interface.name] = prefixes }
+        }
+        presence = Presence(of: ports)
+    }
+
+    /// The interfaces on which to answer for `address`, ascending. It is the one in the subnet of `address`; of several
+    /// only one, since clients would take two for two hosts. If there is none, it is those that the settings name. If
+    /// some of these have no network of their own, it is only them: they can be named for nothing else.
+    package func interfaces(for address: IPAddress) -> [UInt32] {
+        if let neighbour = neighbouringInterface(of: address) { return [neighbour] }
+        let named = ports.filter(\.isNamed)
+        let unnumbered = named.filter { $0.isUnnumbered(address.family) }
+        return (unnumbered.isEmpty ? named : unnumbered).map(\.index)
+    }
+
+    /// The same if an L2Advertisement chooses interfaces by these `names`; nil for none. If none of them is in the
+    /// subnet of `address`, it is all of them: they were chosen for it.
+    package func interfaces(for address: IPAddress, among names: Set<String>?) -> [UInt32] {
+        guard let names else { return interfaces(for: address) }
+        var chosen = self
+        chosen.ports = ports.filter { names.contains($0.name) }
+        return chosen.neighbouringInterface(of: address).map { [$0] } ?? chosen.interfaces
+    }
+
+    /// Whether `address` may be answered for on the interface `index`, chosen or not.
+    package func canAnswer(for address: IPAddress, on index: UInt32) -> Bool {
+        interfaces(for: address).contains(index)
+            || ports.contains { port in port.index == index && port.prefixes.contains { $0.contains(address) } }
+    }
+
+    /// Those of `names` that are interfaces of this node. One with a comma cannot be told to other nodes.
+    package func names(among names: Set<String>) -> Set<String> {
+        names.isEmpty ? [] : names.intersection(ports.map(\.name).filter { !$0.contains(",") })
+    }
+
+    /// The interface in the subnet of `address`: the one with the longest prefix, by which the kernel reaches it too.
+    /// Docker's network may contain the home's. Of several it is the first wired one, or else the first.
+    package func neighbouringInterface(of address: IPAddress) -> UInt32? {
+        var best: (port: Port, length: Int)?
+        for port in ports {
+            for prefix in port.prefixes where prefix.contains(address) {
+                if let best {
+                    let isBetter = best.port.isWireless && !port.isWireless
+                    guard prefix.length > best.length || prefix.length == best.length && isBetter else { continue }
+                }
+                best = (port, prefix.length)
+            }
+        }
+        return best?.port.index
+    }
+
+    /// `address` on that interface; nil if there is none.
+    package func scoped(_ address: IPAddress) -> ScopedAddress? {
+        neighbouringInterface(of: address).map { ScopedAddress(address, on: $0) }
+    }
+
+    /// Whether the interface `name` is in the subnet of `address`.
+    package func isNear(_ address: IPAddress, by name: String) -> Bool {
+        let prefixes = ports.first { $0.name == name }?.prefixes ?? otherNetworks[name] ?? []
+        return prefixes.contains { $0.contains(address) }
+    }
+
+    /// Where to ask for leases: on the interface that has one of `addresses`, the node's own in Kubernetes, or else on
+    /// the first with an IPv4 address. One with a gateway, of those with the indices `gateways`, comes before all
+    /// others: the nodes may have a network of their own, without a DHCP server.
+    package func place(of addresses: [IPAddress], gateways: Set<UInt32> = []) -> DHCP.Place? {
+        let numbered = ports.filter { port in port.prefixes.contains { $0.address.family == .ipv4 } }
+        let led = numbered.filter { gateways.contains($0.index) }
+        let candidates = led.isEmpty ? numbered : led
+        let port =
+            candidates.first { port in port.prefixes.contains { addresses.contains($0.address) } } ?? candidates.first
+        guard let port, let hardwareAddress = port.hardwareAddress else { return nil }
+        let own = port.prefixes.compactMap { prefix -> IPv4Address? in
+            if case .v4(let address) = prefix.address { address } else { nil }
+        }
+        return DHCP.Place(interfaceIndex: port.index, hardwareAddress: hardwareAddress, addresses: Set(own))
+    }
+
+    /// All networks that this node is in, those of the first interface first.
+    package var all: [Network] {
+        ports.flatMap { port in
+            port.prefixes.map { Network(prefix: $0, interfaceIndex: port.index) }
+        }
+    }
+
+    /// The networks that pools may follow, those of the first interface first.
+    package var globalPrefixes: [GlobalPrefix] { ports.flatMap(\.globalPrefixes) }
+
+    /// The Ethernet addresses of all interfaces.
+    package var hardwareAddresses: [MACAddress] { ports.compactMap(\.hardwareAddress) }
+
+    /// The Ethernet address of the interface `index`, while it is usable.
+    package func hardwareAddress(of index: UInt32) -> MACAddress? { ports.first { $0.index == index }?.hardwareAddress }
+
+    /// All interfaces as their networks see them, by index.
+    package var stations: [UInt32: Resolver.Station] {
+        let pairs = ports.compactMap { port in
+            port.hardwareAddress.map { (port.index, Resolver.Station($0, addresses: port.prefixes)) }
+        }
+        return Dictionary(pairs) { $1 }
+    }
+
+    /// All interfaces, ascending.
+    package var interfaces: [UInt32] { ports.map(\.index) }
+
+    /// The name of the interface `index`, while it is usable.
+    package func name(of index: UInt32) -> String? {
+        ports.first { $0.index == index }?.name
+    }
+
+    /// The interface `index` as messages name it, while it is usable: its name, and whether it is wireless.
+    package func label(of index: UInt32) -> String? {
+        ports.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (Wi-Fi)" : $0.name }
+    }
+
+    /// Whether only wireless interfaces connect this node to the networks of `ranges`, those of the pools. The
+    /// interfaces of containers, tunnels and virtual machines do not count, whatever their names.
+    package func isWireless(for ranges: [AddressRange]) -> Bool {
+        guard ports.contains(where: \.isWireless) else { return false }
+        let near = ports.filter { port in port.prefixes.contains { prefix in ranges.contains { prefix.touches($0) } } }
+        let named = ports.filter(\.isNamed)
+        return (near.isEmpty ? named.isEmpty ? ports : named : near).allSatisfy(\.isWireless)
+    }
+
+    /// Whether `other` could answer wherever this one can: by the same interface, or by another in the same network.
+    package func isCovered(by other: LocalNetworks) -> Bool {
+        let networks = Set(other.ports.flatMap(\.networks))
+        let hasNamed = other.ports.contains(where: \.isNamed)
+        return ports.filter(\.isPlaced).allSatisfy { port in
+            other.ports.contains { $0.index == port.index && $0.isPlaced }
+                || port.networks.isSubset(of: networks) && (!port.isNamed || hasNamed)
+        }
+    }
+
+    /// Why this node can answer for no address, and what to do about it; nil if it can.
+    package var problem: String? {
+        if ports.isEmpty { return "no usable interface: plug in a cable, or check `interfaces` in lbd.yaml" }
+        guard presence.prefixes.isEmpty, !presence.hasNamedInterface else { return nil }
+        let names = ports.map(\.name).sorted().joined(separator: ", ")
+        return "no address on \(names): check the router's DHCP server"
+    }
+}
+
+extension Presence {
+    /// What the other nodes are told about these interfaces. Link-local IPv6 addresses are left out: no pool holds such
+    /// addresses.
+    fileprivate init(of ports: [LocalNetworks.Port]) {
+        let prefixes = Set(ports.flatMap(\.prefixes)).filter { !$0.isLinkLocalIPv6 }
+        self.init(prefixes: prefixes.sorted(), hasNamedInterface: ports.contains(where: \.isNamed))
+        hasUnnumberedInterface = ports.contains { $0.isNamed && $0.isUnnumbered(.ipv4) }
+        let leftovers = Set(leftovers.map(\.prefix))
+        for port in ports {
+            for prefix in port.prefixes where leftovers.contains(prefix) || port.secondaries.contains(prefix) {
+                interfaces[prefix] = port.name
+            }
+        }
+    }
+}
+
+extension Link {
+    /// Whether the interface can answer ARP for an address: up, wanted, and the node's own end of a link that resolves
+    /// addresses.
+    public var isUsable: Bool {
+        !isExcluded && interface.isUp && !interface.isLoopback && interface.canBroadcast && !interface.isNoARP
+            && interface.masterIndex == nil && interface.macAddress != nil
+    }
+}

@@ -1,0 +1,74 @@
+import KubeWatch
+import Wire
+
+/// Why an address is never given to a Service, though a pool holds it. If a Service has such an address already, this
+/// is what happens:
+///
+/// | it is | a Service that has it | it is answered for by |
+/// |---|---|---|
+/// | a node's own, the gateway's, one of `hostAddresses` | gets another | nobody, as far as the Service goes |
+/// | on a node beside its own | keeps it | that node |
+/// | in another Service's externalIPs | keeps it | any node |
+/// | an end of a subnet | keeps it | any node |
+package enum Obstacle: Hashable, CustomStringConvertible, Sendable {
+    /// A node has it itself.
+    case node(String)
+    /// A node bears it beside its own: another program, such as kube-vip or keepalived, has put it there.
+    case leftover(Leftover, on: String)
+    /// It is in the `hostAddresses` of a node.
+    case host(String)
+    /// It is the default gateway's.
+    case gateway
+    /// It is in spec.externalIPs of a Service that is no load balancer: some other program, such as a Gateway's
+    /// controller, sees to it.
+    case external(ObjectKey)
+    /// It stands for the network: the first address of a subnet (RFC 4291 section 2.6.1 for IPv6).
+    case network(Prefix)
+    /// It stands for all hosts of a subnet (RFC 919).
+    case broadcast(Prefix)
+    /// It ends in .0 or .255, and this pool leaves such addresses out. Only a reason for messages: the pool does not
+    /// hold the address.
+    case buggy(pool: String)
+
+    /// What it is, in words that complete "it is …".
+    package var description: String {
+        switch self {
+        case .node(let name): "the address of node \"\(name)\""
+        case .leftover(let leftover, on: let name):
+            "configured as an extra address on node \"\(name)\" (remove it there with `\(leftover.removal)`)"
+        case .host(let name): "listed under hostAddresses in lbd.yaml on node \"\(name)\""
+        case .gateway: "the default gateway's address"
+        case .external(let key): "in the externalIPs of the Service \"\(key)\""
+        case .network(let prefix): "the network address of \(prefix)"
+        case .broadcast(let prefix): "the broadcast address of \(prefix)"
+        case .buggy(let pool): "left out of the pool \"\(pool)\" by avoid-buggy-ips"
+        }
+    }
+
+    /// Whether it is a mistake to correct. That a pool runs to the end of a subnet is common, and does no harm.
+    package var isMistake: Bool {
+        switch self {
+        case .node, .leftover, .gateway, .host: true
+        case .network, .broadcast, .external, .buggy: false
+        }
+    }
+
+    /// Whether a Service that has the address gets another.
+    package var isFinal: Bool {
+        switch self {
+        case .node, .gateway, .host: true
+        case .leftover, .network, .broadcast, .external, .buggy: false
+        }
+    }
+}
+
+/// An address that an interface bears beside the node's own, and that its kernel answers for.
+package struct Leftover: Hashable, Sendable {
+    /// The address with its prefix length there.
+    package var prefix: Prefix
+    /// The interface's name; nil if the node does not tell it, like an older daemon.
+    package var interface: String?
+
+    /// The command that removes it.
+    package var removal: String { "ip address del \(prefix) dev \(interface ?? "INTERFACE")" }
+}

@@ -1,0 +1,60 @@
+import KubeWatch
+import Wire
+
+/// The addresses of the nodes' networks that no Service gets.
+package struct Obstacles: Hashable, Sendable {
+    /// All obstacles.
+    package private(set) var byAddress: [IPAddress: Obstacle] = [:]
+
+    /// No obstacles.
+    package init() {}
+
+    /// The obstacles that follow from the networks of the nodes, `presences` by name, from what their Node objects say,
+    /// from the gateways that this node knows, and from the `external` addresses of other Services.
+    package init(
+        presences: [String: Presence], nodes: [String: Node], gateways: [IPAddress],
+        external: [IPAddress: ObjectKey] = [:]
+    ) {
+        for (address, key) in external { byAddress[address] = .external(key) }
+        // Later entries replace earlier ones, so the more important reasons come later.
+        for prefix in presences.values.flatMap(\.prefixes).sorted() { insert(endsOf: prefix) }
+        for (name, presence) in presences.sorted(by: { $0.key > $1.key }) {
+            for leftover in presence.leftovers { byAddress[leftover.prefix.address] = .leftover(leftover, on: name) }
+        }
+        for (name, presence) in presences.sorted(by: { $0.key > $1.key }) {
+            for address in presence.hostAddresses.keys { byAddress[address] = .host(name) }
+        }
+        for gateway in gateways.sorted() { byAddress[gateway] = .gateway }
+        for (name, node) in nodes.sorted(by: { $0.key < $1.key }) {
+            for address in node.internalAddresses { byAddress[address] = .node(name) }
+        }
+        for (name, presence) in presences.sorted(by: { $0.key < $1.key }) {
+            let leftovers = Set(presence.leftovers.map(\.prefix))
+            for prefix in presence.prefixes where !leftovers.contains(prefix) {
+                byAddress[prefix.address] = .node(name)
+            }
+        }
+    }
+
+    private mutating func insert(endsOf prefix: Prefix) {
+        // A link of two hosts has neither (RFC 3021, RFC 6164).
+        guard prefix.length < prefix.address.family.bitWidth - 1 else { return }
+        let range = prefix.range
+        guard let network = Prefix(range.first, length: prefix.length) else { return }
+        byAddress[range.first] = .network(network)
+        if range.family == .ipv4 { byAddress[range.last] = .broadcast(network) }
+    }
+
+    /// Why no Service gets `address`; nil if one may.
+    package subscript(address: IPAddress) -> Obstacle? { byAddress[address] }
+
+    /// The addresses for which `other` has a different entry, ascending.
+    package func differences(from other: Obstacles) -> [IPAddress] {
+        Set(byAddress.keys).union(other.byAddress.keys).filter { self[$0] != other[$0] }.sorted()
+    }
+
+    /// Those in `pool`, ascending.
+    package func inside(_ pool: Pool) -> [(address: IPAddress, obstacle: Obstacle)] {
+        byAddress.filter { pool.contains($0.key) }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
+    }
+}

@@ -1,0 +1,53 @@
+/// Why a node cannot deliver the traffic that it attracts, although its daemon and its kube-proxy may run. Such a node
+/// announces an address only if no other can. The raw value is its word in the `Presence`.
+public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConvertible {
+    /// It cannot reach the API server, and other nodes can.
+    case staleView = "stale"
+    /// Its kubelet does not report to the API server, so its kube-proxy is probably locked out too.
+    case kubelet
+    /// Its kernel does not forward packets.
+    case forwardingOff = "forwarding"
+    /// kube-proxy's rules are gone.
+    case noRules = "rules"
+    /// It has no route to the pods.
+    case noRoute = "route"
+    /// Clients get no replies through it.
+    case noReplies = "replies"
+    /// A newer daemon has named a reason that this one does not know.
+    case other
+
+    /// The reason, as messages give it after the node's name.
+    public var description: String {
+        switch self {
+        case .staleView: "it cannot reach the API server, so its endpoints are out of date"
+        case .kubelet: "its kubelet does not report to the API server"
+        case .forwardingOff: "IP forwarding is off"
+        case .noRules: "kube-proxy's rules are missing"
+        case .noRoute: "it has no route to the pods"
+        case .noReplies: "clients get no replies through it"
+        case .other: "it cannot forward traffic"
+        }
+    }
+}
+
+/// A defect of this node.
+public struct Diagnosis: Hashable, Sendable {
+    /// What the other nodes are told.
+    public var defect: Defect
+    /// The cause and the cure, for the journal, the status and the doctor.
+    public var problem: String
+
+    /// A diagnosis with these fields.
+    public init(_ defect: Defect, _ problem: String) {
+        self.defect = defect
+        self.problem = problem
+    }
+}
+
+/// The state of a node's kube-proxy, which forwards the traffic that the node attracts.
+package enum KubeProxy: String, Hashable, Sendable {
+    /// It reports that it is healthy.
+    case healthy
+    /// It does not answer, or reports that it is not healthy.
+    case silent
+}

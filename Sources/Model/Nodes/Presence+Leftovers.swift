@@ -1,0 +1,48 @@
+import Wire
+
+/// The addresses that a node bears beside its own, as kube-vip and keepalived leave them.
+extension Presence {
+    /// How many of them are told with their interfaces.
+    private static let interfaceLimit = 4
+
+    /// These addresses, ascending. An older daemon does not mark them: there they are the addresses without a network,
+    /// if the node also has one in a network.
+    package var leftovers: [Leftover] {
+        prefixes.filter { interfaces[$0] != nil || $0.isSingle && prefixes.contains(where: $0.isBeside) }.sorted()
+            .map { Leftover(prefix: $0, interface: interfaces[$0]) }
+    }
+
+    /// A word for each, `INTERFACE:PREFIX`. The name of an interface holds no colon.
+    var interfaceWords: [String] {
+        interfaces.sorted { $0.key < $1.key }.prefix(Self.interfaceLimit).map { "\($0.value):\($0.key)" }
+    }
+
+    /// Reads such a word. Any other word is skipped.
+    mutating func readInterface(_ word: Substring) {
+        guard let colon = word.firstIndex(of: ":"), let prefix = Prefix(word[word.index(after: colon)...]) else {
+            return
+        }
+        interfaces[prefix] = String(word[..<colon])
+    }
+}
+
+extension Prefix {
+    /// Whether some address of `range` is in the network.
+    package func touches(_ other: AddressRange) -> Bool {
+        address.family == other.family && range.first <= other.last && other.first <= range.last
+    }
+
+    /// Whether it is one host's alone: /32, or /128.
+    var isSingle: Bool { length == address.family.bitWidth }
+
+    /// Whether `other` is of the same family, and an address in a network.
+    func isBeside(_ other: Prefix) -> Bool {
+        other.address.family == address.family && !other.isSingle && !other.isLinkLocalIPv6
+    }
+
+    /// fe80::/10 (RFC 4291 section 2.5.6).
+    package var isLinkLocalIPv6: Bool {
+        guard case .v6(let address) = address else { return false }
+        return address.high >> 54 == 0xFE80 >> 6
+    }
+}

@@ -1,0 +1,202 @@
+import Wire
+
+/// What a node tells the others about its network, in its Lease's annotation `lbd.io/addresses`: the addresses of its
+/// usable interfaces with their prefix lengths, ascending and joined by commas, then words:
+///
+/// - `named` where one of those interfaces was named in the settings and so also answers for addresses outside its
+///   subnet; `unnumbered` where one of the named ones has no address of IPv4
+/// - `preferred` where this node is to come before others, and `wireless` where it is to come after those with a cable
+/// - `returning`, in the gossip alone, where this node comes after all others for now
+/// - `shutdown` where its host is shutting down
+/// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
+/// - `defect:rules` or another `Defect`. Its kube-proxy then counts as silent, which older daemons understand
+/// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
+///   pods, and `handover` where it can give and take open connections
+/// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
+/// - `@eth0` for an interface that an L2Advertisement chooses
+/// - `-blackberry`, in the gossip alone, for a node that lives and that this one hears nothing of by the gossip; `-`
+///   for all
+/// - `=192.168.2.10` for an address of `hostAddresses` whose check passes there, `^` where it is starting, `~` where it
+///   fails
+/// - those of its `Offer`, while a Service asks for a share
+///
+/// The Lease has one word more, the `Edition` in which the gossip has told the same. For example
+/// `192.168.2.11/24,fd00::11/64,named,kube-proxy,edition:9f3a.4`.
+package struct Presence: Hashable, Sendable {
+    /// How up to date a node's view of the cluster is.
+    package enum View: String, Sendable { case current, stale }
+
+    private static let namedWord = "named"
+    private static let unnumberedWord = "unnumbered"
+    private static let preferredWord = "preferred"
+    private static let wirelessWord = "wireless"
+    private static let returningWord = "returning"
+    private static let shutdownWord = "shutdown"
+    private static let proxyWord = "kube-proxy"
+    private static let podsWord = "pods"
+    private static let handoverWord = "handover"
+    private static let defectMark = "defect:"
+    private static let silenceMark: Character = "!"
+    private static let interfaceMark: Character = "@"
+    private static let unheardMark: Character = "-"
+    private static let verdictMarks: [Character: CheckResult.Verdict] = ["=": .passes, "^": .starting, "~": .fails]
+
+    /// The addresses with their prefix lengths.
+    package var prefixes: [Prefix] = []
+    /// The interfaces of the addresses that the node bears beside its own.
+    package var interfaces: [Prefix: String] = [:]
+    /// The names of its interfaces that L2Advertisements choose.
+    package var chosenInterfaces: Set<String> = []
+    /// The nodes that live and that the gossip does not bring it any news of.
+    package var unheard: Set<String> = []
+    /// The addresses in its `hostAddresses`, and how their checks stand.
+    package var hostAddresses: [IPAddress: CheckResult.Verdict] = [:]
+    /// An interface was named in the settings.
+    package var hasNamedInterface = false
+    /// One of the named interfaces has no IPv4 address: it is there to answer for addresses that are in no node's
+    /// subnet.
+    package var hasUnnumberedInterface = false
+    /// The node's settings say that it comes first.
+    package var isPreferred = false
+    /// Only wireless interfaces connect it to the pools' networks, and its settings say that this counts.
+    package var isWireless = false
+    /// It was cut off until just now and takes nothing over yet, or it serves from memory. The other nodes are not to
+    /// wait for it.
+    package var isReturning = false
+    /// Its host is shutting down, so its pods are about to stop.
+    package var isShuttingDown = false
+    /// The state of its kube-proxy; nil if that is not known, or there is none in the cluster.
+    package var kubeProxy: KubeProxy?
+    /// Why it cannot deliver traffic, if that is not just kube-proxy's health.
+    package var defect: Defect?
+    /// nil for a daemon of 0.3 or older, and without a cluster.
+    package var view: View?
+    /// Its settings say that nodes with an endpoint come first.
+    package var followsPods = false
+    /// It can give and take open connections.
+    package var handsOver = false
+    /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
+    package var offer: Offer?
+    /// Nothing is known of its network: it counts as able to answer for any address.
+    package var isAnywhere = false
+
+    /// `unheard` of a node that hears no other.
+    package static let everybody: Set = [""]
+
+    /// A node that tells nothing of its network, like MetalLB's speakers.
+    package static let anywhere: Presence = {
+        var presence = Presence(prefixes: [], hasNamedInterface: false)
+        presence.isAnywhere = true
+        return presence
+    }()
+
+    /// A node that has no network to answer on.
+    package static let nowhere = Presence(prefixes: [], hasNamedInterface: false)
+
+    /// A node in these networks.
+    package init(prefixes: [Prefix], hasNamedInterface: Bool, isPreferred: Bool = false, isWireless: Bool = false) {
+        self.prefixes = prefixes
+        self.hasNamedInterface = hasNamedInterface
+        self.isPreferred = isPreferred
+        self.isWireless = isWireless
+    }
+
+    /// Reads the annotation; words that it does not know, of a newer daemon, are skipped.
+    package init(_ text: String) {
+        let words = text.split(separator: ",")
+        offer = Offer(among: words)
+        for var word in words {
+            if word.first == Self.silenceMark {
+                kubeProxy = .silent
+                word.removeFirst()
+            } else if word == Self.proxyWord {
+                kubeProxy = .healthy
+            }
+            if let verdict = word.first.flatMap({ Self.verdictMarks[$0] }) {
+                if let address = IPAddress(word.dropFirst()) { hostAddresses[address] = verdict }
+                continue
+            }
+            if word.first == Self.interfaceMark {
+                chosenInterfaces.insert(String(word.dropFirst()))
+                continue
+            }
+            if word.first == Self.unheardMark {
+                unheard.insert(String(word.dropFirst()))
+                continue
+            }
+            if word.hasPrefix(Self.defectMark) {
+                defect = Defect(rawValue: String(word.dropFirst(Self.defectMark.count))) ?? .other
+                continue
+            }
+            switch word {
+            case View.current.rawValue: view = .current
+            case View.stale.rawValue: view = .stale
+            case Self.podsWord: followsPods = true
+            case Self.handoverWord: handsOver = true
+            case Self.namedWord: hasNamedInterface = true
+            case Self.unnumberedWord: hasUnnumberedInterface = true
+            case Self.preferredWord: isPreferred = true
+            case Self.wirelessWord: isWireless = true
+            case Self.returningWord: isReturning = true
+            case Self.shutdownWord: isShuttingDown = true
+            default: if let prefix = Prefix(word) { prefixes.append(prefix) } else { readInterface(word) }
+            }
+        }
+    }
+
+    /// The annotation.
+    package var text: String { text(marking: "") }
+
+    /// The text for the gossip. If kube-proxy is silent, each address and `named` have a `!` in front. Daemons of the
+    /// first release skip such words: to them the node has no network, and they answer in its place.
+    package var groupText: String { text(marking: kubeProxy == .silent && !isNowhere ? String(Self.silenceMark) : "") }
+
+    private func text(marking mark: String) -> String {
+        let words = [
+            (hasNamedInterface, mark + Self.namedWord), (hasUnnumberedInterface, Self.unnumberedWord),
+            (isPreferred, Self.preferredWord), (isWireless, Self.wirelessWord), (isReturning, Self.returningWord),
+            (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy, Self.proxyWord),
+            (kubeProxy == .silent && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
+            (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
+            (followsPods, Self.podsWord), (handsOver, Self.handoverWord),
+        ]
+        let networks = prefixes.map { mark + $0.description }
+        let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }
+        let unheard = unheard.sorted().map { String(Self.unheardMark) + $0 }
+        let parts: [[String]] = [
+            networks, words.filter(\.0).map(\.1), interfaceWords, chosen, unheard, hostWords, offer?.words ?? [],
+        ]
+        return parts.joined().joined(separator: ",")
+    }
+
+    private var hostWords: [String] {
+        let marks = Dictionary(uniqueKeysWithValues: Self.verdictMarks.map { ($0.value, $0.key) })
+        return hostAddresses.sorted { $0.key < $1.key }.map { address, verdict in "\(marks[verdict] ?? "~")\(address)" }
+    }
+
+    /// The same with as many networks as fit into `length` bytes of text: the `important` ones, in that order.
+    package func cut(to length: Int, keeping important: [Prefix]) -> Presence {
+        var presence = self
+        presence.prefixes = []
+        for prefix in important where prefixes.contains(prefix) && !presence.prefixes.contains(prefix) {
+            presence.prefixes.append(prefix)
+            if presence.groupText.utf8.count > length { presence.prefixes.removeLast() }
+        }
+        presence.prefixes.sort()
+        return presence
+    }
+
+    /// Whether it can answer for nothing.
+    package var isNowhere: Bool { prefixes.isEmpty && !hasNamedInterface && !isAnywhere }
+
+    /// Whether the gossip brings it news of the node `name`.
+    package func hears(_ name: String) -> Bool { unheard != Self.everybody && !unheard.contains(name) }
+
+    /// Nodes with a smaller rank come first.
+    package var rank: Int { (isReturning ? 4 : 0) + (isPreferred ? 0 : 2) + (isWireless ? 1 : 0) }
+
+    /// Whether one of the node's interfaces is in the subnet of `address`.
+    package func reaches(_ address: IPAddress) -> Bool {
+        isAnywhere || prefixes.contains { $0.contains(address) }
+    }
+}
