@@ -91,43 +91,39 @@ let package = Package(
         .target(
             name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
             swiftSettings: small),
-        .target(name: "FeatureAPI", dependencies: ["Wire", "EventLoop", "KubeWatch", "Balancer", "Reporting"]),
+        .target(name: "FeatureAPI", dependencies: ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"]),
         .target(
             name: "MDNS",
-            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
+            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
         .target(
             name: "Bypass",
             dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
+                "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI",
                 "Netfilter",
             ]),
         .target(
             name: "Ping",
-            dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "Balancer", "Reporting", "FeatureAPI",
-            ], swiftSettings: small),
+            dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
+            swiftSettings: small),
         .target(
             name: "PortMapping",
             dependencies: [
-                "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Balancer",
+                "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model",
                 "XMLReader", "Reporting", "FeatureAPI", "CCurl", "CLinux",
             ],
             swiftSettings: small),
         .target(
             name: "Connections",
-            dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
-            ], swiftSettings: small),
+            dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
+            swiftSettings: small),
         .target(
             name: "Forwarding",
-            dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting",
-            ]),
+            dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"]),
         .target(
             name: "Web",
             dependencies: [
-                "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
+                "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting",
             ],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
         .target(
@@ -186,17 +182,17 @@ let package = Package(
         unitTests(
             "BypassTests",
             dependencies: [
-                "Wire", "ARP", "Netfilter", "KubeWatch", "Balancer", "Reporting", "Bypass", "TestClock", "TestStatus",
+                "Wire", "ARP", "Netfilter", "KubeWatch", "Model", "Reporting", "Bypass", "TestClock", "TestStatus",
             ]),
         unitTests(
-            "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Reporting", "Connections"]),
+            "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Model", "Reporting", "Connections"]),
         unitTests("PingTests", dependencies: ["Wire", "Netfilter", "Ping"]),
         unitTests("PortMappingTests", dependencies: ["Wire", "KubeWatch", "XMLReader", "Reporting", "PortMapping"]),
-        unitTests("ForwardingTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "Forwarding"]),
+        unitTests("ForwardingTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Model", "Forwarding"]),
         unitTests(
             "WebTests",
             dependencies: [
-                "Wire", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting", "Web",
+                "Wire", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting", "Web",
                 "TestStatus",
             ]),
         unitTests(

@@ -52,13 +52,13 @@ public struct Instance: Sendable {
 
     /// Handles one event. Returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
-        var changes: Set<ClusterView.Part> = []
+        var changes: Set<ViewPart> = []
         return handle(event, at: now, using: &rng, noting: &changes)
     }
 
     /// The same, and adds to `changes` what the event has changed in the `ClusterView`.
     package mutating func handle(
-        _ event: Event, at now: Instant, using rng: inout PRNG, noting changes: inout Set<ClusterView.Part>
+        _ event: Event, at now: Instant, using rng: inout PRNG, noting changes: inout Set<ViewPart>
     ) -> [Directive] {
         guard !knowledge.isOver, matters(event) else { return [] }
         var turn = Turn(at: now, using: rng)

@@ -8,7 +8,7 @@ struct Turn {
     var rng: PRNG
     private(set) var directives: [Directive] = []
     /// What the event has changed in the `ClusterView`.
-    var changes: Set<ClusterView.Part> = []
+    var changes: Set<ViewPart> = []
     private var events: [EventRecord] = []
     private var marked: Set<IPAddress> = []
     private var areAllMarked = false

@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// Finds out whether the host of another node is reachable. Its daemon's silence is only the reason to ask: the

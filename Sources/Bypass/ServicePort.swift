@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Wire
 
 /// One port of a Service in one address family, as kube-proxy forwards it.
@@ -40,7 +40,7 @@ struct ServicePort: Hashable, Codable, Sendable {
 
 extension ServicePort {
     /// The ports of all Services that have an endpoint on one of the `failed` nodes, ascending by Service.
-    static func all(in routing: ClusterView.Routing, on failed: Set<String>, _ surroundings: Surroundings)
+    static func all(in routing: Routing, on failed: Set<String>, _ surroundings: Surroundings)
         -> [ServicePort]
     {
         guard !failed.isEmpty else { return [] }
@@ -64,7 +64,7 @@ private struct Reader {
     /// For the addresses of pods, a headless Service that lists them.
     private var headless: [String: String] = [:]
 
-    init(_ routing: ClusterView.Routing, _ surroundings: Surroundings) {
+    init(_ routing: Routing, _ surroundings: Surroundings) {
         ownAddresses = surroundings.nodes[surroundings.nodeName] ?? []
         for (name, addresses) in surroundings.nodes { for address in addresses { nodes[address.description] = name } }
         for (key, ingress) in routing.ingresses {

@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// The part of the `ClusterView` that is cheap to read and that concerns nodes.
@@ -22,7 +22,7 @@ struct Surroundings: Hashable {
 
 extension Surroundings {
     /// `inherited` stands in for the cluster's nodes until they are listed.
-    init(_ view: ClusterView, inherited: [String: [IPAddress]]? = nil) {
+    init(_ view: any ClusterView, inherited: [String: [IPAddress]]? = nil) {
         let nodes = inherited ?? view.nodes
         let neighbours = nodes.compactMapValues { addresses in
             addresses.lazy.compactMap { address in view.interface(near: address).map { ScopedAddress(address, on: $0) }

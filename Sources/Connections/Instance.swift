@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import NetLink
 import Reporting
 import Wire

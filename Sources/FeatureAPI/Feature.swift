@@ -1,6 +1,6 @@
-import Balancer
 import EventLoop
 import KubeWatch
+import Model
 import Reporting
 import Wire
 
@@ -8,7 +8,7 @@ import Wire
 /// must not block, and it has its own timers.
 package protocol Feature: AnyObject {
     /// These parts of the host's `view` have changed. The Balancer's directives have been carried out by now.
-    func update(_ changes: Set<ClusterView.Part>)
+    func update(_ changes: Set<ViewPart>)
 
     /// Adds the feature's present state to a status. The result is called on another thread.
     var statusPart: @Sendable (inout NodeStatus) -> Void { get }
@@ -24,7 +24,7 @@ package protocol FeatureHost: AnyObject {
     /// The journal.
     var report: Reporter { get }
     /// The cluster as the Balancer sees it now.
-    var view: ClusterView { get }
+    var view: any ClusterView { get }
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()

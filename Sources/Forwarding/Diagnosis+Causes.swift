@@ -1,4 +1,4 @@
-import Balancer
+import Model
 
 /// The causes and their cures, in words.
 extension Diagnosis {

@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// Judges from periodic readings of the kernel whether this node forwards its clients' traffic to the pods.

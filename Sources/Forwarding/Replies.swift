@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Wire
 
 /// Judges by the clients' own traffic whether this node is the reason that they get no replies.

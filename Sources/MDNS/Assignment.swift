@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Wire
 
 /// All that a `NameTable` is made of. Another thread makes it, since a thousand names would delay the heartbeats.

@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Wire
 
 /// Which name in `.local` leads to which Service. Every node comes to the same table from the same objects and

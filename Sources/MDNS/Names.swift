@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Wire
 
 /// The names of Services in `.local`: keeps the `Responder` in step with the cluster.
@@ -13,14 +13,14 @@ struct Names {
 
     enum Event {
         /// These parts of the view have changed.
-        case changed(Set<ClusterView.Part>)
+        case changed(Set<ViewPart>)
         case received(Message, from: SocketAddress, on: Channel)
         /// The sockets of these channels are open now, and the others not.
         case listening([Channel: [Prefix]])
         /// The instant of the last `Directive.wake` has come. `today` counts days from 1970.
-        case timer(ClusterView, today: Int)
+        case timer(any ClusterView, today: Int)
         /// The last `Directive.assign` has ended.
-        case assigned(Assignment.Result, ClusterView)
+        case assigned(Assignment.Result, any ClusterView)
     }
 
     enum Directive: Hashable {
@@ -104,7 +104,7 @@ struct Names {
     }
 
     /// Decides anew which names this node answers for.
-    private mutating func review(_ view: ClusterView, today: Int, at now: Instant) -> [Directive] {
+    private mutating func review(_ view: any ClusterView, today: Int, at now: Instant) -> [Directive] {
         reviewAt = nil
         guard view.phase != .leaving else { return [] }
         (isOutdated, areIngressesForbidden) = (view.isOutdated, view.areIngressesForbidden)
@@ -124,7 +124,7 @@ struct Names {
     }
 
     /// Publishes a new table. Only a confirmed one withdraws records, ends suspensions and is stored.
-    private mutating func adopt(_ result: Assignment.Result, in view: ClusterView, at now: Instant) -> [Directive] {
+    private mutating func adopt(_ result: Assignment.Result, in view: any ClusterView, at now: Instant) -> [Directive] {
         let (logged, taken) = (Set(table?.taken.map(\.name) ?? []), result.table.taken)
         (table, store.reservations) = (result.table, result.table.reservations)
         var directives = taken.filter { !logged.contains($0.name) }
@@ -143,7 +143,7 @@ struct Names {
         return directives
     }
 
-    private mutating func publish(in view: ClusterView, withdrawing: Bool, at now: Instant) -> [Directive] {
+    private mutating func publish(in view: any ClusterView, withdrawing: Bool, at now: Instant) -> [Directive] {
         let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
         let saving: [Directive] = new == addresses ? [] : [.save(new.mapValues { $0.map(\.description) })]
         addresses = new

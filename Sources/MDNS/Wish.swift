@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Wire
 
 /// The names in `.local` that one object asks for. They are checked only once there is room for them.

@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Reporting
 import Wire
 
@@ -51,7 +51,7 @@ struct Situation {
 
 extension Situation {
     /// Like the view, the result must not be stored.
-    init(_ view: ClusterView) {
+    init(_ view: any ClusterView) {
         self.init(
             node: view.nodeName, isLeader: view.isLeader, liveNodes: view.liveNodes, lease: view.forwardsLease,
             announced: view.announced, receives: view.owns)
@@ -63,7 +63,7 @@ extension Situation {
     }
 
     /// A feature's `statusPart`.
-    static func statusPart(_ view: ClusterView, _ ledger: Ledger, isAllowed: Bool)
+    static func statusPart(_ view: any ClusterView, _ ledger: Ledger, isAllowed: Bool)
         -> @Sendable (inout NodeStatus) -> Void
     {
         { status in

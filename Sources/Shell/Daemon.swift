@@ -163,7 +163,7 @@ package final class Daemon: FeatureHost {
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
             (figures.bgpUpdates, figures.missedBeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
-            figures.routing = ClusterView(balancer).routing
+            figures.routing = balancer.view.routing
             return figures
         }
     }
@@ -280,7 +280,7 @@ package final class Daemon: FeatureHost {
 
     private func handle(_ event: Balancer.Event) {
         events.append(event)
-        var changes: Set<ClusterView.Part> = []
+        var changes: Set<ViewPart> = []
         while let event = events.begin() {
             let directives = balancer.handle(event, at: loop.now, using: &rng, noting: &changes)
             network?.place(directives)
@@ -368,7 +368,7 @@ package final class Daemon: FeatureHost {
         features = []
     }
 
-    package var view: ClusterView { ClusterView(balancer) }
+    package var view: any ClusterView { balancer.view }
 
     package func watchIngresses() { cluster?.watchIngresses() }
 

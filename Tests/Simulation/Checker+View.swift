@@ -7,9 +7,9 @@ import Wire
 extension Checker {
     /// Features act only on the parts of the view that an event reports, so none may change unreported.
     mutating func checkChanges(
-        _ reported: Set<ClusterView.Part>, from old: ClusterView, to new: ClusterView, at now: Instant
+        _ reported: Set<ViewPart>, from old: any ClusterView, to new: any ClusterView, at now: Instant
     ) {
-        func check<Value: Equatable>(_ part: ClusterView.Part, _ value: (ClusterView) -> Value) {
+        func check<Value: Equatable>(_ part: ViewPart, _ value: (any ClusterView) -> Value) {
             guard !reported.contains(part) else { return }
             require(value(old) == value(new), "\(new.nodeName) does not report a change of \(part)", at: now)
         }
@@ -34,7 +34,7 @@ extension Checker {
 
     /// The view has a copy of the part `signals`, which must not fall behind.
     mutating func checkSignals(of balancer: Balancer.Instance, at now: Instant) {
-        let (view, nodes) = (ClusterView(balancer), balancer.nodes)
+        let (view, nodes) = (balancer.view, balancer.nodes)
         guard view.phase != .leaving else { return }
         require(view.signals == nodes.gossip.signals, "\(view.nodeName) shows old signals", at: now)
         require(view.hasKubeProxy == nodes.dataPath.isExpected, "\(view.nodeName) overlooks a kube-proxy", at: now)

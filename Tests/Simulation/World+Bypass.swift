@@ -27,7 +27,7 @@ final class BypassShell {
         instance = Bypass.Instance(nodeName: nodeName, failures: handover?.failures ?? [:], at: now)
     }
 
-    func ports(for failures: [String: Failure], in view: ClusterView) -> [ServicePort] {
+    func ports(for failures: [String: Failure], in view: any ClusterView) -> [ServicePort] {
         handover?.ports ?? ServicePort.all(in: view.routing, on: Set(failures.keys), instance.surroundings)
     }
 }
@@ -45,7 +45,7 @@ extension World {
     }
 
     func bequeathBypass(of daemon: Daemon) {
-        guard let shell = daemon.bypass, let view = daemon.balancer.map(ClusterView.init) else { return }
+        guard let shell = daemon.bypass, let view = daemon.balancer?.view else { return }
         let failures = shell.instance.failures
         guard !failures.isEmpty else { return }
         let (nodes, ports) = (shell.instance.surroundings.nodes, shell.ports(for: failures, in: view))
@@ -58,8 +58,8 @@ extension World {
         machines[daemon.index].table = Plan.Table()
     }
 
-    mutating func updateBypass(_ changes: Set<ClusterView.Part>, of daemon: Daemon) {
-        guard !changes.isEmpty, let shell = daemon.bypass, let view = daemon.balancer.map(ClusterView.init) else {
+    mutating func updateBypass(_ changes: Set<ViewPart>, of daemon: Daemon) {
+        guard !changes.isEmpty, let shell = daemon.bypass, let view = daemon.balancer?.view else {
             return
         }
         if changes.contains(.networks) { resolveHosts(.interfaces(view.interfaces), by: daemon) }
@@ -128,7 +128,7 @@ extension World {
             let end = now.advanced(by: result == .failed ? Self.connectTimeout : delay() + delay())
             schedule.add(.bypass(daemon.index, process: daemon.process, .connected(address, result)), at: end)
         case .apply(let failures):
-            guard let view = daemon.balancer.map(ClusterView.init) else { return }
+            guard let view = daemon.balancer?.view else { return }
             Log.line("\(daemon.name) plans for \(Self.text(failures.mapValues(\.cause)))", at: now)
             checkEvidence(against: Set(failures.keys), at: daemon)
             let made = Plan(shell.ports(for: failures, in: view), failures, shell.instance.surroundings)

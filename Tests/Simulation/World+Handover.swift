@@ -60,7 +60,7 @@ extension World {
         case .list(let addresses, for: let node):
             finish(.listed(Connections.Listing(connections(to: addresses)), for: node), of: daemon)
         case .install(let connections, let participants, let isOptional):
-            guard let view = daemon.balancer.map(ClusterView.init) else { return }
+            guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(
                 connections, slices: view.routing.slices.values, participants: participants, signals: view.signals)
             var result = Installation(strandedCount: plan.strandedCount)

@@ -173,7 +173,7 @@ extension World {
         default: break
         }
         daemon.events.append(event)
-        var changes: Set<ClusterView.Part> = []
+        var changes: Set<ViewPart> = []
         while let event = daemon.events.begin() {
             let new = handle(event, of: daemon)
             if scenario.hasPods { changes.formUnion(new) }
@@ -185,12 +185,12 @@ extension World {
     }
 
     /// Returns what has changed in the `ClusterView`.
-    private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) -> Set<ClusterView.Part> {
-        let before = checksViews ? daemon.balancer.map(ClusterView.init) : nil
-        var changes: Set<ClusterView.Part> = []
+    private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) -> Set<ViewPart> {
+        let before = checksViews ? daemon.balancer?.view : nil
+        var changes: Set<ViewPart> = []
         guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return [] }
         if let before, let after = daemon.balancer {
-            checker.checkChanges(changes, from: before, to: ClusterView(after), at: now)
+            checker.checkChanges(changes, from: before, to: after.view, at: now)
             checker.checkSignals(of: after, at: now)
         }
         trace.mix(UInt64(daemon.index) << 32 | UInt64(directives.count))

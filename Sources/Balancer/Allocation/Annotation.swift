@@ -42,14 +42,6 @@ extension Service {
     /// The value of the annotation `key` without white space around it; nil where unset or blank.
     func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmed) }
 
-    /// `text` without white space around it; nil where nothing is left.
-    package static func trimmed(_ text: String) -> String? {
-        guard let first = text.firstIndex(where: { !$0.isWhitespace }),
-            let last = text.lastIndex(where: { !$0.isWhitespace })
-        else { return nil }
-        return String(text[first...last])
-    }
-
     /// The annotations that begin like MetalLB's and whose name is not known but resembles a known one, ascending.
     var misspeltAnnotations: [MisspeltAnnotation] {
         annotations.keys.filter { $0 != Self.poolAnnotation && $0.hasPrefix("metallb") }.sorted().compactMap { key in

@@ -27,7 +27,7 @@ enum Knowledge: Sendable {
     var isLeaving: Bool { departure != nil || isOver }
     /// Whether this node takes part in the elections.
     var takesPart: Bool { isCurrent || isOffline }
-    var phase: ClusterView.Phase { isLeaving ? .leaving : isCurrent ? .current : isAside ? .aside : .starting }
+    var phase: DaemonPhase { isLeaving ? .leaving : isCurrent ? .current : isAside ? .aside : .starting }
 
     /// How far the departure has come; nil while there is none.
     var departure: Departure? { if case .leaving(let departure, from: _) = self { departure } else { nil } }

@@ -3,12 +3,12 @@ import KubeWatch
 /// A Lease that nobody holds. The Balancer only reads and writes its text, which a feature shares between the nodes.
 struct FeatureLease {
     private let key: ObjectKey
-    private let part: ClusterView.Part
+    private let part: ViewPart
     /// As the watch last showed it.
     private(set) var lease: Lease?
 
     /// Changes are reported as `part`.
-    init(_ name: String, as part: ClusterView.Part, _ settings: Settings) {
+    init(_ name: String, as part: ViewPart, _ settings: Settings) {
         key = ObjectKey(namespace: settings.leaseNamespace, name: name)
         self.part = part
     }

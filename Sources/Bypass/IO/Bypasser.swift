@@ -1,8 +1,8 @@
 import ARP
-import Balancer
 import EventLoop
 import FeatureAPI
 internal import Glibc
+import Model
 import Netfilter
 import Reporting
 import System
@@ -44,7 +44,7 @@ package final class Bypasser: Feature {
     private static func handoverPath(_ host: any FeatureHost) -> String { "\(host.runtimeFolder)/bypass.json" }
 
     /// Passes the changes on, once the lists are complete or a handover stands in for them.
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
         let isNewlyListed = !isListed && !changes.isDisjoint(with: [.phase, .ingresses]) && noticeLists()
         guard isListed || handover != nil && !host.view.interfaces.isEmpty else { return }

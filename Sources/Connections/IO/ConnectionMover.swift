@@ -1,5 +1,5 @@
-import Balancer
 import EventLoop
+import Model
 import Reporting
 import System
 import Wire
@@ -8,7 +8,7 @@ import Wire
 package final class ConnectionMover {
     private let loop: Loop
     private let report: Reporter
-    private let view: () -> ClusterView
+    private let view: () -> any ClusterView
     private let post: ([UInt8], String) -> Void
     private let deliver: (HandoverReport) -> Void
     private let worker: Worker
@@ -20,7 +20,7 @@ package final class ConnectionMover {
 
     /// `post` sends bytes to the daemon of a node, and `deliver` gets the reports for the Balancer.
     package init(
-        loop: Loop, report: Reporter, view: @escaping () -> ClusterView, post: @escaping ([UInt8], String) -> Void,
+        loop: Loop, report: Reporter, view: @escaping () -> any ClusterView, post: @escaping ([UInt8], String) -> Void,
         deliver: @escaping (HandoverReport) -> Void
     ) throws(Errno) {
         (self.loop, self.report, self.view, self.post, self.deliver) = (loop, report, view, post, deliver)

@@ -1,5 +1,5 @@
-import Balancer
 import EventLoop
+import Model
 import Netfilter
 import Reporting
 import System
@@ -10,13 +10,13 @@ import Wire
 package final class ForwardingWatch {
     /// How much later a reading may be taken, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
-    private static let unusedParts: Set<ClusterView.Part> = [
+    private static let unusedParts: Set<ViewPart> = [
         .leadership, .ingresses, .announced, .owned, .namesLease, .forwardsLease,
     ]
 
     private let loop: Loop
     private let report: Reporter
-    private let view: () -> ClusterView
+    private let view: () -> any ClusterView
     private let deliver: (Diagnosis?) -> Void
     private let worker: Worker
     /// nil on a kernel without netfilter. The loop uses it only while the worker does not.
@@ -34,7 +34,7 @@ package final class ForwardingWatch {
 
     /// `deliver` gets each change of the diagnosis.
     package init(
-        loop: Loop, report: Reporter, view: @escaping () -> ClusterView, deliver: @escaping (Diagnosis?) -> Void
+        loop: Loop, report: Reporter, view: @escaping () -> any ClusterView, deliver: @escaping (Diagnosis?) -> Void
     )
         throws(Errno)
     {
@@ -55,7 +55,7 @@ package final class ForwardingWatch {
     }
 
     /// Notes that these parts of the view have changed.
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         if !changes.isSubset(of: Self.unusedParts) { isOutdated = true }
     }
 

@@ -1,7 +1,7 @@
 import ARP
-import Balancer
 import EventLoop
 import FeatureAPI
+import Model
 import Reporting
 import System
 import Wire
@@ -32,7 +32,7 @@ package final class NamePublisher: Feature {
         update([.networks])
     }
 
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.networks) { listenTimer?.arm(at: host.loop.now) }
         handle(.changed(changes))
     }

@@ -1,6 +1,6 @@
-import Balancer
 import EventLoop
 import FeatureAPI
+import Model
 import NetLink
 import Reporting
 import System
@@ -53,7 +53,7 @@ package final class PingResponder: Feature {
     }
 
     /// Follows the announced addresses, and this node's own.
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.announced) { isOutdated = true }
         if changes.contains(.networks), case let fresh = Targets(among: host.view.networks), fresh != targets {
             (targets, isOutdated) = (fresh, true)

@@ -1,6 +1,6 @@
-import Balancer
 import FeatureAPI
 import KubeWatch
+import Model
 import Reporting
 
 /// Takes the place of the `PortMapper` while `portForwarding` is off. It has no socket and no timer, and only keeps the
@@ -17,7 +17,7 @@ package final class DisabledPortMapper: Feature {
     }
 
     /// Takes the forwards that this node would have to renew out of the Lease, since they will expire.
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         guard !changes.isDisjoint(with: PortMapper.parts), let lease = host.view.forwardsLease, lease != done else {
             return
         }

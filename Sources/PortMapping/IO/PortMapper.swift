@@ -1,8 +1,8 @@
 import ARP
-import Balancer
 import EventLoop
 import FeatureAPI
 import KubeWatch
+import Model
 import NetLink
 import Reporting
 import System
@@ -12,7 +12,7 @@ import Wire
 package final class PortMapper: Feature {
     static let stateKey = "forwards"
     /// The parts of the view that can change which node is responsible for an address.
-    static let parts: Set<ClusterView.Part> = [.phase, .leadership, .liveNodes, .announced, .owned, .forwardsLease]
+    static let parts: Set<ViewPart> = [.phase, .leadership, .liveNodes, .announced, .owned, .forwardsLease]
     /// Collects changes, and lets a failover finish first.
     private static let delay = Duration.milliseconds(300)
     /// How often it checks which node has the router as its client at a shared address, since nothing reports that.
@@ -39,7 +39,7 @@ package final class PortMapper: Feature {
     }
 
     /// Looks at the cluster soon.
-    package func update(_ changes: Set<ClusterView.Part>) {
+    package func update(_ changes: Set<ViewPart>) {
         guard changes.contains(.services) || !changes.isDisjoint(with: Self.parts) else { return }
         wake(at: host.loop.now.advanced(by: Self.delay))
     }

@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import System
 import Wire
 

@@ -1,6 +1,6 @@
 import ARP
-import Balancer
 import KubeWatch
+import Model
 import Reporting
 import System
 import Wire
@@ -35,7 +35,7 @@ package struct Figures {
     /// The entry of `status.problems` that counts the Services that wait for a free address.
     package var shortage: String?
     /// The objects that the page's tiles are made of.
-    package var routing = ClusterView.Routing()
+    package var routing = Routing()
 
     package init(status: NodeStatus) { self.status = status }
 }

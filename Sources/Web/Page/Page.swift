@@ -1,4 +1,4 @@
-import Balancer
+import Model
 import Reporting
 import Wire
 
@@ -19,7 +19,7 @@ struct Page {
     /// The entry of `status.problems` that only sums up problems of Services, which the page lists anyway.
     var shortage: String?
     /// The objects that the tiles are made of.
-    var routing = ClusterView.Routing()
+    var routing = Routing()
     /// Whether the visitor can resolve names in `.local`.
     var usesNames = true
 

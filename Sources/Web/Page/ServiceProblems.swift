@@ -1,4 +1,4 @@
-import Balancer
+import Model
 
 /// The problems of Services, each beginning with what it means to those who use them.
 struct ServiceProblems {

@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Reporting
 
 /// Whether requests to a Service reach a pod.
@@ -11,7 +11,7 @@ struct Health {
     /// The nodes whose lbd has failed. Their pods may still run.
     private let silentNodes: Set<String>
 
-    init(_ status: NodeStatus, _ routing: ClusterView.Routing) {
+    init(_ status: NodeStatus, _ routing: Routing) {
         services = routing.services
         slices = Dictionary(grouping: routing.slices.values, by: \.serviceKey)
         stranded = Set(

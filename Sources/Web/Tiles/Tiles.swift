@@ -1,5 +1,5 @@
-import Balancer
 import KubeWatch
+import Model
 import Reporting
 import Wire
 
@@ -15,7 +15,7 @@ struct Tiles {
     /// For the admin: the annotations that are ignored.
     private(set) var notes: [String] = []
 
-    private let routing: ClusterView.Routing
+    private let routing: Routing
     private let health: Health
     private let usesNames: Bool
     private let publishedNames: Set<String>
@@ -23,7 +23,7 @@ struct Tiles {
     private var controllers: Set<ObjectKey> = []
 
     /// The tiles for a visitor who `usesNames` in `.local`, or cannot resolve them.
-    init(_ status: NodeStatus, _ routing: ClusterView.Routing, usesNames: Bool) {
+    init(_ status: NodeStatus, _ routing: Routing, usesNames: Bool) {
         (self.routing, self.usesNames, health) = (routing, usesNames, Health(status, routing))
         publishedNames = Set(status.services.flatMap { $0.names ?? [] })
         let byAddress = Dictionary(status.services.flatMap { one in one.addresses.map { ($0.address, one) } }) {

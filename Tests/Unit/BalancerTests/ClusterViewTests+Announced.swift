@@ -9,7 +9,7 @@ import Wire
 extension ClusterViewTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))
 
-    private func announced(_ rig: Rig) -> [String] { ClusterView(rig.node).announced.map(\.description) }
+    private func announced(_ rig: Rig) -> [String] { rig.node.view.announced.map(\.description) }
 
     @Test func anAddressIsAnnouncedWhileItHasAnEndpoint() {
         var rig = Rig.leader(services: [.named("web")])

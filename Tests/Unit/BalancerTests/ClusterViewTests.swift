@@ -11,17 +11,17 @@ import Wire
         var rig = Rig.leader()
         rig.renew("pi2")
         rig.send(Group.member("pi2"))
-        #expect(ClusterView(rig.node).liveNodes == ["pi1", "pi2"])
-        var (changes, rng) = (Set<ClusterView.Part>(), PRNG(seed: 1))
+        #expect(rig.node.view.liveNodes == ["pi1", "pi2"])
+        var (changes, rng) = (Set<ViewPart>(), PRNG(seed: 1))
         let silence = Event.heartbeat(.silent("pi2", for: .milliseconds(214)))
         _ = rig.node.handle(silence, at: rig.now, using: &rng, noting: &changes)
         #expect(changes == [.liveNodes, .signals])
-        #expect(ClusterView(rig.node).liveNodes == ["pi1"])
+        #expect(rig.node.view.liveNodes == ["pi1"])
     }
 
     @Test func aDaemonsStateIsItsNodesSignal() {
         var rig = Rig.leader()
-        func signal() -> NodeSignal? { ClusterView(rig.node).signals["pi2"] }
+        func signal() -> NodeSignal? { rig.node.view.signals["pi2"] }
         #expect(signal() == nil)
         rig.renew("pi2")
         rig.send(Group.member("pi2"))
@@ -29,7 +29,7 @@ import Wire
         rig.send(.heartbeat(.lost("pi2")))
         #expect(signal() == .silent)
         #expect(
-            ClusterView(rig.node).liveNodes.contains("pi2"), "only the gossip decides about a node without addresses")
+            rig.node.view.liveNodes.contains("pi2"), "only the gossip decides about a node without addresses")
         rig.send(.heartbeat(.heard("pi2")))
         #expect(signal() == .alive)
         rig.send(Group.member("pi2", .left))
@@ -53,9 +53,9 @@ import Wire
         var rig = Rig.leader()
         rig.send(Group.member("pi2", .left, takesPart: false, presence: "192.168.1.12/24,shutdown"))
         rig.send(.gossip(.forgotten("pi2")))
-        #expect(ClusterView(rig.node).signals == ["pi2": .shuttingDown])
+        #expect(rig.node.view.signals == ["pi2": .shuttingDown])
         rig.send(Group.member("pi2", instance: 8))
-        #expect(ClusterView(rig.node).signals == ["pi2": .alive])
+        #expect(rig.node.view.signals == ["pi2": .alive])
     }
 
     @Test func anIdleClusterReportsNoChange() {
@@ -70,7 +70,7 @@ import Wire
         var foreign = Service.named("foreign")
         foreign.loadBalancerClass = "example.com/other"
         foreign.ingress = [.ip("10.9.9.9")]
-        let view = ClusterView(Rig.leader(services: [.named("web"), foreign]).node)
+        let view = Rig.leader(services: [.named("web"), foreign]).node.view
         #expect(view.isLeader && view.phase == .current)
         #expect(view.services.map { "\($0.metadata.key.name) \($0.ingressAddresses)" } == ["web [192.168.1.240]"])
     }
@@ -80,7 +80,7 @@ import Wire
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.changes = []
         rig.pass(.seconds(61))
-        let (view, gateway) = (ClusterView(rig.node), try #require(IPAddress("192.168.1.1")))
+        let (view, gateway) = (rig.node.view, try #require(IPAddress("192.168.1.1")))
         #expect(rig.changes == [.networks] && view.gateways == [2: [gateway]])
         #expect(view.networks.map(\.description) == ["192.168.1.11/24"] && view.interface(near: gateway) == 2)
     }
@@ -88,21 +88,21 @@ import Wire
     @Test func aRefusalDiffersFromAnUnreachableServer() {
         var rig = Rig.leader()
         rig.send(.change(.interrupted(.endpointSlice, reason: "Connection refused")))
-        #expect(!ClusterView(rig.node).isUpToDate && !ClusterView(rig.node).isRefused)
+        #expect(!rig.node.view.isUpToDate && !rig.node.view.isRefused)
         rig.changes = []
         let reason = "it does not accept the credentials in the kubeconfig (401 Unauthorized)"
         rig.send(.change(.interrupted(.endpointSlice, reason: reason)))
-        #expect(rig.changes.contains(.phase) && ClusterView(rig.node).isRefused)
+        #expect(rig.changes.contains(.phase) && rig.node.view.isRefused)
         rig.send(.change(.synced(.endpointSlice)))
-        #expect(ClusterView(rig.node).isUpToDate && !ClusterView(rig.node).isRefused)
+        #expect(rig.node.view.isUpToDate && !rig.node.view.isRefused)
     }
 
     @Test func ingressesAreUnknownUntilTheServerAnswers() {
         var rig = Rig.leader()
-        #expect(ClusterView(rig.node).ingresses == nil)
+        #expect(rig.node.view.ingresses == nil)
         rig.changes = []
         rig.send(.change(.forbidden(.ingress, message: "no")))
-        let view = ClusterView(rig.node)
+        let view = rig.node.view
         #expect(rig.changes == [.ingresses] && view.ingresses == [] && view.areIngressesForbidden)
         #expect(rig.node.problems.isEmpty, "lbd can do without them")
     }

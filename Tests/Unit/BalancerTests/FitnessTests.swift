@@ -59,7 +59,7 @@ extension Rig {
         #expect(rig.toldPresence?.groupText == "192.168.1.11/24,kube-proxy,stale,pods,handover")
         rig.pass(.milliseconds(1_100))
         #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover")
-        #expect(rig.records.contains(.cannotDeliver) && ClusterView(rig.node).isRefused)
+        #expect(rig.records.contains(.cannotDeliver) && rig.node.view.isRefused)
         rig.pass(.seconds(3))
         #expect(rig.answered.count == 1, "until another node has taken over")
         rig.lose()

@@ -27,7 +27,7 @@ struct Rig: Clocked {
     /// All directives since the last `clear`.
     var directives: [Directive] = []
     /// What the events have changed in the view.
-    var changes: Set<ClusterView.Part> = []
+    var changes: Set<ViewPart> = []
     /// The status writes that the test has to answer.
     var unanswered: [(id: WriteID, base: ObjectMeta, ingress: [String], pool: String?, lease: String?)] = []
     var services: [ObjectKey: Service] = [:]

@@ -1,8 +1,8 @@
 import KubeWatch
 import Wire
 
-@testable import Balancer
 @testable import Bypass
+@testable import Model
 
 // The Balancer has types of the same names.
 typealias Instance = Bypass.Instance

@@ -1,6 +1,6 @@
 import ARP
-import Balancer
 import KubeWatch
+import Model
 import Reporting
 import TestClock
 import TestStatus

@@ -2,14 +2,14 @@ import Netfilter
 import Testing
 import Wire
 
-@testable import Balancer
 @testable import Bypass
 @testable import KubeWatch
+@testable import Model
 
 /// From Kubernetes objects to routes, on pi1 while pi2 is unreachable.
 @Suite struct PlanTests {
     private struct Objects {
-        var routing = ClusterView.Routing(services: [:], slices: [:], ingresses: [:])
+        var routing = Routing(services: [:], slices: [:], ingresses: [:])
         var failures = ["pi2": Failure(cause: .unreachable, since: .zero)]
 
         /// The LoadBalancer `web` at port 80, with a pod on each node.

@@ -2,9 +2,9 @@ import NetLink
 import Testing
 import Wire
 
-@testable import Balancer
 @testable import Connections
 @testable import KubeWatch
+@testable import Model
 
 /// Three daemons on a network without delay, each with a kernel that does as it is told. `new` takes 192.168.2.130 from
 /// `old`. Each node has one pod.

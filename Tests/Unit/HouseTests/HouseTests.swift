@@ -28,22 +28,20 @@ import Testing
         "XMLReader": [],
         "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
         "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
-        "FeatureAPI": ["Wire", "EventLoop", "KubeWatch", "Balancer", "Reporting"],
-        "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI"],
+        "FeatureAPI": ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"],
+        "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
         "Bypass": [
-            "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Balancer", "Reporting", "FeatureAPI",
+            "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI",
             "Netfilter",
         ],
-        "Ping": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Balancer", "Reporting", "FeatureAPI"],
+        "Ping": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
         "PortMapping": [
-            "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Balancer",
-            "XMLReader", "Reporting", "FeatureAPI",
+            "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model", "XMLReader",
+            "Reporting", "FeatureAPI",
         ],
-        "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
-        "Forwarding": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Balancer", "Reporting"],
-        "Web": [
-            "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Balancer", "Config", "Reporting",
-        ],
+        "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
+        "Forwarding": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
+        "Web": ["Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting"],
         "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
         "DoctorChecks": [
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
@@ -92,6 +90,17 @@ import Testing
             let upward = file.imports.filter { ours.contains($0) && !allowed.contains($0) }
             #expect(upward.isEmpty, "\(file.path) imports \(upward)")
         }
+    }
+
+    /// So the rest compiles beside the Balancer, and not again after an edit there.
+    @Test func onlyTheShellImportsTheBalancer() {
+        #expect(Set(Self.allFiles.filter { $0.imports.contains("Balancer") }.map(\.module)) == ["Shell"])
+    }
+
+    /// The simulation takes the Shell's place.
+    @Test func theSimulationDoesNotImportTheShell() {
+        let imports = Set(SourceFile.all(in: "Tests/Simulation").flatMap(\.imports))
+        #expect(imports.contains("Balancer") && !imports.contains("Shell"))
     }
 
     /// A feature can be added or removed without a change to anything but the `Daemon`.

@@ -1,7 +1,7 @@
 import Foundation
 import TestFiles
 
-/// A Swift file below `Sources`, with its comments blanked.
+/// A Swift file, with its comments blanked.
 struct SourceFile: Sendable {
     /// The path below the root of the tree.
     let path: String
@@ -22,12 +22,12 @@ struct SourceFile: Sendable {
         }
     }
 
-    /// All Swift files below `Sources`, by path.
-    static func all() -> [SourceFile] {
-        let names = FileManager.default.enumerator(atPath: repository.appendingPathComponent("Sources").path)
+    /// All Swift files below `folder`, by path.
+    static func all(in folder: String = "Sources") -> [SourceFile] {
+        let names = FileManager.default.enumerator(atPath: repository.appendingPathComponent(folder).path)
         return (names?.allObjects as? [String] ?? []).filter { $0.hasSuffix(".swift") }.sorted().compactMap { name in
-            let text = try? String(contentsOf: repository.appendingPathComponent("Sources/\(name)"), encoding: .utf8)
-            return text.map { SourceFile(path: "Sources/\(name)", code: withoutComments($0)) }
+            let text = try? String(contentsOf: repository.appendingPathComponent("\(folder)/\(name)"), encoding: .utf8)
+            return text.map { SourceFile(path: "\(folder)/\(name)", code: withoutComments($0)) }
         }
     }
 

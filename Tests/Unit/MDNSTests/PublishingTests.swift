@@ -28,7 +28,7 @@ private struct Rig: Clocked {
     }
 
     mutating func send(_ event: Event) {
-        var changes: Set<ClusterView.Part> = []
+        var changes: Set<ViewPart> = []
         _ = balancer.handle(event, at: now, using: &rng, noting: &changes)
         if !changes.isEmpty { handle(.changed(changes)) }
     }
@@ -44,7 +44,7 @@ private struct Rig: Clocked {
         }
     }
 
-    mutating func finish(_ assignment: Assignment) { handle(.assigned(assignment.run(), ClusterView(balancer))) }
+    mutating func finish(_ assignment: Assignment) { handle(.assigned(assignment.run(), balancer.view)) }
 
     /// Puts the Service "web" at `address`.
     mutating func put(_ address: String) {
@@ -73,7 +73,7 @@ private struct Rig: Clocked {
 
     /// The directives of the next `seconds`, except for packets.
     mutating func settle(seconds: Int = 2) -> [Names.Directive] {
-        pass(.seconds(seconds)) { $0.handle(.timer(ClusterView($0.balancer), today: 100)) }
+        pass(.seconds(seconds)) { $0.handle(.timer($0.balancer.view, today: 100)) }
         defer { directives = [] }
         return directives
     }

@@ -4,7 +4,7 @@ import Testing
 import Wire
 
 @testable import ARP
-@testable import Balancer
+@testable import Model
 @testable import Reporting
 @testable import Web
 

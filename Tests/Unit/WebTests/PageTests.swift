@@ -2,7 +2,7 @@ import Foundation
 import TestStatus
 import Testing
 
-@testable import Balancer
+@testable import Model
 @testable import Reporting
 @testable import Web
 

@@ -1,8 +1,8 @@
 import TestStatus
 import Testing
 
-@testable import Balancer
 @testable import KubeWatch
+@testable import Model
 @testable import Reporting
 @testable import Web
 
@@ -13,7 +13,7 @@ private func meta(_ name: String, in namespace: String = "home") -> ObjectMeta {
 /// A cluster whose ingress controller has the address 10.0.0.1.
 private struct Home {
     var status: NodeStatus
-    var routing = ClusterView.Routing()
+    var routing = Routing()
 
     init() throws {
         status = try NodeStatus(json: NodeStatus.busyJSON)

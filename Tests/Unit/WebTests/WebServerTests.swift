@@ -1,7 +1,7 @@
-import Balancer
 import EventLoop
 import Glibc
 import KubeWatch
+import Model
 import System
 import TestStatus
 import Testing

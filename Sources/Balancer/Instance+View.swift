@@ -1,0 +1,64 @@
+import ARP
+import KubeWatch
+import Wire
+
+extension Instance {
+    /// The cluster as this Balancer sees it now.
+    package var view: any ClusterView { Snapshot(self) }
+}
+
+private final class Snapshot: ClusterView {
+    private let instance: Instance
+
+    init(_ instance: Instance) { self.instance = instance }
+
+    var nodeName: String { instance.settings.nodeName }
+    var phase: DaemonPhase { instance.knowledge.phase }
+    var isUpToDate: Bool { instance.isViewCurrent }
+    var isRefused: Bool { instance.isLockedOut }
+    var isOutdated: Bool { instance.nodes.freshness.isOutdated }
+    var confirmedAt: Instant? { isUpToDate ? instance.nodes.membership.heardAt : nil }
+    var namesLease: Lease? { instance.api.namesLease.lease }
+    var forwardsLease: Lease? { instance.api.forwardsLease.lease }
+    var hasPools: Bool { instance.allocator.hasPools }
+    var isLeader: Bool { instance.allocator.isLeader }
+    var services: ServedServices {
+        ServedServices(
+            all: instance.cluster.services, settings: instance.settings, count: instance.allocator.serviceCount)
+    }
+    var routing: Routing {
+        let cluster = instance.cluster
+        return Routing(services: cluster.services, slices: cluster.slices, ingresses: cluster.ingresses)
+    }
+    var ingresses: [Ingress]? {
+        instance.cluster.wasTried(.ingress) ? Array(instance.cluster.ingresses.values) : nil
+    }
+    var areIngressesForbidden: Bool { instance.cluster.forbiddenKinds.contains(.ingress) }
+    var announced: Set<IPAddress> { instance.announcer.byAnyNode }
+    var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
+    var liveNodes: Set<String> { Set(instance.nodes.live.byName.keys) }
+    var signals: [String: NodeSignal] { instance.nodes.reported.signals }
+    var gossipPort: UInt16 { instance.nodes.reported.port }
+    var hasKubeProxy: Bool { instance.nodes.reported.hasKubeProxy }
+    var interfaces: [UInt32: Resolver.Station] { instance.localNetworks.stations }
+    var networks: [Prefix] { instance.localNetworks.all.map(\.prefix) }
+    var gateways: [UInt32: Set<IPAddress>] { instance.survey.found }
+
+    func services(annotatedWith keys: [String]) -> [Service] {
+        instance.cluster.services.values.filter { service in
+            keys.contains { service.annotations[$0] != nil } && instance.settings.serves(service)
+        }
+    }
+
+    func addresses(of service: Service) -> [IPAddress] { instance.allocator.standing(of: service).holdings.current }
+    func isLayer2(_ address: IPAddress) -> Bool { instance.isAnswerable(address) }
+    func owns(_ address: IPAddress) -> Bool { instance.announcer.current[address] != nil }
+    func isShared(_ address: IPAddress) -> Bool { instance.announcer.shares.current[address] != nil }
+
+    func isServiceAddress(_ address: IPAddress) -> Bool {
+        let book = instance.allocator.book
+        return !book.occupants(of: address).isEmpty || book.bindings.isRemembered(address)
+    }
+
+    func interface(near address: IPAddress) -> UInt32? { instance.localNetworks.neighbouringInterface(of: address) }
+}

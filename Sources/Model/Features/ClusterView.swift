@@ -1,0 +1,91 @@
+import ARP
+import KubeWatch
+import Wire
+
+/// What the Balancer knows of the cluster, read-only: its outlet for features.
+///
+/// Do not store a view. It shares the Balancer's tables, so the Balancer's next write would copy them.
+package protocol ClusterView: AnyObject, Sendable {
+    /// This node's name.
+    var nodeName: String { get }
+    /// Where the daemon is in its life cycle.
+    var phase: DaemonPhase { get }
+    /// Whether the API server is reachable, so that Services and endpoints are up to date. Part of `phase`.
+    var isUpToDate: Bool { get }
+    /// Whether they are out of date because the API server refuses lbd's requests, or is unreachable from this node
+    /// alone. Part of `phase`.
+    var isRefused: Bool { get }
+    /// Whether other nodes have kept up with the cluster while this one has not. Part of `phase`.
+    var isOutdated: Bool { get }
+    /// When the watches last proved to be alive, which they do every few seconds; nil while one is broken. No part
+    /// reports its changes.
+    var confirmedAt: Instant? { get }
+    /// The Lease `lbd-names`; nil if there is none.
+    var namesLease: Lease? { get }
+    /// The Lease `lbd-forwards`; nil if there is none.
+    var forwardsLease: Lease? { get }
+    /// Whether pools are loaded. Until then no Service has `addresses`. No part reports its changes.
+    var hasPools: Bool { get }
+    /// Whether this node assigns the addresses.
+    var isLeader: Bool { get }
+    /// The Services that lbd serves, at no cost. Another thread may read them.
+    var services: ServedServices { get }
+    /// The parts `services`, `endpoints` and `ingresses` at once, at no cost.
+    var routing: Routing { get }
+    /// The Ingresses, in no order; nil until a feature has asked for them and that request has succeeded or failed.
+    var ingresses: [Ingress]? { get }
+    /// Whether RBAC has refused that request.
+    var areIngressesForbidden: Bool { get }
+    /// The addresses that any node announces, by ARP, NDP or BGP, at no cost. A failover does not change them. Of
+    /// `hostAddresses`, and until the lists are complete, it has only those that this node serves.
+    var announced: Set<IPAddress> { get }
+    /// The internal addresses of each Node object, by its name.
+    var nodes: [String: [IPAddress]] { get }
+    /// The nodes on which lbd is alive. A dead one leaves this set with the event that starts the failover.
+    var liveNodes: Set<String> { get }
+    /// What the other nodes' daemons show of their hosts. A node without lbd has no entry.
+    var signals: [String: NodeSignal] { get }
+    /// The port on which each daemon listens. Part of `signals`.
+    var gossipPort: UInt16 { get }
+    /// Whether a kube-proxy has been seen, on this node or another. Part of `signals`.
+    var hasKubeProxy: Bool { get }
+    /// The interfaces that lbd uses, by index. Part of `networks`.
+    var interfaces: [UInt32: Resolver.Station] { get }
+    /// This node's addresses on the interfaces that lbd uses, with their prefix lengths.
+    var networks: [Prefix] { get }
+    /// The default gateways of those interfaces, by interface index.
+    var gateways: [UInt32: Set<IPAddress>] { get }
+
+    /// Those of `services` that have one of these annotations.
+    func services(annotatedWith keys: [String]) -> [Service]
+    /// The addresses that `service` has from the pools, at most one of each family.
+    func addresses(of service: Service) -> [IPAddress]
+    /// Whether the pool of `address` is announced by ARP or NDP.
+    func isLayer2(_ address: IPAddress) -> Bool
+    /// Whether this node announces `address` by ARP or NDP. Part of `owned`.
+    func owns(_ address: IPAddress) -> Bool
+    /// Whether `lbd.io/share` is in effect for `address`. No part reports its changes.
+    func isShared(_ address: IPAddress) -> Bool
+    /// Whether a Service has `address`, or is remembered to have had it.
+    func isServiceAddress(_ address: IPAddress) -> Bool
+    /// The index of this node's interface in the subnet of `address`.
+    func interface(near address: IPAddress) -> UInt32?
+}
+
+/// The parts of a `ClusterView` that an event can change. One may be reported although it is the same as before.
+package enum ViewPart {
+    case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks, announced
+    case owned, namesLease, forwardsLease
+}
+
+/// A stage of the daemon's life cycle.
+package enum DaemonPhase {
+    /// The lists from the API server have not been complete yet, or there is no cluster.
+    case starting
+    /// They have been complete. This lasts while the API server is unreachable.
+    case current
+    /// Another host has this node's name, so this one takes no part.
+    case aside
+    /// The daemon is stopping or restarting.
+    case leaving
+}
