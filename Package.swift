@@ -115,11 +115,15 @@ let package = Package(
             swiftSettings: small),
         .target(
             name: "Connections",
-            dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
+            ],
             swiftSettings: small),
         .target(
             name: "Forwarding",
-            dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"]),
+            dependencies: [
+                "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
+            ]),
         .target(
             name: "Web",
             dependencies: [

@@ -66,22 +66,12 @@ public enum Event: Hashable, Sendable {
     case links([Link])
     /// Whether kube-proxy on this node reports that it is healthy: at the start, and after each change.
     case kubeProxy(isHealthy: Bool)
-    /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
-    case forwarding(Diagnosis?)
-    /// News of the handover of open connections.
-    case handover(HandoverReport)
     /// Whether the kernel itself answers ARP for the addresses of Services, as `NetworkDirective.checkKernel` asked.
     case kernel(isAnswering: Bool)
     /// The check of the entry of `hostAddresses` with this number has another result than before.
     case checked(CheckResult, entry: Int)
-    /// A feature wants a Kubernetes Event of the type Warning about this Service.
-    case warning(about: ObjectKey, reason: String, message: String)
-    /// The same, of the type Normal.
-    case notice(about: ObjectKey, reason: String, message: String)
-    /// A feature wants this text in the Lease `lbd-forwards`.
-    case storeForwards(String)
-    /// A feature wants this text in the Lease `lbd-names`.
-    case storeNames(String)
+    /// A feature reports or requests something.
+    case feature(FeatureReport)
     /// The instant asked for by the last `Directive.wake` has come; also harmless at any other time.
     case timer
     /// SIGTERM: hand over and end.

@@ -61,7 +61,7 @@ extension Instance {
 
     /// Sets whether and where this node sends heartbeats.
     mutating func beat(in turn: inout Turn) {
-        nodes.gossip.beatSteadily(settings.bypasses && !knowledge.isLeaving, in: &turn)
+        nodes.gossip.beatSteadily(settings.beatsAlways && !knowledge.isLeaving, in: &turn)
         let others = nodes.gossip.isSteady && announcer.servedCount == 0 ? nodes.gossip.addresses : []
         announcer.beat(alsoOn: others.compactMap(localNetworks.neighbouringInterface), in: &turn)
     }

@@ -146,10 +146,7 @@ public struct Instance: Sendable {
             turn.markAll()
         case .kubeProxy(let isHealthy):
             nodes.dataPath.note(isHealthy: isHealthy, at: turn.now)
-        case .forwarding(let fault):
-            nodes.dataPath.forwardingFault = fault
-        case .handover(let report):
-            hear(report, in: &turn)
+            turn.changes.insert(.kubeProxy)
         case .kernel(let isAnswering):
             announcer.shares.isKernelAnswering = isAnswering
         case .checked(let result, entry: let entry):
@@ -159,14 +156,8 @@ public struct Instance: Sendable {
             lastWake = nil
             announcer.backlog.pacer.resume()
             allocator.pacer.resume()
-        case .warning(about: let key, let reason, let message):
-            if let service = cluster.services[key] { turn.tell(service, .warning, reason, message) }
-        case .notice(about: let key, let reason, let message):
-            if let service = cluster.services[key] { turn.tell(service, .normal, reason, message) }
-        case .storeForwards(let text):
-            api.storeForwards(text, in: &turn)
-        case .storeNames(let text):
-            api.storeNames(text, in: &turn)
+        case .feature(let report):
+            hear(report, in: &turn)
         case .stop:
             beginDeparture(isShutdown: false, in: &turn)
         case .shutdown:
@@ -228,7 +219,7 @@ public struct Instance: Sendable {
             if node.metadata.key.name == settings.nodeName { choosePeers(in: &turn) }
         case .lease(let lease):
             allocator.observe(lease, in: &turn)
-            api.observe(lease, at: lease.metadata.key, in: &turn)
+            api.featureLeases.observe(lease, at: lease.metadata.key, in: &turn)
             nodes.membership.observe(lease, in: &turn)
             hearNamesake(in: lease, at: turn.now)
             // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
@@ -260,7 +251,7 @@ public struct Instance: Sendable {
             turn.changes.insert(.nodes)
         case .lease:
             allocator.vanished(key, in: &turn)
-            api.observe(nil, at: key, in: &turn)
+            api.featureLeases.observe(nil, at: key, in: &turn)
             // It may not be possible to create it again, as when its namespace is being deleted.
             if key == nodes.membership.ownKey, knowledge.phase == .current { nodes.lacksLease = true }
             if nodes.membership.vanished(key, in: &turn) { turn.markNodes() }

@@ -148,7 +148,7 @@ package struct Configuration: Hashable, Sendable {
             withdraws: withdraws, isStrict: isStrict,
             configMap: kubernetes.configMapName,
             gossipSecret: gossip.isEncrypted ? kubernetes.gossipSecret : nil)
-        settings.bypasses = bypasses && kubernetes.isEnabled
+        settings.beatsAlways = bypasses && kubernetes.isEnabled
         settings.followsPods = followsPods && kubernetes.isEnabled
         return settings
     }

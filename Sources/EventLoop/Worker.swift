@@ -16,7 +16,10 @@ public final class Worker {
     /// - Throws: `Errno` if the kernel gives no descriptor.
     public init(loop: Loop) throws(Errno) {
         queue = try Queue()
-        source = try loop.watch(queue.report.rawValue, for: .readable) { [unowned self] _ in complete() }
+        source = try loop.watch(queue.report.rawValue, for: .readable) { [weak self, queue] _ in
+            // A completion may release the worker and its owner. The remaining ones must not run then.
+            for id in queue.takeFinished() { self?.complete(id) }
+        }
     }
 
     deinit {
@@ -41,9 +44,7 @@ public final class Worker {
         }
     }
 
-    private func complete() {
-        for id in queue.takeFinished() { completions.removeValue(forKey: id)?() }
-    }
+    private func complete(_ id: UInt64) { completions.removeValue(forKey: id)?() }
 }
 
 /// A value on its way from the thread to the loop.

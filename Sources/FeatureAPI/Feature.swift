@@ -1,11 +1,10 @@
 import EventLoop
-import KubeWatch
 import Model
 import Reporting
 import Wire
 
-/// A part of the daemon that reacts to the Balancer's decisions and changes none. It runs on the daemon's loop, so it
-/// must not block, and it has its own timers.
+/// A part of the daemon that reacts to the Balancer's decisions and makes none itself. It runs on the daemon's loop, so
+/// it must not block, and it has its own timers.
 package protocol Feature: AnyObject {
     /// These parts of the host's `view` have changed. The Balancer's directives have been carried out by now.
     func update(_ changes: Set<ViewPart>)
@@ -15,6 +14,23 @@ package protocol Feature: AnyObject {
 
     /// The process is about to end. If it `isRestart`, the next daemon takes over at once.
     func stop(isRestart: Bool)
+
+    /// Another daemon has sent `bytes` by `FeatureHost.post`. Returns whether they are for this feature.
+    func receive(_ bytes: [UInt8]) -> Bool
+
+    /// This node is about to take addresses from a live owner, and waits for a `FeatureReport.handover`.
+    func prepare(_ request: HandoverRequest)
+}
+
+extension Feature {
+    /// Adds nothing.
+    package var statusPart: @Sendable (inout NodeStatus) -> Void { { _ in } }
+    /// Does nothing.
+    package func stop(isRestart: Bool) {}
+    /// Leaves the message to others.
+    package func receive(_ bytes: [UInt8]) -> Bool { false }
+    /// Does nothing.
+    package func prepare(_ request: HandoverRequest) {}
 }
 
 /// What the daemon offers to its features.
@@ -29,15 +45,11 @@ package protocol FeatureHost: AnyObject {
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()
 
-    /// Has a Kubernetes Event of the type Warning written about a Service.
-    func warn(about service: ObjectKey, reason: String, message: String)
-    /// The same, of the type Normal.
-    func inform(about service: ObjectKey, reason: String, message: String)
+    /// Passes `report` to the Balancer. Features may be called again before this returns.
+    func tell(_ report: FeatureReport)
 
-    /// Tries once to write `text` into the view's `namesLease`.
-    func storeNames(_ text: String)
-    /// The same for its `forwardsLease`.
-    func storeForwards(_ text: String)
+    /// Sends one datagram to the daemon of `node`, by the gossip's port. The first byte says whose message it is.
+    func post(_ bytes: [UInt8], to node: String)
 
     /// Whether this node gets the traffic of `client` for an `address` with `lbd.io/share`; nil for an unknown client.
     func carries(_ client: IPAddress, at address: IPAddress) -> Bool?

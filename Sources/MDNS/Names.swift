@@ -65,7 +65,9 @@ struct Names {
         let soon = now.advanced(by: Self.delay)
         switch event {
         case .changed(let parts):
-            let matters = table == nil || !parts.isDisjoint(with: [.phase, .services, .ingresses, .nodes, .namesLease])
+            let matters =
+                table == nil
+                || !parts.isDisjoint(with: [.phase, .services, .ingresses, .nodes, .lease(ReservationStore.leaseName)])
             let due = max(soon, restsUntil)
             if matters { reviewAt = min(reviewAt ?? due, due) }
         case .received(let message, from: let source, on: let channel):
@@ -110,7 +112,7 @@ struct Names {
         (isOutdated, areIngressesForbidden) = (view.isOutdated, view.areIngressesForbidden)
         guard view.phase == .current, !isOutdated else { return publish(in: view, withdrawing: false, at: now) }
         guard let ingresses = view.ingresses else { return [.watchIngresses] }
-        if store.adopt(view.namesLease) { sightings = Sightings() }
+        if store.adopt(view.leases[ReservationStore.leaseName]) { sightings = Sightings() }
         sightings.forget(where: view.isServiceAddress)
         store.reservations.devices = store.reservations.devices.filter { !view.isServiceAddress($0.value.address) }
         isAssigning = true
@@ -132,7 +134,9 @@ struct Names {
         directives += publish(in: view, withdrawing: result.confirmedAt != nil, at: now)
         guard let confirmedAt = result.confirmedAt else { return directives }
         directives += respond(to: .confirmed(confirmedAt), at: now)
-        if store.takeWrite(of: result.text, over: view.namesLease, isLeader: view.isLeader, at: now) {
+        if store.takeWrite(
+            of: result.text, over: view.leases[ReservationStore.leaseName], isLeader: view.isLeader, at: now)
+        {
             directives.append(.store(result.text))
         }
         if upkeepAt <= now {

@@ -6,6 +6,7 @@ import Wire
 /// Any node may write, since the leader may publish no names or be in another network than a device. The others wait
 /// longer, so a change usually costs one write.
 struct ReservationStore {
+    static let leaseName = "lbd-names"
     private static let followerDelay = Duration.seconds(3)
 
     /// Those of the Lease, with this node's changes since.

@@ -58,8 +58,8 @@ public struct Settings: Hashable, Sendable {
     /// `addresses.strict`: whether a configuration is refused if its pools hold addresses that no Service can have in
     /// the nodes' networks.
     public var isStrict: Bool
-    /// `bypass`, in a cluster: whether this node sends heartbeats also without addresses.
-    public var bypasses = false
+    /// Whether this node sends heartbeats also without addresses, so that features notice its failure.
+    public var beatsAlways = false
     /// `election.followPods`, in a cluster: whether nodes with a ready endpoint come first.
     public var followsPods = false
     /// `NAMESPACE/NAME` of the pools' ConfigMap; used only in messages.

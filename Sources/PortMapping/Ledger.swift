@@ -5,6 +5,7 @@ import Wire
 ///
 /// With it, every node can show all forwards, and a new owner can remove those that it has not made.
 struct Ledger: Sendable {
+    static let leaseName = "lbd-forwards"
     private typealias Table = [IPAddress: [Entry]]
 
     private let node: String

@@ -53,7 +53,8 @@ extension Situation {
     /// Like the view, the result must not be stored.
     init(_ view: any ClusterView) {
         self.init(
-            node: view.nodeName, isLeader: view.isLeader, liveNodes: view.liveNodes, lease: view.forwardsLease,
+            node: view.nodeName, isLeader: view.isLeader, liveNodes: view.liveNodes,
+            lease: view.leases[Ledger.leaseName],
             announced: view.announced, receives: view.owns)
         guard view.phase == .current, view.hasPools else { return }
         sources = view.services(annotatedWith: Wishes.annotations).map { service in

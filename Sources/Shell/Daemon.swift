@@ -1,9 +1,11 @@
 import Balancer
 import Bypass
 import Config
+import Connections
 import DHCP
 import EventLoop
 import FeatureAPI
+import Forwarding
 import KubeWatch
 import MDNS
 import Netfilter
@@ -38,7 +40,7 @@ package final class Daemon: FeatureHost {
     private var clients: ClientKeeper?
     private var peers: Peers?
     private var dhcp: DHCP.ClientTransport?
-    private var dataPath: DataPathWatch?
+    private var proxyHealth: ProxyHealth?
     private var hostChecks: [HostCheck] = []
     private var poolsFile: PoolsFile?
     private var poolResources: PoolResources?
@@ -100,9 +102,10 @@ package final class Daemon: FeatureHost {
             try startHostChecks(network)
             handle(.started(saved: state.saved, handover: handover))
             if configuration.kubernetes.isEnabled {
-                dataPath = try DataPathWatch(host: self, gossip, isEncrypted: configuration.gossip.isEncrypted) {
-                    [unowned self] in handle($0)
-                }
+                // Without encryption, any host could make this node rewrite connections.
+                if configuration.gossip.isEncrypted { features.append(try ConnectionMover(host: self)) }
+                features.append(try ForwardingWatch(host: self))
+                proxyHealth = try ProxyHealth(loop: loop) { [unowned self] in handle(.kubeProxy(isHealthy: $0)) }
             }
             try network.start { [unowned self] links in
                 if let links { gossip.linksChanged(links) }
@@ -110,7 +113,9 @@ package final class Daemon: FeatureHost {
                 supervision.becomeReady()
             }
             if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
-            if balancer.settings.bypasses { features.append(try Bypasser(host: self, inherited: tables)) }
+            if configuration.kubernetes.isEnabled, configuration.bypasses {
+                features.append(try Bypasser(host: self, inherited: tables))
+            }
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
             features.append(
@@ -187,7 +192,7 @@ package final class Daemon: FeatureHost {
             },
             secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in
-                if case .posted(let bytes) = event, dataPath?.connections?.receive(bytes) == true { return }
+                if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
                 handle(event)
             })
     }
@@ -291,7 +296,6 @@ package final class Daemon: FeatureHost {
         guard !changes.isEmpty else { return }
         // The page has tiles for them.
         if changes.contains(.phase), monitor.web != nil, view.phase == .current { watchIngresses() }
-        dataPath?.forwarding.update(changes)
         for feature in features { feature.update(changes) }
     }
 
@@ -306,7 +310,7 @@ package final class Daemon: FeatureHost {
         case .heartbeat(let event): gossip?.handle(event)
         case .post(let bytes, to: let audience): gossip?.post(bytes, to: audience)
         case .beat(on: let interfaces): gossip?.beat(on: interfaces)
-        case .fetchConnections(let request): dataPath?.connections?.fetch(request)
+        case .fetchConnections(let request): for feature in features { feature.prepare(request) }
         case .dhcp(let event): askServers(event)
         case .speak(let speaking): peers?.handle(speaking)
         case .network(let directive):
@@ -326,7 +330,6 @@ package final class Daemon: FeatureHost {
         case .exit:
             network?.end()
             stopFeatures(isRestart: false)
-            dataPath?.forwarding.stop()
             monitor.history.save()
             clients?.save()
             files.flush(within: .seconds(2))
@@ -372,17 +375,9 @@ package final class Daemon: FeatureHost {
 
     package func watchIngresses() { cluster?.watchIngresses() }
 
-    package func warn(about service: ObjectKey, reason: String, message: String) {
-        handle(.warning(about: service, reason: reason, message: message))
-    }
+    package func tell(_ report: FeatureReport) { handle(.feature(report)) }
 
-    package func inform(about service: ObjectKey, reason: String, message: String) {
-        handle(.notice(about: service, reason: reason, message: message))
-    }
-
-    package func storeNames(_ text: String) { handle(.storeNames(text)) }
-
-    package func storeForwards(_ text: String) { handle(.storeForwards(text)) }
+    package func post(_ bytes: [UInt8], to node: String) { gossip?.post(bytes, to: .member(node)) }
 
     package func carries(_ client: IPAddress, at address: IPAddress) -> Bool? {
         network?.announcer.carries(client, at: address)

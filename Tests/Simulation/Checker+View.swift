@@ -27,6 +27,7 @@ extension Checker {
         check(.signals) { $0.signals }
         check(.signals) { $0.gossipPort }
         check(.signals) { $0.hasKubeProxy }
+        check(.kubeProxy) { $0.isKubeProxyHealthy }
         check(.networks) { $0.interfaces }
         check(.networks) { $0.networks }
         check(.networks) { $0.gateways }

@@ -135,7 +135,7 @@ extension World {
             plan(.bypass(daemon.index, process: daemon.process, .planned(made)), within: .milliseconds(20))
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .warn(about: let service, let reason, let message):
-            deliver(.warning(about: service, reason: reason, message: message), to: daemon)
+            deliver(.feature(.warning(about: service, reason: reason, message: message)), to: daemon)
         }
     }
 

@@ -27,7 +27,9 @@ extension World {
     mutating func startMover(of daemon: Daemon, instance: UInt64) {
         guard scenario.hasCluster else { return }
         daemon.mover = MoverShell(nodeName: daemon.name, number: UInt32(truncatingIfNeeded: instance))
-        plan(.tell(daemon.index, process: daemon.process, stream: nil, .handover(.supported)), within: Self.kernelTime)
+        plan(
+            .tell(daemon.index, process: daemon.process, stream: nil, .feature(.handover(.supported))),
+            within: Self.kernelTime)
     }
 
     mutating func ringMover(of daemon: Daemon) { move(.timer, by: daemon) }
@@ -73,7 +75,7 @@ extension World {
             finish(.installed(result), of: daemon)
         case .redirect(_, for: let node), .expire(_, for: let node): finish(.changed(for: node), of: daemon)
         case .hold, .release: break
-        case .report(let report): deliver(.handover(report), to: daemon)
+        case .report(let report): deliver(.feature(.handover(report)), to: daemon)
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .wake(at: let instant): wake(.mover, of: daemon, at: instant)
         }

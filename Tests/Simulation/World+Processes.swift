@@ -21,7 +21,7 @@ extension World {
             allocation: scenario.hasMetalLB ? .auto : .always,
             hostAddresses: scenario.hasHostAddress ? [HostAddress([Self.hostAddress])] : [],
             hasCluster: scenario.hasCluster, probes: scenario.probes)
-        settings.bypasses = scenario.hasCluster
+        settings.beatsAlways = scenario.hasCluster
         settings.followsPods = scenario.hasCluster
         settings.election.failsBack = scenario.failsBack
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)

@@ -6,8 +6,7 @@ struct API {
     var outbox = Outbox()
     var resourceStatuses = ResourceStatuses()
     var gossipSecret: GossipSecret
-    private(set) var namesLease: FeatureLease
-    private(set) var forwardsLease: FeatureLease
+    var featureLeases: FeatureLeases
     private var events = EventQueue()
     private var reachability = ServerReachability()
     private var refusals: Refusals
@@ -15,8 +14,7 @@ struct API {
 
     init(_ settings: Settings) {
         gossipSecret = GossipSecret(settings.gossipSecret)
-        namesLease = FeatureLease("lbd-names", as: .namesLease, settings)
-        forwardsLease = FeatureLease("lbd-forwards", as: .forwardsLease, settings)
+        featureLeases = FeatureLeases(namespace: settings.leaseNamespace)
         refusals = Refusals(settings)
     }
 
@@ -29,12 +27,6 @@ struct API {
         if Kind.announcements.contains(kind) { resourceStatuses.end() }
         refusals.synced(kind, at: turn.now)
         if isAnswered { reachability.restored(in: &turn) }
-    }
-
-    /// Notes the Lease at `key`, if it is a feature's; nil if it was deleted.
-    mutating func observe(_ lease: Lease?, at key: ObjectKey, in turn: inout Turn) {
-        namesLease.observe(lease, at: key, in: &turn)
-        forwardsLease.observe(lease, at: key, in: &turn)
     }
 
     /// The watch on `kind` has broken.
@@ -68,14 +60,9 @@ struct API {
         return sent
     }
 
-    /// Writes the Lease `lbd-names`.
-    mutating func storeNames(_ text: String, in turn: inout Turn) {
-        namesLease.write(text, through: &outbox, in: &turn)
-    }
-
-    /// Writes the Lease `lbd-forwards`.
-    mutating func storeForwards(_ text: String, in turn: inout Turn) {
-        forwardsLease.write(text, through: &outbox, in: &turn)
+    /// Writes a feature's Lease. That fails if another node has written meanwhile.
+    mutating func store(_ text: String, inLease name: String, in turn: inout Turn) {
+        outbox.send(featureLeases.write(text, to: name), for: .feature, in: &turn)
     }
 
     /// Sends the Kubernetes Events that may leave now.

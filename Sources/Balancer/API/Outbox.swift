@@ -15,7 +15,7 @@ enum Errand: Hashable {
     case status(ObjectKey)
     /// The Lease `lbd-bindings`.
     case bindings
-    /// A `FeatureLease`.
+    /// One of the `FeatureLeases`.
     case feature
     /// The Secret of the gossip.
     case secret

@@ -14,6 +14,8 @@ struct BindingsLease {
     private static let ageing = Duration.seconds(3_600 * Int64(ageingHours))
     static let ageingHours = 6
 
+    static let leaseName = "lbd-bindings"
+
     private let key: ObjectKey
     private var lease: Lease?
     private var isWriting = false
@@ -23,7 +25,7 @@ struct BindingsLease {
     private var writableAt = Instant.zero
 
     init(_ settings: Settings) {
-        key = ObjectKey(namespace: settings.leaseNamespace, name: "lbd-bindings")
+        key = ObjectKey(namespace: settings.leaseNamespace, name: Self.leaseName)
     }
 
     /// Whether `key` is that of this Lease.

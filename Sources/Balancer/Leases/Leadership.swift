@@ -33,6 +33,8 @@ struct Leadership {
     }
 
     private let identity: String
+    static let leaseName = "lbd-controller"
+
     private let key: ObjectKey
     let timing: LeaseTiming
     private let mutations: Mutation
@@ -54,7 +56,7 @@ struct Leadership {
     init(_ settings: Settings, timing: LeaseTiming, mutations: Mutation = []) {
         self.mutations = mutations
         identity = "\(settings.nodeName)_\(settings.installationID)"
-        key = ObjectKey(namespace: settings.leaseNamespace, name: "lbd-controller")
+        key = ObjectKey(namespace: settings.leaseNamespace, name: Self.leaseName)
         self.timing = timing
     }
 

@@ -14,7 +14,7 @@ struct DataPath: Hashable {
     /// What was judged last; nil before anything is known.
     private var verdict: KubeProxy?
     /// What kube-proxy reported last.
-    private var isHealthy: Bool?
+    private(set) var isHealthy: Bool?
     /// When that report takes effect.
     private var dueAt: Instant?
     /// Whether a kube-proxy was heard on this node or another.

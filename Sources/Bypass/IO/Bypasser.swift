@@ -130,7 +130,7 @@ package final class Bypasser: Feature {
             }
         case .log(let text, let id): host.report.notifyAndKeep(text, id)
         case .warn(about: let service, let reason, let message):
-            host.warn(about: service, reason: reason, message: message)
+            host.tell(.warning(about: service, reason: reason, message: message))
         }
     }
 

@@ -1,16 +1,13 @@
 import EventLoop
+import FeatureAPI
 import Model
 import Reporting
 import System
 import Wire
 
 /// Hands open connections over between nodes: it carries out the directives of `Instance`.
-package final class ConnectionMover {
-    private let loop: Loop
-    private let report: Reporter
-    private let view: () -> any ClusterView
-    private let post: ([UInt8], String) -> Void
-    private let deliver: (HandoverReport) -> Void
+package final class ConnectionMover: Feature {
+    private unowned let host: any FeatureHost
     private let worker: Worker
     private let kernel = Kernel()
     private var instance: Instance
@@ -18,31 +15,29 @@ package final class ConnectionMover {
     private var timer: Timer?
     private var isStarted = false
 
-    /// `post` sends bytes to the daemon of a node, and `deliver` gets the reports for the Balancer.
-    package init(
-        loop: Loop, report: Reporter, view: @escaping () -> any ClusterView, post: @escaping ([UInt8], String) -> Void,
-        deliver: @escaping (HandoverReport) -> Void
-    ) throws(Errno) {
-        (self.loop, self.report, self.view, self.post, self.deliver) = (loop, report, view, post, deliver)
-        worker = try Worker(loop: loop)
-        instance = Instance(nodeName: view().nodeName, number: UInt32(truncatingIfNeeded: try Random.seed()))
-        timer = try loop.timer { [unowned self] in handle(.timer) }
+    /// Does nothing until kube-proxy is healthy.
+    package init(host: any FeatureHost) throws(Errno) {
+        self.host = host
+        worker = try Worker(loop: host.loop)
+        instance = Instance(nodeName: host.view.nodeName, number: UInt32(truncatingIfNeeded: try Random.seed()))
+        timer = try host.loop.timer { [unowned self] in handle(.timer) }
     }
 
     /// Checks the kernel, once, and reports if it supports handovers.
-    package func start() {
-        guard !isStarted else { return }
+    package func update(_ changes: Set<ViewPart>) {
+        // Without kube-proxy, as with Cilium, the connections are not in conntrack.
+        guard !isStarted, changes.contains(.kubeProxy), host.view.isKubeProxyHealthy else { return }
         isStarted = true
         worker.run { [kernel] in
             kernel.check()
         } completion: { [unowned self] problem in
-            guard let problem else { return deliver(.supported) }
-            report.notify("\(problem): open connections break when an address moves", .cannotMoveConnections)
+            guard let problem else { return host.tell(.handover(.supported)) }
+            host.report.notify("\(problem): open connections break when an address moves", .cannotMoveConnections)
         }
     }
 
     /// Carries out the Balancer's request.
-    package func fetch(_ request: HandoverRequest) { handle(.fetch(request)) }
+    package func prepare(_ request: HandoverRequest) { handle(.fetch(request)) }
 
     /// Handles a direct message of another daemon. Returns false if it is not about a handover.
     package func receive(_ bytes: [UInt8]) -> Bool {
@@ -54,18 +49,20 @@ package final class ConnectionMover {
     private func handle(_ event: Instance.Event) {
         events.append(event)
         while let event = events.begin() {
-            for directive in instance.handle(event, at: loop.now) { carryOut(directive) }
+            for directive in instance.handle(event, at: host.loop.now) { carryOut(directive) }
             events.end()
         }
     }
 
     private func carryOut(_ directive: Instance.Directive) {
         switch directive {
-        case .send(let message, to: let node): post(message.bytes, node)
+        case .send(let message, to: let node): host.post(message.bytes, to: node)
         case .list(let addresses, for: let node):
-            run { [uplinks = Set(view().interfaces.keys)] in .listed($0.list(addresses, uplinks: uplinks), for: node) }
+            run { [uplinks = Set(host.view.interfaces.keys)] in .listed($0.list(addresses, uplinks: uplinks), for: node)
+            }
         case .install(let connections, let participants, let isOptional):
-            run { [slices = view().routing.slices, signals = view().signals, name = view().nodeName] kernel in
+            let view = host.view
+            run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in
                 let plan = Plan(connections, slices: slices.values, participants: participants, signals: signals)
                 return .installed(kernel.install(plan, on: name, isOptional: isOptional))
             }
@@ -81,8 +78,8 @@ package final class ConnectionMover {
             }
         case .hold: worker.run({ [kernel] in _ = try? kernel.hold() }, completion: { _ in })
         case .release: worker.run({ [kernel] in kernel.release() }, completion: { _ in })
-        case .report(let news): deliver(news)
-        case .log(let text, let id): report.notify(text, id)
+        case .report(let news): host.tell(.handover(news))
+        case .log(let text, let id): host.report.notify(text, id)
         case .wake(at: let instant): timer?.arm(at: instant)
         }
     }

@@ -1,4 +1,5 @@
 import EventLoop
+import FeatureAPI
 import Model
 import Netfilter
 import Reporting
@@ -7,17 +8,14 @@ import Wire
 
 /// Finds out whether this node forwards its clients' traffic: it takes the readings for `Instance`, and carries out its
 /// directives.
-package final class ForwardingWatch {
+package final class ForwardingWatch: Feature {
     /// How much later a reading may be taken, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
-    private static let unusedParts: Set<ViewPart> = [
-        .leadership, .ingresses, .announced, .owned, .namesLease, .forwardsLease,
+    private static let parts: Set<ViewPart> = [
+        .phase, .services, .endpoints, .nodes, .liveNodes, .signals, .networks, .kubeProxy,
     ]
 
-    private let loop: Loop
-    private let report: Reporter
-    private let view: () -> any ClusterView
-    private let deliver: (Diagnosis?) -> Void
+    private unowned let host: any FeatureHost
     private let worker: Worker
     /// nil on a kernel without netfilter. The loop uses it only while the worker does not.
     private let tables = try? NFTables.open()
@@ -32,35 +30,25 @@ package final class ForwardingWatch {
     private var isDeleting = false
     private var hasComplained = false
 
-    /// `deliver` gets each change of the diagnosis.
-    package init(
-        loop: Loop, report: Reporter, view: @escaping () -> any ClusterView, deliver: @escaping (Diagnosis?) -> Void
-    )
-        throws(Errno)
-    {
-        (self.loop, self.report, self.view, self.deliver) = (loop, report, view, deliver)
-        worker = try Worker(loop: loop)
-        timer = try loop.timer(slack: Self.slack) { [unowned self] in look() }
+    /// Does nothing until kube-proxy is healthy.
+    package init(host: any FeatureHost) throws(Errno) {
+        self.host = host
+        worker = try Worker(loop: host.loop)
+        timer = try host.loop.timer(slack: Self.slack) { [unowned self] in look() }
     }
 
-    /// Notes kube-proxy's health. The watch begins once it is healthy: what takes its place, as Cilium does, may need
-    /// neither the kernel's forwarding nor its routes.
-    package func note(isProxyHealthy: Bool) {
-        self.isProxyHealthy = isProxyHealthy
-        // It may have another mode now.
-        isOutdated = true
-        guard isProxyHealthy, instance == nil else { return }
-        instance = Instance(nodeName: view().nodeName)
-        timer?.arm(at: loop.now)
-    }
-
-    /// Notes that these parts of the view have changed.
+    /// The watch begins once kube-proxy is healthy: what takes its place, as Cilium does, may need neither the kernel's
+    /// forwarding nor its routes. After a change of its health, it may have another mode.
     package func update(_ changes: Set<ViewPart>) {
-        if !changes.isSubset(of: Self.unusedParts) { isOutdated = true }
+        if !changes.isDisjoint(with: Self.parts) { isOutdated = true }
+        if changes.contains(.kubeProxy) { isProxyHealthy = host.view.isKubeProxyHealthy }
+        guard isProxyHealthy, instance == nil else { return }
+        instance = Instance(nodeName: host.view.nodeName)
+        timer?.arm(at: host.loop.now)
     }
 
     /// Removes the tables, because the process is about to end.
-    package func stop() {
+    package func stop(isRestart: Bool) {
         timer?.disarm()
         guard observer?.frontends.isEmpty == false, let tables = try? NFTables.open() else { return }
         _ = Kernel.install(Observer(), tables)
@@ -68,7 +56,7 @@ package final class ForwardingWatch {
 
     private func look() {
         if let observer, let tables, Kernel.isFlushed(observer, tables) { (self.observer, isOutdated) = (nil, true) }
-        guard isOutdated, case let view = view(), view.phase == .current else { return read() }
+        guard isOutdated, case let view = host.view, view.phase == .current else { return read() }
         isOutdated = false
         let (name, signals, port) = (view.nodeName, view.signals, view.gossipPort)
         let live = view.liveNodes.filter { $0 == name || signals[$0] == .alive }
@@ -80,7 +68,7 @@ package final class ForwardingWatch {
     }
 
     private func adopt(_ targets: Targets) {
-        let view = view()
+        let view = host.view
         handle(.targets(targets))
         uplinks = [:]
         for address in targets.addresses { uplinks[address.family, default: []].insert(view.interface(near: address)) }
@@ -97,14 +85,14 @@ package final class ForwardingWatch {
             observer = error == nil ? wanted : nil
             if let error, !hasComplained {
                 hasComplained = true
-                report.inform("\(error): lbd does not notice if clients get no replies through this node")
+                host.report.inform("\(error): lbd does not notice if clients get no replies through this node")
             }
             read()
         }
     }
 
     private func read() {
-        timer?.arm(at: loop.now.advanced(by: Instance.period))
+        timer?.arm(at: host.loop.now.advanced(by: Instance.period))
         guard let targets = instance?.targets, var reading = try? Kernel.read(targets, uplinks: uplinks, tables) else {
             return
         }
@@ -116,9 +104,9 @@ package final class ForwardingWatch {
     }
 
     private func handle(_ event: Instance.Event) {
-        for directive in instance?.handle(event, at: loop.now) ?? [] {
+        for directive in instance?.handle(event, at: host.loop.now) ?? [] {
             switch directive {
-            case .report(let diagnosis): deliver(diagnosis)
+            case .report(let diagnosis): host.tell(.diagnosis(diagnosis))
             case .connect(let address): attempts[address] = Attempt(address)
             case .deleteUntranslated(let addresses):
                 guard !isDeleting else { continue }

@@ -20,10 +20,8 @@ package protocol ClusterView: AnyObject, Sendable {
     /// When the watches last proved to be alive, which they do every few seconds; nil while one is broken. No part
     /// reports its changes.
     var confirmedAt: Instant? { get }
-    /// The Lease `lbd-names`; nil if there is none.
-    var namesLease: Lease? { get }
-    /// The Lease `lbd-forwards`; nil if there is none.
-    var forwardsLease: Lease? { get }
+    /// The Leases in which features share text between the nodes, by name. Each is a part of its own.
+    var leases: [String: Lease] { get }
     /// Whether pools are loaded. Until then no Service has `addresses`. No part reports its changes.
     var hasPools: Bool { get }
     /// Whether this node assigns the addresses.
@@ -49,6 +47,8 @@ package protocol ClusterView: AnyObject, Sendable {
     var gossipPort: UInt16 { get }
     /// Whether a kube-proxy has been seen, on this node or another. Part of `signals`.
     var hasKubeProxy: Bool { get }
+    /// Whether this node's kube-proxy has passed its last health check. Part of `kubeProxy`.
+    var isKubeProxyHealthy: Bool { get }
     /// The interfaces that lbd uses, by index. Part of `networks`.
     var interfaces: [UInt32: Resolver.Station] { get }
     /// This node's addresses on the interfaces that lbd uses, with their prefix lengths.
@@ -73,9 +73,10 @@ package protocol ClusterView: AnyObject, Sendable {
 }
 
 /// The parts of a `ClusterView` that an event can change. One may be reported although it is the same as before.
-package enum ViewPart {
+package enum ViewPart: Hashable, Sendable {
     case phase, leadership, services, endpoints, ingresses, nodes, liveNodes, signals, networks, announced
-    case owned, namesLease, forwardsLease
+    case owned, kubeProxy
+    case lease(String)
 }
 
 /// A stage of the daemon's life cycle.

@@ -61,9 +61,6 @@ package final class PingResponder: Feature {
         install()
     }
 
-    /// Adds nothing.
-    package var statusPart: @Sendable (inout NodeStatus) -> Void { { _ in } }
-
     /// Removes the table, unless the next daemon takes it over.
     package func stop(isRestart: Bool) {
         if !isRestart { kernel.stop() }

@@ -18,22 +18,20 @@ package final class DisabledPortMapper: Feature {
 
     /// Takes the forwards that this node would have to renew out of the Lease, since they will expire.
     package func update(_ changes: Set<ViewPart>) {
-        guard !changes.isDisjoint(with: PortMapper.parts), let lease = host.view.forwardsLease, lease != done else {
+        guard !changes.isDisjoint(with: PortMapper.parts), let lease = host.view.leases[Ledger.leaseName], lease != done
+        else {
             return
         }
         let entries = Entry.decode(lease.addresses)
         let kept = remaining(of: entries)
         if entries.isEmpty || kept != entries { done = lease }
-        if kept != entries { host.storeForwards(Entry.encode(kept)) }
+        if kept != entries { host.tell(.store(Entry.encode(kept), inLease: Ledger.leaseName)) }
     }
 
     /// Adds the other nodes' forwards, and those that are asked for in vain.
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
         Situation.statusPart(host.view, Ledger(node: host.view.nodeName), isAllowed: false)
     }
-
-    /// Does nothing.
-    package func stop(isRestart: Bool) {}
 
     private func remaining(of entries: [Entry]) -> [Entry] {
         let situation = host.situation

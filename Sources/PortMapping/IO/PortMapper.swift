@@ -12,7 +12,7 @@ import Wire
 package final class PortMapper: Feature {
     static let stateKey = "forwards"
     /// The parts of the view that can change which node is responsible for an address.
-    static let parts: Set<ViewPart> = [.phase, .leadership, .liveNodes, .announced, .owned, .forwardsLease]
+    static let parts: Set<ViewPart> = [.phase, .leadership, .liveNodes, .announced, .owned, .lease(Ledger.leaseName)]
     /// Collects changes, and lets a failover finish first.
     private static let delay = Duration.milliseconds(300)
     /// How often it checks which node has the router as its client at a shared address, since nothing reports that.
@@ -62,7 +62,7 @@ package final class PortMapper: Feature {
         for directive in instance.handle(event, in: readSituation(), at: host.loop.now) {
             switch directive {
             case .wake(at: let instant): wake(at: instant)
-            case .store(let text): host.storeForwards(text)
+            case .store(let text): host.tell(.store(text, inLease: Ledger.leaseName))
             case .save(let open): host.save(open.isEmpty ? [:] : ["open": [Entry.encode(open)]], as: Self.stateKey)
             case .tell(let news, let service, let text): tell(news, service, text)
             case .dismiss(let text): host.report.dismiss(text)
@@ -103,9 +103,9 @@ package final class PortMapper: Feature {
         }
         guard let key = ObjectKey(service) else { return }
         if news == .failed {
-            host.warn(about: key, reason: news.rawValue, message: text)
+            host.tell(.warning(about: key, reason: news.rawValue, message: text))
         } else {
-            host.inform(about: key, reason: news.rawValue, message: text)
+            host.tell(.notice(about: key, reason: news.rawValue, message: text))
         }
     }
 }

@@ -106,4 +106,18 @@ import Wire
         #expect(rig.changes == [.ingresses] && view.ingresses == [] && view.areIngressesForbidden)
         #expect(rig.node.problems.isEmpty, "lbd can do without them")
     }
+
+    @Test func onlyTheLeasesOfFeaturesAreShownAndReported() {
+        var rig = Rig.leader()
+        let keys = ["lbd-new", "lbd-controller", "lbd-bindings", Membership.leasePrefix + "pi2", "kube-scheduler"].map {
+            ObjectKey(namespace: "lbd-system", name: $0)
+        }
+        for key in keys + [ObjectKey(namespace: "default", name: "lbd-other")] {
+            rig.send(.change(.upserted(.lease(Lease(metadata: ObjectMeta(key: key), durationSeconds: 1)))))
+        }
+        #expect(Array(rig.node.view.leases.keys) == ["lbd-new"])
+        #expect(keys.filter { rig.changes.contains(.lease($0.name)) } == [keys[0]])
+        rig.send(.change(.deleted(.lease, keys[0])))
+        #expect(rig.node.view.leases.isEmpty)
+    }
 }

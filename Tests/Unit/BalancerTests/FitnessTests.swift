@@ -17,7 +17,7 @@ extension Rig {
         edit(&settings)
         var rig = Rig.leader(settings)
         rig.send(.kubeProxy(isHealthy: true))
-        rig.send(.handover(.supported))
+        rig.send(.feature(.handover(.supported)))
         var service = Service.named("web")
         service.isTrafficLocal = isLocal
         rig.put(service)
@@ -106,7 +106,7 @@ extension Rig {
 
     @Test func theOnlyEligibleNodeKeepsTheAddressDespiteItsDefect() {
         var rig = Rig.owner(isLocal: true)
-        rig.send(.forwarding(Diagnosis(.forwardingOff, "forwarding is off: turn it on")))
+        rig.send(.feature(.diagnosis(Diagnosis(.forwardingOff, "forwarding is off: turn it on"))))
         rig.pass(.seconds(5))
         let overview = rig.node.overview(at: rig.now)
         #expect(rig.answered.count == 1 && overview.problems == ["forwarding is off: turn it on"])

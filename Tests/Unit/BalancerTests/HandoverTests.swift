@@ -20,7 +20,9 @@ import Wire
         rig.directives.compactMap { if case .fetchConnections(let request) = $0 { request.isOptional } else { nil } }
     }
 
-    private func arrive(_ rig: inout Rig) { rig.send(.handover(.fetched(rig.occupied.sorted(), from: "pi2"))) }
+    private func arrive(_ rig: inout Rig) {
+        rig.send(.feature(.handover(.fetched(rig.occupied.sorted(), from: "pi2"))))
+    }
 
     @Test(arguments: [(Rig.modern, true), ("192.168.1.12/24,kube-proxy", false)])
     func nodesWithAPodComeFirstIfAllDaemonsAgree(presence: String, isFollowed: Bool) {
@@ -101,11 +103,11 @@ import Wire
     func aStoppingOwnerStaysForALimitedTimeUntilItsConnectionsAreFetched(areFetched: Bool) {
         var rig = Rig.owner()
         rig.send(.stop)
-        rig.send(.handover(.donating(true)))
+        rig.send(.feature(.handover(.donating(true))))
         rig.lose()
         rig.pass(.milliseconds(4_400))
         #expect(rig.answered.isEmpty && !rig.directives.contains(.gossip(.leave)))
-        if areFetched { rig.send(.handover(.donating(false))) } else { rig.pass(.milliseconds(100)) }
+        if areFetched { rig.send(.feature(.handover(.donating(false)))) } else { rig.pass(.milliseconds(100)) }
         #expect(rig.directives.contains(.gossip(.leave)))
     }
 }

@@ -1,4 +1,5 @@
 import EventLoop
+import Foundation
 import Glibc
 import Testing
 
@@ -52,5 +53,23 @@ import Testing
         end.arm(at: loop.now.advanced(by: .milliseconds(500)))
         #expect(try loop.run() == 0)
         withExtendedLifetime((worker, end)) {}
+    }
+
+    @Test func aCompletionThatReleasesTheWorkerIsTheLast() throws {
+        let loop = try Loop()
+        var worker: Worker? = try Worker(loop: loop)
+        var calls = 0
+        let done = DispatchSemaphore(value: 0)
+        for _ in 0..<3 {
+            worker?.run {
+                done.signal()
+            } completion: { _ in
+                (worker, calls) = (nil, calls + 1)
+                loop.exit(0)
+            }
+        }
+        for _ in 0..<3 { try #require(done.wait(timeout: .now() + 60) == .success) }
+        _ = try loop.run()
+        #expect(calls == 1)
     }
 }

@@ -39,8 +39,12 @@ import Testing
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model", "XMLReader",
             "Reporting", "FeatureAPI",
         ],
-        "Connections": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
-        "Forwarding": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting"],
+        "Connections": [
+            "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
+        ],
+        "Forwarding": [
+            "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
+        ],
         "Web": ["Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting"],
         "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
         "DoctorChecks": [
@@ -79,6 +83,9 @@ import Testing
 
     static let allFiles: [SourceFile] = SourceFile.all()
 
+    static let features = Set(allFiles.filter { $0.imports.contains("FeatureAPI") }.map(\.module)).subtracting(["Shell"]
+    )
+
     @Test func theTreeIsFound() {
         #expect(Set(Self.allFiles.map(\.module)) == Set(Self.arrows.keys), "each module needs a row in `arrows`")
     }
@@ -105,11 +112,20 @@ import Testing
 
     /// A feature can be added or removed without a change to anything but the `Daemon`.
     @Test func onlyTheDaemonImportsAFeature() {
-        let features = Set(Self.allFiles.filter { $0.imports.contains("FeatureAPI") }.map(\.module)).subtracting([
-            "Shell"
-        ])
-        let importers = Self.allFiles.filter { !features.isDisjoint(with: $0.imports) }
+        let importers = Self.allFiles.filter { !Self.features.isDisjoint(with: $0.imports) }
         #expect(importers.map(\.path) == ["Sources/Shell/Daemon.swift"])
+    }
+
+    /// A feature's Lease and table are named in its own target.
+    @Test func theCoreNamesNothingThatAFeatureOwns() {
+        let owned = Self.allFiles.filter { Self.features.contains($0.module) }.flatMap(\.code).compactMap { line in
+            line.range(of: #""lbd-[a-z]+""#, options: .regularExpression).map { line[$0] }
+        }
+        #expect(owned.contains(#""lbd-names""#) && owned.contains(#""lbd-watch""#))
+        for file in Self.allFiles where ["Model", "Balancer", "FeatureAPI"].contains(file.module) {
+            let text = file.code.joined()
+            #expect(owned.filter { text.contains($0) }.isEmpty, "\(file.path)")
+        }
     }
 
     /// A target may come to be built before, or without, what it imports and does not list.

@@ -2,9 +2,25 @@ import ARP
 import KubeWatch
 import Wire
 
+/// What features see of the Balancer, and what they tell it.
 extension Instance {
     /// The cluster as this Balancer sees it now.
     package var view: any ClusterView { Snapshot(self) }
+
+    mutating func hear(_ report: FeatureReport, in turn: inout Turn) {
+        switch report {
+        case .warning(about: let key, let reason, let message):
+            if let service = cluster.services[key] { turn.tell(service, .warning, reason, message) }
+        case .notice(about: let key, let reason, let message):
+            if let service = cluster.services[key] { turn.tell(service, .normal, reason, message) }
+        case .store(let text, inLease: let name):
+            api.store(text, inLease: name, in: &turn)
+        case .diagnosis(let fault):
+            nodes.dataPath.forwardingFault = fault
+        case .handover(let report):
+            hear(report, in: &turn)
+        }
+    }
 }
 
 private final class Snapshot: ClusterView {
@@ -18,8 +34,7 @@ private final class Snapshot: ClusterView {
     var isRefused: Bool { instance.isLockedOut }
     var isOutdated: Bool { instance.nodes.freshness.isOutdated }
     var confirmedAt: Instant? { isUpToDate ? instance.nodes.membership.heardAt : nil }
-    var namesLease: Lease? { instance.api.namesLease.lease }
-    var forwardsLease: Lease? { instance.api.forwardsLease.lease }
+    var leases: [String: Lease] { instance.api.featureLeases.byName }
     var hasPools: Bool { instance.allocator.hasPools }
     var isLeader: Bool { instance.allocator.isLeader }
     var services: ServedServices {
@@ -40,6 +55,7 @@ private final class Snapshot: ClusterView {
     var signals: [String: NodeSignal] { instance.nodes.reported.signals }
     var gossipPort: UInt16 { instance.nodes.reported.port }
     var hasKubeProxy: Bool { instance.nodes.reported.hasKubeProxy }
+    var isKubeProxyHealthy: Bool { instance.nodes.dataPath.isHealthy == true }
     var interfaces: [UInt32: Resolver.Station] { instance.localNetworks.stations }
     var networks: [Prefix] { instance.localNetworks.all.map(\.prefix) }
     var gateways: [UInt32: Set<IPAddress>] { instance.survey.found }

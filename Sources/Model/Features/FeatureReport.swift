@@ -1,0 +1,15 @@
+public import KubeWatch
+
+/// What a feature can tell the Balancer.
+public enum FeatureReport: Hashable, Sendable {
+    /// Write a Kubernetes Event of the type Warning about this Service.
+    case warning(about: ObjectKey, reason: String, message: String)
+    /// The same, of the type Normal.
+    case notice(about: ObjectKey, reason: String, message: String)
+    /// Try once to write this text into a Lease, whose name begins with `lbd-`. The view shows the result.
+    case store(String, inLease: String)
+    /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
+    case diagnosis(Diagnosis?)
+    /// The progress of a handover of open connections.
+    case handover(HandoverReport)
+}
