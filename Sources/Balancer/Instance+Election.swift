@@ -88,7 +88,7 @@ extension Instance {
         presence.isReturning = nodes.isolation.isHolding || knowledge.isOffline
         presence.isShuttingDown = knowledge.departure?.isShutdown ?? false
         presence.defect = nodes.dataPath.diagnosis?.defect
-        presence.kubeProxy = detour == nil && presence.defect == nil ? nodes.dataPath.kubeProxy : .silent
+        if presence.defect == nil { presence.kubeProxy = detour == nil ? nodes.dataPath.kubeProxy : .silent }
         if settings.hasCluster { presence.view = nodes.freshness.isCurrent ? .current : .stale }
         presence.followsPods = settings.followsPods
         presence.handsOver = ownership.handovers.isSupported

@@ -64,7 +64,7 @@ struct Election: Hashable {
     /// The `nodes` that forward the traffic they attract, as far as that is known. If none does, all of them: a silent
     /// kube-proxy lowers a node's rank and does not exclude it.
     private static func forwarders(among nodes: [Voter]) -> [Voter] {
-        let forwarders = nodes.filter { $0.presence.kubeProxy != .silent }
+        let forwarders = nodes.filter { $0.presence.canDeliver }
         return forwarders.isEmpty ? nodes : forwarders
     }
 
@@ -155,7 +155,7 @@ struct Election: Hashable {
     /// place.
     private func deputies(of eligible: [Voter], for subject: IPAddress) -> [Voter] {
         let leader = Self.order(eligible.map(\.name), for: subject.description).first
-        let isVain = eligible.contains { $0.name == leader && $0.presence.kubeProxy == .silent }
+        let isVain = eligible.contains { $0.name == leader && !$0.presence.canDeliver }
         guard isVain else { return eligible }
         let deputies = eligible.filter { $0.presence.kubeProxy == .healthy }
         return deputies.isEmpty ? eligible : deputies

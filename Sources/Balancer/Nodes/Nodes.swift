@@ -122,8 +122,7 @@ struct Nodes {
     mutating func judgeDataPath(in turn: inout Turn) -> Bool {
         let before = dataPath.kubeProxy
         let isHeardElsewhere =
-            !dataPath.isExpected
-            && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil && $0.value.defect == nil }
+            !dataPath.isExpected && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
         dataPath.judge(isHeardElsewhere: isHeardElsewhere, at: turn.now)
         guard dataPath.kubeProxy != before else { return false }
         if dataPath.kubeProxy == .silent {
@@ -157,7 +156,7 @@ struct Nodes {
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,
                 addresses: member.presence.prefixes.sorted().map(\.description),
-                kubeProxy: presence?.defect == nil ? presence?.kubeProxy?.rawValue : nil,
+                kubeProxy: presence?.kubeProxy?.rawValue,
                 problem: bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
         }
     }

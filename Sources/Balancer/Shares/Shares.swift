@@ -57,14 +57,14 @@ struct Shares {
             if presence.offer?.flaw == .ipvs { throw .ipvs(on: name) }
         }
         if let intrusion = intrusions[address], intrusion.persists { throw .claimed(by: intrusion.station) }
-        let hasKubeProxies = neighbours.contains { $0.value.kubeProxy != nil }
+        let hasKubeProxies = neighbours.contains { $0.value.kubeProxy != nil || $0.value.defect != nil }
         var share = Share(on: place.interfaceIndex, carriers: [])
         // Without kube-proxy, as with Cilium, conntrack does not show who has a connection.
         share.isRebalanced = hasKubeProxies
         for (name, presence) in neighbours {
             guard let offer = presence.offer, let station = offer.station(for: address) else { continue }
             // Only a node that is heard would be missed in time.
-            let mayStay = offer.flaw == nil && candidates.knowRegisters(name) && presence.kubeProxy != .silent
+            let mayStay = offer.flaw == nil && candidates.knowRegisters(name) && presence.canDeliver
             let mayJoin = knowsPods && (presence.kubeProxy == .healthy || !hasKubeProxies)
             if mayStay, mayJoin || current[address]?.carriers.contains(station) == true {
                 share.carriers.insert(station)

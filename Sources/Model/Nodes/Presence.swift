@@ -9,7 +9,7 @@ import Wire
 /// - `returning`, in the gossip alone, where this node comes after all others for now
 /// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
-/// - `defect:rules` or another `Defect`. Its kube-proxy then counts as silent, which older daemons understand
+/// - `defect:rules` or another `Defect`. The text then also calls kube-proxy silent, which older daemons understand
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
 ///   pods, and `handover` where it can give and take open connections
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
@@ -65,7 +65,7 @@ package struct Presence: Hashable, Sendable {
     package var isReturning = false
     /// Its host is shutting down, so its pods are about to stop.
     package var isShuttingDown = false
-    /// The state of its kube-proxy; nil if that is not known, or there is none in the cluster.
+    /// The state of its kube-proxy; nil if that is not known, as with a `defect`, or there is none in the cluster.
     package var kubeProxy: KubeProxy?
     /// Why it cannot deliver traffic, if that is not just kube-proxy's health.
     package var defect: Defect?
@@ -142,21 +142,22 @@ package struct Presence: Hashable, Sendable {
             default: if let prefix = Prefix(word) { prefixes.append(prefix) } else { readInterface(word) }
             }
         }
+        if defect != nil { kubeProxy = nil }
     }
 
     /// The annotation.
     package var text: String { text(marking: "") }
 
-    /// The text for the gossip. If kube-proxy is silent, each address and `named` have a `!` in front. Daemons of the
+    /// The text for the gossip. Unless it `canDeliver`, each address and `named` have a `!` in front. Daemons of the
     /// first release skip such words: to them the node has no network, and they answer in its place.
-    package var groupText: String { text(marking: kubeProxy == .silent && !isNowhere ? String(Self.silenceMark) : "") }
+    package var groupText: String { text(marking: !canDeliver && !isNowhere ? String(Self.silenceMark) : "") }
 
     private func text(marking mark: String) -> String {
         let words = [
             (hasNamedInterface, mark + Self.namedWord), (hasUnnumberedInterface, Self.unnumberedWord),
             (isPreferred, Self.preferredWord), (isWireless, Self.wirelessWord), (isReturning, Self.returningWord),
-            (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy, Self.proxyWord),
-            (kubeProxy == .silent && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
+            (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy && canDeliver, Self.proxyWord),
+            (!canDeliver && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
             (followsPods, Self.podsWord), (handsOver, Self.handoverWord),
         ]
@@ -185,6 +186,9 @@ package struct Presence: Hashable, Sendable {
         presence.prefixes.sort()
         return presence
     }
+
+    /// Whether traffic through it reaches the pods, as far as that is known.
+    package var canDeliver: Bool { kubeProxy != .silent && defect == nil }
 
     /// Whether it can answer for nothing.
     package var isNowhere: Bool { prefixes.isEmpty && !hasNamedInterface && !isAnywhere }

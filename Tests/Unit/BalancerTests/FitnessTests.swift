@@ -116,7 +116,15 @@ extension Rig {
 
     @Test func anUnknownDefectIsStillOne() {
         let presence = Presence("!192.168.1.12/24,defect:fire")
-        #expect(presence.defect == .other && presence.kubeProxy == .silent && presence.prefixes.count == 1)
+        #expect(presence.defect == .other && !presence.canDeliver && presence.prefixes.count == 1)
+    }
+
+    @Test func aDefectLooksLikeASilentKubeProxyOnlyInTheText() {
+        var presence = Presence("192.168.1.12/24")
+        presence.defect = .noRoute
+        #expect(presence.text == "192.168.1.12/24,!kube-proxy,defect:route")
+        #expect(presence.groupText == "!192.168.1.12/24,defect:route")
+        #expect(Presence(presence.text) == presence && Presence(presence.groupText) == presence)
     }
 
     @Test func anotherNodesDefectDoesNotSuggestThatTheClusterHasKubeProxy() {
