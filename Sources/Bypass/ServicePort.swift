@@ -45,7 +45,7 @@ extension ServicePort {
     {
         guard !failed.isEmpty else { return [] }
         let reader = Reader(routing, surroundings)
-        return Dictionary(grouping: routing.slices.values, by: \.serviceKey)
+        return routing.slices.byService
             .filter { _, slices in
                 slices.contains { $0.endpoints.contains { reader.node(of: $0).map(failed.contains) ?? false } }
             }
@@ -72,9 +72,9 @@ private struct Reader {
                 backends[ObjectKey(namespace: key.namespace, name: backend.service), default: []].insert(backend.port)
             }
         }
-        for slice in routing.slices.values where routing.services[slice.serviceKey]?.clusterIP == "None" {
-            let name = slice.serviceKey.description
-            for address in slice.endpoints.compactMap(\.address) {
+        for (key, service) in routing.services where service.clusterIP == "None" {
+            let name = key.description
+            for address in routing.slices.endpoints(of: key).compactMap(\.address) {
                 headless[address] = min(headless[address] ?? name, name)
             }
         }
@@ -103,7 +103,7 @@ private struct Reader {
 
     private func endpoints(named port: String, in slices: [EndpointSlice]) -> [ServicePort.Endpoint] {
         var found: [SocketAddress: ServicePort.Endpoint] = [:]
-        for slice in slices.sorted(by: { $0.metadata.key < $1.metadata.key }) {
+        for slice in slices {
             guard let number = slice.ports.first(where: { $0.name == port })?.number else { continue }
             for endpoint in slice.endpoints {
                 guard let text = endpoint.address, let host = IPAddress(text), host.family == slice.addressFamily

@@ -14,12 +14,12 @@ struct Plan: Hashable, Sendable {
     /// `participants` are the nodes that can rewrite connections, this one included. `signals` show which nodes are
     /// shutting down.
     init(
-        _ all: [TrackedConnection], slices: some Sequence<EndpointSlice>, participants: Set<String>,
+        _ all: [TrackedConnection], slices: EndpointSlices, participants: Set<String>,
         signals: [String: NodeSignal]
     ) {
         guard !all.isEmpty else { return }
         var nodes: [IPAddress: String] = [:]
-        for endpoint in slices.lazy.flatMap(\.endpoints) {
+        for endpoint in slices.byService.values.joined().lazy.flatMap(\.endpoints) {
             // A new pod may already have the address of one that has ended.
             guard let address = endpoint.address.flatMap({ IPAddress($0) }),
                 endpoint.isServing || nodes[address] == nil

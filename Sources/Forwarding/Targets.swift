@@ -45,17 +45,16 @@ extension Targets {
 
     /// Reads the `services` by kube-proxy's rules. `hosts` are the addresses of the nodes, by name.
     init(
-        _ services: some Sequence<Service>, slices: some Sequence<EndpointSlice>, hosts: [String: [IPAddress]],
+        _ services: some Sequence<Service>, slices: EndpointSlices, hosts: [String: [IPAddress]],
         liveNodes: Set<String>, nodeName: String, gossipPort: UInt16
     ) {
         (self.liveNodes, self.gossipPort) = (liveNodes, gossipPort)
-        let slices = Dictionary(grouping: slices, by: \.serviceKey)
         let hostAddresses = Set(hosts.values.joined())
         for service in services where service.labels[Proxying.proxyLabel] == nil {
             for case .ip(let text) in service.ingress {
                 guard let address = IPAddress(text) else { continue }
                 if service.proxying.sourceRanges != nil { restricted.insert(address) }
-                let own = (slices[service.metadata.key] ?? []).filter { $0.addressFamily == address.family }
+                let own = slices[service.metadata.key].filter { $0.addressFamily == address.family }
                 let isElsewhere = own.contains { $0.endpoints.contains { $0.isServing && $0.nodeName != nodeName } }
                 for slice in own {
                     var hasPod = false

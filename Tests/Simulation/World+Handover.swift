@@ -64,7 +64,7 @@ extension World {
         case .install(let connections, let participants, let isOptional):
             guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(
-                connections, slices: view.routing.slices.values, participants: participants, signals: view.signals)
+                connections, slices: view.routing.slices, participants: participants, signals: view.signals)
             var result = Installation(strandedCount: plan.strandedCount)
             for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
             where !isOptional || plan.strandedCount == 0 {

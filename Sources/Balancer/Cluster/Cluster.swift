@@ -18,8 +18,7 @@ struct Cluster {
     private(set) var namespaces: [String: [String: String]] = [:]
     /// Empty unless a feature has asked for them.
     var ingresses: [ObjectKey: Ingress] = [:]
-    private(set) var slices: [ObjectKey: EndpointSlice] = [:]
-    private var slicesByService: [ObjectKey: Set<ObjectKey>] = [:]
+    private(set) var slices = EndpointSlices()
     private var listedKinds: Set<Kind> = []
     private var interruptedKinds: Set<Kind> = []
     /// The newest history of the server's resourceVersions that a Service was seen in.
@@ -114,30 +113,19 @@ struct Cluster {
 
     /// Takes a slice. Returns the Services whose endpoints may have changed.
     mutating func update(_ slice: EndpointSlice) -> [ObjectKey] {
-        let old = slices.updateValue(slice, forKey: slice.metadata.key)
+        let old = slices.update(slice)
         guard old?.endpoints != slice.endpoints || old?.serviceKey != slice.serviceKey else { return [] }
-        slicesByService[slice.serviceKey, default: []].insert(slice.metadata.key)
         guard let old, old.serviceKey != slice.serviceKey else { return [slice.serviceKey] }
-        unlink(old)
         return [old.serviceKey, slice.serviceKey]
     }
 
-    mutating func removeSlice(_ key: ObjectKey) -> ObjectKey? {
-        guard let old = slices.removeValue(forKey: key) else { return nil }
-        unlink(old)
-        return old.serviceKey
-    }
-
-    private mutating func unlink(_ slice: EndpointSlice) {
-        slicesByService[slice.serviceKey]?.remove(slice.metadata.key)
-        if slicesByService[slice.serviceKey]?.isEmpty == true { slicesByService[slice.serviceKey] = nil }
-    }
+    mutating func removeSlice(_ key: ObjectKey) -> ObjectKey? { slices.remove(key)?.serviceKey }
 
     /// Where the endpoints of the Service `key` are.
     func backends(of key: ObjectKey) -> Backends {
         var backends = Backends()
-        for slice in slicesByService[key] ?? [] {
-            for endpoint in slices[slice]?.endpoints ?? [] where endpoint.isServing {
+        for slice in slices[key] {
+            for endpoint in slice.endpoints where endpoint.isServing {
                 backends.isServing = true
                 guard let node = endpoint.nodeName else {
                     if endpoint.address == Backends.placeholder { backends.hasPlaceholder = true }
@@ -151,16 +139,14 @@ struct Cluster {
     }
 
     /// The nodes on which the Service `key` has endpoints, ready or not.
-    func endpointNodes(of key: ObjectKey) -> Set<String> {
-        Set((slicesByService[key] ?? []).flatMap { slices[$0]?.endpoints.compactMap(\.nodeName) ?? [] })
-    }
+    func endpointNodes(of key: ObjectKey) -> Set<String> { Set(slices.endpoints(of: key).compactMap(\.nodeName)) }
 
     /// How many endpoints of the Service `key` serve: of the family that has more, since with both each has its own
     /// slice.
     func readyEndpointCount(of key: ObjectKey) -> Int {
         var counts: [AddressFamily: Int] = [:]
         var known: Set<String> = []
-        for slice in (slicesByService[key] ?? []).compactMap({ slices[$0] }) {
+        for slice in slices[key] {
             for endpoint in slice.endpoints where endpoint.isServing {
                 // The same may stand in several slices (Kubernetes documentation, EndpointSlices, "Duplicate
                 // endpoints").

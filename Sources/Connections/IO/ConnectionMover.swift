@@ -63,7 +63,7 @@ package final class ConnectionMover: Feature {
         case .install(let connections, let participants, let isOptional):
             let view = host.view
             run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in
-                let plan = Plan(connections, slices: slices.values, participants: participants, signals: signals)
+                let plan = Plan(connections, slices: slices, participants: participants, signals: signals)
                 return .installed(kernel.install(plan, on: name, isOptional: isOptional))
             }
         case .redirect(let connections, for: let node):

@@ -150,13 +150,10 @@ struct ClusterVisit {
     }
 
     /// All EndpointSlices; nil if there are too many, or the server does not list them.
-    private func slices(_ exchange: Exchange) -> [JSONValue]? {
+    private func slices(_ exchange: Exchange) -> EndpointSlices? {
         let path = "/apis/discovery.k8s.io/v1/endpointslices?limit=\(2 * Self.serviceLimit)"
-        guard let reply = try? exchange.send(.get, path), reply.status == 200,
-            let list = JSONValue(parsing: reply.body),
-            (list["metadata"]?["continue"]?.string ?? "").isEmpty
-        else { return nil }
-        return list["items"]?.elements
+        guard let reply = try? exchange.send(.get, path), reply.status == 200 else { return nil }
+        return EndpointSlices(list: reply.body)
     }
 
     private static func secondsLeft(of identity: Credentials.Identity) -> Int? {

@@ -7,8 +7,7 @@ enum ServiceList {
 
     /// The LoadBalancer Services among `services`. `slices` are all EndpointSlices, or nil if they are not all known.
     /// `nowSeconds` is the API server's time.
-    static func read(_ services: [JSONValue], slices: [JSONValue]?, nowSeconds: Int) -> [ServicesCheck.Listed] {
-        let served = slices.map { Set($0.compactMap(servedService)) }
+    static func read(_ services: [JSONValue], slices: EndpointSlices?, nowSeconds: Int) -> [ServicesCheck.Listed] {
         let recently = CreationTime(WallTime.text(seconds: nowSeconds - assignmentSeconds, microseconds: 0))
         return services.compactMap { service in
             guard let spec = service["spec"], spec["type"]?.string == "LoadBalancer",
@@ -16,24 +15,12 @@ enum ServiceList {
                 let namespace = metadata["namespace"]?.string, let name = metadata["name"]?.string
             else { return nil }
             let ingress = service["status"]?["loadBalancer"]?["ingress"]?.elements ?? []
+            let endpoints = slices?.endpoints(of: ObjectKey(namespace: namespace, name: name))
             return ServicesCheck.Listed(
                 namespace: namespace, name: name, loadBalancerClass: spec["loadBalancerClass"]?.string,
                 ingress: ingress.compactMap { $0["ip"]?.string ?? $0["hostname"]?.string },
-                lacksEndpoints: spec["selector"] != nil && served?.contains("\(namespace)/\(name)") == false,
+                lacksEndpoints: spec["selector"] != nil && endpoints?.contains(where: \.isServing) == false,
                 isNew: CreationTime(metadata["creationTimestamp"]?.string ?? "") > recently)
         }
-    }
-
-    /// `NAMESPACE/NAME` of the Service that `slice` belongs to, if one of its endpoints serves.
-    private static func servedService(_ slice: JSONValue) -> String? {
-        let isServing = (slice["endpoints"]?.elements ?? []).contains { endpoint in
-            guard case .boolean(false)? = endpoint["conditions"]?["ready"] else { return true }
-            if case .boolean(true)? = endpoint["conditions"]?["serving"] { return true }
-            return false
-        }
-        guard isServing, let namespace = slice["metadata"]?["namespace"]?.string,
-            let name = slice["metadata"]?["labels"]?["kubernetes.io/service-name"]?.string
-        else { return nil }
-        return "\(namespace)/\(name)"
     }
 }

@@ -61,7 +61,7 @@ package final class ForwardingWatch: Feature {
         let (name, signals, port) = (view.nodeName, view.signals, view.gossipPort)
         let live = view.liveNodes.filter { $0 == name || signals[$0] == .alive }
         worker.run { [services = view.services, slices = view.routing.slices, hosts = view.nodes] in
-            Targets(services, slices: slices.values, hosts: hosts, liveNodes: live, nodeName: name, gossipPort: port)
+            Targets(services, slices: slices, hosts: hosts, liveNodes: live, nodeName: name, gossipPort: port)
         } completion: { [unowned self] in
             adopt($0)
         }

@@ -4,16 +4,14 @@ import Reporting
 
 /// Whether requests to a Service reach a pod.
 struct Health {
-    private let services: [ObjectKey: Service]
-    private let slices: [ObjectKey: [EndpointSlice]]
+    private let routing: Routing
     /// The Services whose only pods are on failed nodes, although Kubernetes may still list them as ready.
     private let stranded: Set<String>
     /// The nodes whose lbd has failed. Their pods may still run.
     private let silentNodes: Set<String>
 
     init(_ status: NodeStatus, _ routing: Routing) {
-        services = routing.services
-        slices = Dictionary(grouping: routing.slices.values, by: \.serviceKey)
+        self.routing = routing
         stranded = Set(
             status.bypasses?.filter { $0.state == NodeStatus.Bypass.State.down.rawValue }.map(\.service) ?? [])
         silentNodes = Set(status.gossip.filter { $0.status == "dead" }.map(\.name))
@@ -35,8 +33,8 @@ struct Health {
     /// The state of an Ingress's backend, and for the admin what is wrong with its Service.
     func state(of backend: Ingress.Backend, in namespace: String) -> (state: Tile.State, fault: String?) {
         let key = ObjectKey(namespace: namespace, name: backend.service)
-        guard let service = services[key] else { return (.down("not installed"), "does not exist") }
-        let endpoints = (slices[key] ?? []).flatMap(\.endpoints).filter(\.isServing)
+        guard let service = routing.services[key] else { return (.down("not installed"), "does not exist") }
+        let endpoints = routing.slices.endpoints(of: key).filter(\.isServing)
         // The type ExternalName leads out of the cluster.
         if service.clusterIP.isEmpty, endpoints.isEmpty { return (.up, nil) }
         guard service.proxying.ports.contains(where: { [$0.name, "\($0.port.number)"].contains(backend.port) }) else {

@@ -9,7 +9,7 @@ import Wire
 /// From Kubernetes objects to routes, on pi1 while pi2 is unreachable.
 @Suite struct PlanTests {
     private struct Objects {
-        var routing = Routing(services: [:], slices: [:], ingresses: [:])
+        var routing = Routing()
         var failures = ["pi2": Failure(cause: .unreachable, since: .zero)]
 
         /// The LoadBalancer `web` at port 80, with a pod on each node.
@@ -30,7 +30,13 @@ import Wire
                 metadata: service.metadata, serviceName: name,
                 endpoints: nodes.map { .init(nodeName: "pi\($0)", address: "10.42.\($0).5") })
             slice.ports = [.init(name: "metrics", number: 9090), .init(name: "http", number: 8080)]
-            (routing.services[key(name)], routing.slices[key(name)]) = (service, slice)
+            routing.services[key(name)] = service
+            routing.slices.update(slice)
+        }
+
+        var webSlice: EndpointSlice {
+            get { routing.slices[key("web")][0] }
+            set { routing.slices.update(newValue) }
         }
 
         mutating func addIngress(to service: String, port: String = "80") {
@@ -93,11 +99,11 @@ import Wire
 
     @Test func terminatingPodsAreTheLastResortAndUnreadyOnesNone() {
         var objects = Objects()
-        objects.routing.slices[key("web")]?.endpoints[0].isDraining = true
+        objects.webSlice.endpoints[0].isDraining = true
         #expect(objects.living() == ["10.42.3.5:8080"])
-        objects.routing.slices[key("web")]?.endpoints[2].isServing = false
+        objects.webSlice.endpoints[2].isServing = false
         #expect(objects.living() == ["10.42.1.5:8080"])
-        objects.routing.slices[key("web")]?.endpoints.removeFirst()
+        objects.webSlice.endpoints.removeFirst()
         #expect(objects.scopes.isEmpty && objects.impacts == ["web down"])
     }
 
@@ -109,7 +115,7 @@ import Wire
 
     @Test func anEndpointWithoutANodeIsFoundByItsAddress() {
         var objects = Objects()
-        objects.routing.slices[key("web")]?.endpoints = (11...13).map {
+        objects.webSlice.endpoints = (11...13).map {
             .init(nodeName: nil, address: "192.168.1.\($0)")
         }
         #expect(objects.living() == ["192.168.1.11:8080", "192.168.1.13:8080"] && objects.plan.table.localPods.isEmpty)

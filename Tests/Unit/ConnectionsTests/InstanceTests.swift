@@ -74,7 +74,7 @@ private struct Group {
         let slice = EndpointSlice(
             metadata: ObjectMeta(key: ObjectKey(namespace: "default", name: "web")), serviceName: "web",
             endpoints: pods.map { EndpointSlice.Endpoint(nodeName: $0.key, address: $0.value) })
-        let plan = Plan(all, slices: [slice], participants: participants, signals: [:])
+        let plan = Plan(all, slices: EndpointSlices([slice]), participants: participants, signals: [:])
         var result = Installation(strandedCount: plan.strandedCount)
         guard !isOptional || plan.strandedCount == 0 else { return result }
         for (node, connections) in plan.connections {

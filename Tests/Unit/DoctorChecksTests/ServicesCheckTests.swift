@@ -93,17 +93,16 @@ import Testing
                 """
             return try #require(JSONValue(parsing: Array(text.utf8)))
         }
-        let slices: [JSONValue] = ["up", "silent"].map { name in
-            [
-                "metadata": ["namespace": "a", "labels": ["kubernetes.io/service-name": .string(name)]],
-                "endpoints": .array([["conditions": ["ready": .boolean(true)]]]),
-            ]
+        let slices = ["up", "silent"].map { name in
+            EndpointSlice(
+                metadata: ObjectMeta(key: ObjectKey(namespace: "a", name: name)), serviceName: name,
+                endpoints: [.init(nodeName: nil)])
         }
         let items = [
             try item("up", ip: "10.0.0.1"), try item("silent", ip: "10.0.0.2"), try item("idle", ip: "10.0.0.3"),
             try item("old"), try item("new", created: "1970-01-01T00:01:35Z"),
         ]
-        let listed = ServiceList.read(items, slices: slices, nowSeconds: 100)
+        let listed = ServiceList.read(items, slices: EndpointSlices(slices), nowSeconds: 100)
         #expect(
             ServicesCheck.findings(listed, .init(unanswered: ["10.0.0.2"])).dropLast().map(\.what) == [
                 "a/silent is unreachable: no node answers ARP or NDP for 10.0.0.2",

@@ -28,7 +28,7 @@ struct Cluster {
         var slice = EndpointSlice(metadata: service.metadata, serviceName: "web", endpoints: endpoints)
         slice.ports = [.init(name: "http", number: 8_080)]
         return Targets(
-            [service], slices: [slice], hosts: ["a": [ip("192.168.2.11")], "b": [ip("192.168.2.12")]],
+            [service], slices: EndpointSlices([slice]), hosts: ["a": [ip("192.168.2.11")], "b": [ip("192.168.2.12")]],
             liveNodes: liveNodes, nodeName: "a", gossipPort: 7_946)
     }
 }

@@ -28,7 +28,7 @@ private struct Home {
         service.proxying.ports = [.init(name: "web", port: .init(.tcp, 80)), .init(name: "", port: .init(.tcp, 443))]
         service.webPort = WebPort(80)
         routing.services[metadata.key] = service
-        routing.slices[metadata.key] = .init(metadata: metadata, serviceName: name, endpoints: [.init(nodeName: "a")])
+        routing.slices.update(.init(metadata: metadata, serviceName: name, endpoints: [.init(nodeName: "a")]))
         guard let address else { return }
         let shown = Overview.Address(address: address, owner: "a", interfaces: [])
         status.services.append(.init(namespace: namespace, name: name, addresses: [shown], readyEndpoints: 1))
