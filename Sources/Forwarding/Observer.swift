@@ -11,8 +11,6 @@ struct Observer: Hashable, Sendable {
     enum Record: String, CaseIterable { case asked, passed, answered, stuck }
 
     static let tableName = "lbd-watch"
-    /// A chain that shows whether the table is still there.
-    static let chainName = "served"
     /// RFC 1918 and RFC 4193.
     private static let privateNetworks = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"].compactMap {
         Prefix($0)
@@ -59,10 +57,10 @@ struct Observer: Hashable, Sendable {
                 .init(
                     name: "unanswered",
                     rules: [6, 17].map {
-                        [.match(.transport, [$0]), .lookup(key, set: "ports"), .goto(Self.chainName)]
+                        [.match(.transport, [$0]), .lookup(key, set: "ports"), .goto("served")]
                     }),
                 .init(
-                    name: Self.chainName,
+                    name: "served",
                     rules: [[isStuck, Self.note(.stuck)]] + clients.map { [Self.source(in: $0), Self.note(.asked)] }),
                 // After all firewalls.
                 .init(

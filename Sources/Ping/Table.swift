@@ -19,7 +19,7 @@ struct Table: Sendable {
     /// Differs from that of each earlier table.
     var serial: UInt64
 
-    /// A chain that only this table has. It is missing after `nft flush ruleset`, and in a saved firewall.
+    /// The first chain, which only this table has. It is missing after `nft flush ruleset`, and in a saved firewall.
     var chainName: String { "answer-\(serial)" }
 
     /// The table for one family; nil if it has no address.

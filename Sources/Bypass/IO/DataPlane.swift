@@ -7,19 +7,17 @@ import Wire
 /// Applies plans to the kernel. That may take seconds, so it is not for the loop.
 final class DataPlane: Sendable {
     private struct State {
-        var tables: NFTables?
         /// What the kernel has; nil for the previous daemon's tables.
         var installed: Plan.Table?
         var overdue: Set<IPAddress> = []
     }
 
-    private static let tableName = "lbd"
-    private static let families: [AddressFamily] = [.ipv4, .ipv6]
-
+    private let kernel: KernelTable
     private let state: Mutex<State>
 
     init(inherited: NFTables?) {
-        state = Mutex(State(tables: inherited, installed: inherited == nil ? Plan.Table() : nil))
+        kernel = KernelTable("lbd", isOwned: true, inherited: inherited)
+        state = Mutex(State(installed: inherited == nil ? Plan.Table() : nil))
     }
 
     /// Has the kernel check a sample table for each address's family, and discard it. This also loads its modules,
@@ -33,13 +31,11 @@ final class DataPlane: Sendable {
                     scope: .cluster, choice: choice, living: [end])
             }
         }
-        return state.withLock { state in
-            do throws(Errno) {
-                try Self.send(try Self.batch(replacingBy: sample, overdue: []), &state)
-                return nil
-            } catch {
-                return "\(error)"
-            }
+        do throws(Errno) {
+            try kernel.check { Ruleset(sample, overdue: [], family: $0) }
+            return nil
+        } catch {
+            return "\(error)"
         }
     }
 
@@ -48,11 +44,11 @@ final class DataPlane: Sendable {
         state.withLock { state in
             var outcome = plan.outcome
             do throws(Errno) {
-                try Self.install(plan.table, overdue: plan.overdue, &state)
+                try install(plan.table, overdue: plan.overdue, &state)
             } catch {
                 outcome.problem = "\(error)"
                 // The old table would lead to endpoints that may be gone.
-                try? Self.install(Plan.Table(), overdue: [], &state)
+                try? install(Plan.Table(), overdue: [], &state)
                 return outcome
             }
             // Without this, the flows only take longer to fail.
@@ -61,37 +57,17 @@ final class DataPlane: Sendable {
         }
     }
 
-    /// Leaves the tables to the next daemon.
-    func bequeath() { state.withLock { $0.tables?.bequeath() } }
+    /// Leaves the tables to the next daemon, once a running `apply` has ended.
+    func bequeath() { state.withLock { _ in kernel.bequeath() } }
 
-    private static func install(_ table: Plan.Table, overdue: Set<IPAddress>, _ state: inout State) throws(Errno) {
-        var batch = Batch(table: tableName)
+    private func install(_ table: Plan.Table, overdue: Set<IPAddress>, _ state: inout State) throws(Errno) {
         if table != state.installed {
-            batch = try Self.batch(replacingBy: table, overdue: overdue)
+            try kernel.replace { Ruleset(table, overdue: overdue, family: $0) }
         } else if overdue != state.overdue {
-            for family in families where table.routes.keys.contains(where: { $0.address.address.family == family }) {
-                try batch.refill(Ruleset.overdueSet(overdue, family: family), family)
-            }
-        } else {
-            return
+            let families = Set(table.routes.keys.map(\.address.address.family))
+            try kernel.refill(in: families) { Ruleset.overdueSet(overdue, family: $0) }
         }
-        batch.end()
-        try send(batch, &state)
         (state.installed, state.overdue) = (table, overdue)
-    }
-
-    private static func batch(replacingBy table: Plan.Table, overdue: Set<IPAddress>) throws(Errno) -> Batch {
-        var batch = Batch(table: tableName)
-        for family in families {
-            try batch.deleteTable(family)
-            if let ruleset = Ruleset(table, overdue: overdue, family: family) { try batch.add(ruleset) }
-        }
-        return batch
-    }
-
-    private static func send(_ batch: Batch, _ state: inout State) throws(Errno) {
-        if state.tables == nil { state.tables = try NFTables.open() }
-        try state.tables?.send(batch)
     }
 
     /// Deletes and resets flows as the plan says. Returns how many it has reset, by node.

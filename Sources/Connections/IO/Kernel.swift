@@ -1,18 +1,15 @@
 internal import Glibc
 import NetLink
 import Netfilter
-internal import Synchronization
 import System
 import Wire
 
 /// Reads and rewrites conntrack entries. That may take long, so it is not for the loop.
 final class Kernel: Sendable {
-    private static let tableName = "lbd-handover"
     /// How often an entry is created whose place a packet has taken meanwhile.
     private static let attemptLimit = 3
 
-    /// The socket that owns the table of `Ruleset.hold`, while that exists.
-    private let tables = Mutex<NFTables?>(nil)
+    private let table = KernelTable("lbd-handover", isOwned: true)
 
     /// Tries out what a handover needs, which also loads the kernel's modules. Returns what is missing.
     func check() -> String? {
@@ -23,7 +20,7 @@ final class Kernel: Sendable {
             transport: TrackedConnection.tcp, client: ends[0], destination: ends[1], server: ends[2], peer: ends[3],
             state: TrackedConnection.established, isAssured: true, timeoutSeconds: 1)
         do throws(Errno) {
-            try NFTables.open().send(try Self.holdBatch())
+            try table.check(Ruleset.hold)
             let socket = try ConntrackSocket()
             try? socket.send(sample.deletion)
             try socket.send(sample.creation(.oneWay))
@@ -90,24 +87,11 @@ final class Kernel: Sendable {
         for connection in connections { try? socket.send(connection.retired.update) }
     }
 
-    /// Removes the table of `Ruleset.hold`, by closing its socket.
-    func release() { tables.withLock { $0 = nil } }
+    /// Removes the table of `Ruleset.hold`.
+    func release() { table.release() }
 
     /// Adds that table, unless it exists.
-    func hold() throws(Errno) {
-        guard tables.withLock({ $0 == nil }) else { return }
-        var batch = try Self.holdBatch()
-        batch.end()
-        let socket = try NFTables.open()
-        try socket.send(batch)
-        tables.withLock { $0 = socket }
-    }
-
-    private static func holdBatch() throws(Errno) -> Batch {
-        var batch = Batch(table: tableName)
-        for family in [AddressFamily.ipv4, .ipv6] { try batch.add(.hold(family)) }
-        return batch
-    }
+    func hold() throws(Errno) { if !table.isInstalled { try table.replace(by: Ruleset.hold) } }
 
     /// Creates the entry for a pod on another node, masqueraded as kube-proxy would. Returns the new source.
     private static func forward(_ connection: TrackedConnection, _ socket: borrowing ConntrackSocket) throws(Errno)

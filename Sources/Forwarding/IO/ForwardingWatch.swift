@@ -17,7 +17,8 @@ package final class ForwardingWatch: Feature {
 
     private unowned let host: any FeatureHost
     private let worker: Worker
-    /// nil on a kernel without netfilter. The loop uses it only while the worker does not.
+    private let table = KernelTable(Observer.tableName, isOwned: false)
+    /// For the readings; nil on a kernel without netfilter.
     private let tables = try? NFTables.open()
     private var timer: Timer?
     private var instance: Instance?
@@ -50,12 +51,11 @@ package final class ForwardingWatch: Feature {
     /// Removes the tables, because the process is about to end.
     package func stop(isRestart: Bool) {
         timer?.disarm()
-        guard observer?.frontends.isEmpty == false, let tables = try? NFTables.open() else { return }
-        _ = Kernel.install(Observer(), tables)
+        if instance != nil { table.stop() }
     }
 
     private func look() {
-        if let observer, let tables, Kernel.isFlushed(observer, tables) { (self.observer, isOutdated) = (nil, true) }
+        if observer != nil, table.isFlushed { (observer, isOutdated) = (nil, true) }
         guard isOutdated, case let view = host.view, view.phase == .current else { return read() }
         isOutdated = false
         let (name, signals, port) = (view.nodeName, view.signals, view.gossipPort)
@@ -78,12 +78,12 @@ package final class ForwardingWatch: Feature {
                 frontends: targets.frontends, interfaces: Set(view.interfaces.keys.compactMap(Kernel.name)),
                 networks: Set(view.networks))
         }
-        guard wanted != observer, let tables else { return read() }
-        worker.run { [wanted] in
-            Kernel.install(wanted, tables)
-        } completion: { [unowned self] error in
-            observer = error == nil ? wanted : nil
-            if let error, !hasComplained {
+        guard wanted != observer, tables != nil else { return read() }
+        worker.run { [table, wanted] in
+            Result { () throws(Errno) in try table.replace(by: wanted.ruleset) }
+        } completion: { [unowned self] (result: Result<Void, Errno>) in
+            observer = if case .success = result { wanted } else { nil }
+            if case .failure(let error) = result, !hasComplained {
                 hasComplained = true
                 host.report.inform("\(error): lbd does not notice if clients get no replies through this node")
             }

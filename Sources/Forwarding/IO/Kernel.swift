@@ -88,28 +88,6 @@ enum Kernel {
         return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
     }
 
-    /// Replaces the observer's tables, and returns what went wrong. This may wait for kube-proxy's transaction.
-    static func install(_ observer: Observer, _ tables: NFTables) -> Errno? {
-        do throws(Errno) {
-            var batch = Batch(table: Observer.tableName)
-            for family in [AddressFamily.ipv4, .ipv6] {
-                try batch.deleteTable(family)
-                if let ruleset = observer.ruleset(family) { try batch.add(ruleset, isOwned: false) }
-            }
-            batch.end()
-            try tables.send(batch)
-            return nil
-        } catch {
-            return error
-        }
-    }
-
-    /// Whether the observer's tables are gone, as after `nft flush ruleset`. One family stands for both.
-    static func isFlushed(_ observer: Observer, _ tables: NFTables) -> Bool {
-        guard let family = observer.frontends.first?.address.address.family else { return false }
-        return (try? tables.isInUse(chain: Observer.chainName, table: Observer.tableName, family)) == false
-    }
-
     /// Carries out `Directive.deleteUntranslated`, which may take long.
     ///
     /// NAT is decided by a flow's first packet. If that came before kube-proxy's rule, the entry stays without a

@@ -7,7 +7,7 @@ import Wire
 ///
 /// libnftables would be shorter to use, but it parses the tables of all other programs, and some of its releases crash
 /// on those that a newer kube-proxy has made.
-package struct Batch {
+struct Batch {
     /// The most elements in one message, whose list must stay below 64 kB.
     private static let elementLimit = 256
     /// The most clients that a dynamic set holds.
@@ -19,22 +19,22 @@ package struct Batch {
     private var sequence: UInt32 = 0
 
     /// Begins a transaction on the tables with this name.
-    package init(table name: String) {
+    init(table name: String) {
         tableName = name
         append { nftnl_batch_begin($0, $1) }
     }
 
     /// Without this, the kernel checks the transaction and then discards it.
-    package mutating func end() { append { nftnl_batch_end($0, $1) } }
+    mutating func end() { append { nftnl_batch_end($0, $1) } }
 
     /// Deletes the table, which need not exist.
-    package mutating func deleteTable(_ family: AddressFamily) throws(Errno) {
+    mutating func deleteTable(_ family: AddressFamily) throws(Errno) {
         try table(NFT_MSG_NEWTABLE, family)
         try table(NFT_MSG_DELTABLE, family)
     }
 
     /// Adds the table. If it `isOwned`, it belongs to the socket that sends this, and goes when that is closed.
-    package mutating func add(_ ruleset: Ruleset, isOwned: Bool = true) throws(Errno) {
+    mutating func add(_ ruleset: Ruleset, isOwned: Bool) throws(Errno) {
         let family = ruleset.family
         try table(NFT_MSG_NEWTABLE, family, flags: isOwned ? NFT_TABLE_F_OWNER.rawValue : nil)
         for chain in ruleset.chains { try add(chain, family) }
@@ -47,7 +47,7 @@ package struct Batch {
     }
 
     /// Replaces the elements of a set.
-    package mutating func refill(_ container: Ruleset.Container, _ family: AddressFamily) throws(Errno) {
+    mutating func refill(_ container: Ruleset.Container, _ family: AddressFamily) throws(Errno) {
         try elements(NFT_MSG_DELSETELEM, [], of: container, family)
         try fill(container, family)
     }

@@ -25,13 +25,13 @@ package final class NFTables: Sendable {
     }
 
     /// Has the service manager keep the socket for the next daemon.
-    package func bequeath() {
+    func bequeath() {
         ServiceManager.store(socket.rawValue, name: Self.storedName)
         ServiceManager.synchronize(within: .milliseconds(500))
     }
 
     /// Carries out a transaction. The kernel does that while it is being sent, and replies only with errors.
-    package func send(_ batch: Batch) throws(Errno) {
+    func send(_ batch: Batch) throws(Errno) {
         socket.allowRequests(ofBytes: batch.bytes.count + Self.bufferBytes)
         _ = takeError()
         try socket.send(batch.bytes)

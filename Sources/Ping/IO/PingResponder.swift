@@ -1,7 +1,9 @@
 import EventLoop
 import FeatureAPI
+internal import Glibc
 import Model
 import NetLink
+import Netfilter
 import Reporting
 import System
 import Wire
@@ -18,7 +20,7 @@ package final class PingResponder: Feature {
 
     private unowned let host: any FeatureHost
     private let worker: Worker
-    private let kernel = Kernel()
+    private let kernel = KernelTable(Table.name, isOwned: false)
     /// These answer already. Without them a plain host needs no table, and so no conntrack.
     private let placed: Set<IPAddress>
     private var inherited: Set<IPAddress> = []
@@ -44,7 +46,7 @@ package final class PingResponder: Feature {
             install()
         }
         worker.run { [kernel] in
-            kernel.readInherited()
+            kernel.readInherited(set: Table.setName)
         } completion: { [unowned self] in
             inherited = $0
             if !inherited.isEmpty { expiry?.arm(at: self.host.loop.now.advanced(by: Self.inheritedLifetime)) }
@@ -87,16 +89,20 @@ package final class PingResponder: Feature {
         worker.run { [kernel, announced = view.announced, inherited, placed, targets] in
             let table = Table(
                 addresses: announced.union(inherited).subtracting(placed), targets: targets, serial: serial)
-            return (problem: kernel.install(table), isEmpty: table.addresses.isEmpty)
-        } completion: { [unowned self] result in
-            if let problem = result.problem, !hasComplained {
+            return Result { () throws(Errno) in try kernel.replace(by: table.ruleset) }
+        } completion: { [unowned self] (result: Result<Void, Errno>) in
+            if case .failure(let error) = result, !hasComplained {
                 hasComplained = true
-                host.report.notify(problem, .cannotAnswerPing)
+                let cure =
+                    error.code == EPERM
+                    ? "Give lbd CAP_NET_ADMIN, as its unit does"
+                    : "Use a kernel with nftables, NAT and conntrack zones; if it was upgraded since the boot, reboot"
+                host.report.notify("\(error): addresses do not answer ping on this node. \(cure)", .cannotAnswerPing)
             }
             let now = host.loop.now
             // While thousands of Services arrive, nftables is left to other programs most of the time.
             pause?.arm(at: now.advanced(by: min(began.duration(to: now) * 4, Self.pauseLimit)))
-            if result.isEmpty { check?.disarm() } else { check?.arm(at: now.advanced(by: Self.checkPeriod)) }
+            if kernel.isInstalled { check?.arm(at: now.advanced(by: Self.checkPeriod)) } else { check?.disarm() }
         }
     }
 }

@@ -13,7 +13,6 @@ final class GatewayLink: Link {
         var station: Resolver.Station
     }
 
-    private static let tableName = "lbd-forward"
     /// The waits after each try of a datagram.
     private static let waits: [Duration] = [.milliseconds(250), .milliseconds(500), .seconds(1), .seconds(2)]
     private static let datagramLimitBytes = 2_048
@@ -21,8 +20,8 @@ final class GatewayLink: Link {
     let source: IPAddress
     private let path: Path?
     private let isAnnounced: Bool
-    /// Owns the table, so the kernel removes that when the round ends.
-    private var tables: NFTables?
+    /// The kernel removes it when the round ends.
+    private let table = KernelTable("lbd-forward", isOwned: true)
 
     init(for round: Round, path: Path?) { (source, isAnnounced, self.path) = (round.address, round.isAnnounced, path) }
 
@@ -78,14 +77,9 @@ final class GatewayLink: Link {
                 "the node has no default gateway in the network of \(source): use a pool in the router's network, or "
                     + "add the forward by hand")
         }
-        guard tables == nil else { return path.gateway }
+        guard !table.isInstalled else { return path.gateway }
         do throws(Errno) {
-            var batch = Batch(table: Self.tableName)
-            try batch.add(Ruleset(sendingFrom: source))
-            batch.end()
-            let socket = try NFTables.open()
-            try socket.send(batch)
-            tables = socket
+            try table.replace { $0 == source.family ? Ruleset(sendingFrom: source) : nil }
         } catch {
             throw .local("\(error): port forwarding needs CAP_NET_ADMIN, and Linux 5.13 or newer with nftables and NAT")
         }
