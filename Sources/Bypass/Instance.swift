@@ -13,7 +13,7 @@ struct Instance {
         /// What became of a `Directive.ask`.
         case resolved(Resolver.Report)
         /// What became of a `Directive.connect`.
-        case connected(SocketAddress, Probes.Result)
+        case connected(SocketAddress, ConnectOutcome)
         /// The end of a `Directive.apply`.
         case applied(Outcome)
         case timer

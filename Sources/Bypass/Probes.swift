@@ -9,9 +9,7 @@ struct Probes {
         var mayRefuse: Bool
     }
 
-    /// How a TCP connection attempt ended.
-    enum Result: Hashable { case accepted, refused, failed }
-
+    static let timeout = Duration.milliseconds(500)
     private static let period = Duration.milliseconds(250)
     /// The most connection attempts at a time.
     private static let limit = 64
@@ -37,7 +35,7 @@ struct Probes {
     }
 
     /// Notes a result. Returns the endpoint's node if the endpoint can be used again.
-    mutating func finish(_ endpoint: SocketAddress, _ result: Result) -> String? {
+    mutating func finish(_ endpoint: SocketAddress, _ result: ConnectOutcome) -> String? {
         guard open.remove(endpoint) != nil, let target = targets[endpoint],
             result == .accepted || result == .refused && target.mayRefuse
         else { return nil }

@@ -57,7 +57,7 @@ package final class Examination {
                     link.interface.macAddress.map { (link.interface.index, $0) }
                 }))
         let group = Group(status, configuration, usable)
-        let contacts = try Contacts(loop: loop)
+        let contacts = Contacts(loop: loop)
         contacts.start(group.peers.compactMap(\.address))
         let addresses = Addresses(status, node: configuration.node, usable)
         let inquiry = try Inquiry(loop: loop)

@@ -11,9 +11,6 @@ struct Reading {
         var interface: String?
     }
 
-    /// How a TCP connection attempt has ended.
-    enum Outcome { case accepted, refused, failed }
-
     var isProxyHealthy = true
     /// The first setting that is off and should be on.
     var switchedOff: Switch?
@@ -31,5 +28,5 @@ struct Reading {
     /// The Services' addresses to which clients send on conntrack entries without translation.
     var stuck: Set<IPAddress> = []
     /// The attempts that began after the previous reading.
-    var outcomes: [SocketAddress: Outcome] = [:]
+    var outcomes: [SocketAddress: ConnectOutcome] = [:]
 }

@@ -23,7 +23,7 @@ final class ProxyHealth {
     private let port: UInt16
     private let onChange: (Bool) -> Void
     private var timer: EventLoop.Timer?
-    private var question: ConnectionCheck?
+    private var question: TCPProbe?
     private var askedAt = Instant.zero
     private var isHealthy: Bool?
 
@@ -52,22 +52,12 @@ final class ProxyHealth {
     /// Asks at the first of `hosts`, and if that fails at the next.
     private func ask(_ hosts: ArraySlice<IPAddress>) {
         guard let host = hosts.first else { return conclude(false) }
-        do throws(Errno) {
-            let socket = try TCPSocket(connectingTo: SocketAddress(host, port: port))
-            let fresh = ConnectionCheck(socket, request: Self.request) { [unowned self] answer in
-                question = nil
-                let status = (try? answer.get()) ?? ""
-                if status.hasPrefix("HTTP/1."), status.hasSuffix(" 200") {
-                    conclude(true)
-                } else {
-                    ask(hosts.dropFirst())
-                }
-            }
-            question = fresh
-            try fresh.open(on: loop)
-        } catch {
+        let probe = TCPProbe(SocketAddress(host, port: port), request: Self.request)
+        question = probe
+        probe.wait(on: loop) { [unowned self] answer in
             question = nil
-            ask(hosts.dropFirst())
+            let status = (try? answer.get()) ?? ""
+            if status.hasPrefix("HTTP/1."), status.hasSuffix(" 200") { conclude(true) } else { ask(hosts.dropFirst()) }
         }
     }
 

@@ -9,7 +9,7 @@ import Wire
 final class BypassShell {
     /// Work that has finished in the background.
     enum Completion {
-        case connected(SocketAddress, Probes.Result)
+        case connected(SocketAddress, ConnectOutcome)
         case planned(Plan)
     }
 
@@ -140,7 +140,7 @@ extension World {
     }
 
     /// How a TCP connection to a pod or a host ends. The address of a pod that is starting may not exist yet.
-    private mutating func connect(to address: SocketAddress, from daemon: Daemon) -> Probes.Result {
+    private mutating func connect(to address: SocketAddress, from daemon: Daemon) -> ConnectOutcome {
         let pod = replicas.first { $0.address == address }
         guard let node = pod?.node ?? daemons.firstIndex(where: { $0.address == address.address }),
             connects(daemon.index, node), !isLost(lan), !isLost(lan)

@@ -11,7 +11,7 @@ import Wire
 /// The feature that keeps traffic away from the pods of failed nodes: it carries out the directives of `Instance`.
 package final class Bypasser: Feature {
     /// After the sockets, so that a reply that has arrived is read before its deadline is judged.
-    static let timerPriority: Int64 = 10
+    private static let timerPriority: Int64 = 10
 
     private unowned let host: any FeatureHost
     private let worker: Worker
@@ -20,7 +20,7 @@ package final class Bypasser: Feature {
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
     private var resolver: ResolverTransport?
-    private var probes: [SocketAddress: Probe] = [:]
+    private var probes: [SocketAddress: TCPProbe] = [:]
     /// What the previous daemon knew. It stands in for the cluster's objects until they are listed.
     private var handover: Handover?
     private var isListed = false
@@ -135,16 +135,14 @@ package final class Bypasser: Feature {
     }
 
     private func connect(to address: SocketAddress) {
-        let finish = { [unowned self] (result: Probes.Result) in
-            probes[address] = nil
-            handle(.connected(address, result))
-        }
-        let probe = Probe()
+        var options = TCPOptions()
+        // The table does not redirect packets with this priority.
+        options.priority = Ruleset.probePriority
+        let probe = TCPProbe(address, options: options)
         probes[address] = probe
-        do throws(Errno) {
-            try probe.start(address, on: host.loop, finish: finish)
-        } catch {
-            finish(.failed)
+        probe.wait(on: host.loop, timeout: Probes.timeout) { [unowned self] result in
+            probes[address] = nil
+            handle(.connected(address, ConnectOutcome(result)))
         }
     }
 }

@@ -11,15 +11,11 @@ final class Contacts {
     static let limit = 128
 
     private let loop: Loop
-    private var timer: EventLoop.Timer?
-    private var tries: [SocketAddress: Try] = [:]
+    private var tries: [SocketAddress: TCPProbe] = [:]
     /// The outcome for each peer.
     private(set) var outcomes: [SocketAddress: GossipCheck.Outcome] = [:]
 
-    init(loop: Loop) throws(Errno) {
-        self.loop = loop
-        timer = try loop.timer { [unowned self] in giveUp() }
-    }
+    init(loop: Loop) { self.loop = loop }
 
     /// Whether all attempts have ended.
     var isDone: Bool { tries.isEmpty }
@@ -27,50 +23,17 @@ final class Contacts {
     /// Starts to connect to `peers`.
     func start(_ peers: [SocketAddress]) {
         for peer in Set(peers).sorted().prefix(Self.limit) {
-            do throws(Errno) {
-                tries[peer] = try Try(loop, peer) { [unowned self] outcome in end(peer, outcome) }
-            } catch {
-                outcomes[peer] = .silent(reason: error.reason)
+            let probe = TCPProbe(peer)
+            tries[peer] = probe
+            probe.wait(on: loop, timeout: Self.patience) { [unowned self] result in
+                tries[peer] = nil
+                outcomes[peer] =
+                    switch result {
+                    case .success: .connected
+                    case .failure(let error) where error.code == ECONNREFUSED: .refused
+                    case .failure(let error): .silent(reason: error.code == ETIMEDOUT ? "no answer" : error.reason)
+                    }
             }
-        }
-        timer?.arm(at: loop.now.advanced(by: Self.patience))
-    }
-
-    private func end(_ peer: SocketAddress, _ outcome: GossipCheck.Outcome) {
-        outcomes[peer] = outcome
-        tries[peer] = nil
-    }
-
-    private func giveUp() {
-        for peer in tries.keys { outcomes[peer] = .silent(reason: "no answer") }
-        tries = [:]
-    }
-}
-
-/// An attempt to connect.
-private final class Try {
-    private let socket: TCPSocket
-    private let onEnd: (GossipCheck.Outcome) -> Void
-    private var source: IOSource?
-
-    init(_ loop: Loop, _ peer: SocketAddress, onEnd: @escaping (GossipCheck.Outcome) -> Void) throws(Errno) {
-        self.onEnd = onEnd
-        socket = try TCPSocket(connectingTo: peer)
-        source = try loop.watch(socket.rawValue, for: .writable) { [unowned self] _ in finish() }
-    }
-
-    deinit {
-        // The source must go before the socket that it watches is closed.
-        source = nil
-    }
-
-    private func finish() {
-        source?.end()
-        do throws(Errno) {
-            try socket.finishConnecting()
-            onEnd(.connected)
-        } catch {
-            onEnd(error.code == ECONNREFUSED ? .refused : .silent(reason: error.reason))
         }
     }
 }

@@ -27,7 +27,7 @@ package final class ForwardingWatch: Feature {
     private var uplinks: [AddressFamily: Set<UInt32?>] = [:]
     /// What the kernel has; nil if that is unknown.
     private var observer: Observer?
-    private var attempts: [SocketAddress: Attempt] = [:]
+    private var attempts: [SocketAddress: TCPProbe] = [:]
     private var isDeleting = false
     private var hasComplained = false
 
@@ -107,7 +107,7 @@ package final class ForwardingWatch: Feature {
         for directive in instance?.handle(event, at: host.loop.now) ?? [] {
             switch directive {
             case .report(let diagnosis): host.tell(.diagnosis(diagnosis))
-            case .connect(let address): attempts[address] = Attempt(address)
+            case .connect(let address): attempts[address] = TCPProbe(address)
             case .deleteUntranslated(let addresses):
                 guard !isDeleting else { continue }
                 isDeleting = true

@@ -24,7 +24,7 @@ final class HostCheck {
     private var claims: Set<IPAddress> = []
     /// When the question under way was asked; nil if there is none.
     private var askedAt: Instant?
-    private var connection: ConnectionCheck?
+    private var connection: TCPProbe?
     private var client: HealthClient?
     private var flaw: APIServerFlaw?
     private var port: (number: UInt16, until: Instant)?
@@ -111,16 +111,11 @@ final class HostCheck {
     }
 
     private func connect(to address: SocketAddress) {
-        do throws(Errno) {
-            let check = ConnectionCheck(try TCPSocket(connectingTo: address)) { [unowned self] result in
-                connection = nil
-                guard case .failure(let error) = result else { return conclude(CheckResult(.passes)) }
-                conclude(CheckResult(.fails, reason: "\(error)"))
-            }
-            connection = check
-            try check.open(on: loop)
-        } catch {
+        let probe = TCPProbe(address)
+        connection = probe
+        probe.wait(on: loop) { [unowned self] result in
             connection = nil
+            guard case .failure(let error) = result else { return conclude(CheckResult(.passes)) }
             conclude(CheckResult(.fails, reason: "\(error)"))
         }
     }

@@ -28,7 +28,7 @@ private struct Rig: Clocked {
     ] { didSet { send(.routingChanged) } }
     /// Whether pi2's kernel replies.
     var isHostUp = true
-    var podResult = Probes.Result.accepted
+    var podResult = ConnectOutcome.accepted
     var kernelProblem: String?
     private(set) var directives: [Instance.Directive] = []
     private var timer: Instant?

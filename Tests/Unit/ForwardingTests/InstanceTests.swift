@@ -13,7 +13,7 @@ private final class Rig {
     var cluster = Cluster()
     var reading = Reading(hasRules: [.ipv4: true], routes: [far: NextHop(interfaceIndex: 4, gateway: gateway)])
     /// How connection attempts end.
-    var outcome = Reading.Outcome.failed
+    var outcome = ConnectOutcome.failed
     private(set) var diagnosis: Diagnosis?
     private(set) var directives: [Forwarding.Instance.Directive] = []
     private(set) var attempts: [IPAddress] = []

@@ -1,0 +1,94 @@
+internal import Glibc
+public import System
+public import Wire
+
+/// One TCP connection attempt. With a request, it also reads how the reply begins. Releasing it ends the attempt.
+public final class TCPProbe {
+    /// How much of a reply is waited for: `HTTP/1.1 200`.
+    private static let replyBytes = 12
+    /// After the sockets, so that a reply that has arrived is read before its deadline is judged.
+    private static let timerPriority: Int64 = 10
+
+    private var socket: TCPSocket?
+    private var source: IOSource?
+    private var timer: Timer?
+    private let request: [UInt8]
+    private var hasAsked = false
+    private var reply: [UInt8] = []
+    private var result: Result<String, Errno>?
+
+    /// Begins to connect.
+    public init(_ peer: SocketAddress, request: String = "", options: TCPOptions = TCPOptions()) {
+        self.request = Array(request.utf8)
+        do throws(Errno) {
+            socket = try TCPSocket(connectingTo: peer, with: options)
+        } catch {
+            result = .failure(error)
+        }
+    }
+
+    deinit {
+        // The source must go before the socket that it watches is closed.
+        source = nil
+    }
+
+    /// How it stands now, for a caller that does not want to be woken. One that is still under way has failed.
+    public var outcome: ConnectOutcome { advance().map(ConnectOutcome.init) ?? .failed }
+
+    /// Calls `finish` once, with the reply; that is empty without a request. After `timeout` the error is ETIMEDOUT. If
+    /// the result is known already, as it often is on loopback, the call comes before this returns.
+    public func wait(on loop: Loop, timeout: Duration? = nil, finish: @escaping (Result<String, Errno>) -> Void) {
+        let end = { [unowned self] (result: Result<String, Errno>) in
+            source?.end()
+            timer?.disarm()
+            finish(result)
+        }
+        if let result = advance() { return finish(result) }
+        do throws(Errno) {
+            source = try loop.watch(socket?.rawValue ?? -1, for: hasAsked ? .readable : .writable) { [unowned self] _ in
+                if let result = advance() { end(result) }
+            }
+            guard let timeout else { return }
+            timer = try loop.timer(priority: Self.timerPriority) { end(.failure(Errno(ETIMEDOUT, "connect"))) }
+            timer?.arm(at: loop.now.advanced(by: timeout))
+        } catch {
+            end(.failure(error))
+        }
+    }
+
+    private func advance() -> Result<String, Errno>? {
+        guard result == nil else { return result }
+        do throws(Errno) {
+            if hasAsked { try receive() } else { try ask() }
+        } catch {
+            result = .failure(error)
+        }
+        return result
+    }
+
+    private func ask() throws(Errno) {
+        var writable = pollfd(fd: socket?.rawValue ?? -1, events: Int16(POLLOUT), revents: 0)
+        guard poll(&writable, 1, 0) > 0 else { return }
+        try socket?.finishConnecting()
+        if request.isEmpty { result = .success("") } else { hasAsked = try socket?.send(request[...]) != 0 }
+        if hasAsked { try source?.watch(for: .readable) }
+    }
+
+    private func receive() throws(Errno) {
+        var buffer = [UInt8](repeating: 0, count: 1_024)
+        guard let count = try socket?.receive(into: &buffer) else { return }
+        reply += buffer[..<count]
+        guard count == 0 || reply.count >= Self.replyBytes else { return }
+        result = .success(String(decoding: reply.prefix(Self.replyBytes), as: UTF8.self))
+    }
+}
+
+extension ConnectOutcome {
+    /// The outcome of a `TCPProbe` with this result.
+    public init(_ result: Result<String, Errno>) {
+        switch result {
+        case .success: self = .accepted
+        case .failure(let error): self = error.code == ECONNREFUSED ? .refused : .failed
+        }
+    }
+}
