@@ -2,51 +2,52 @@ internal import Glibc
 public import System
 
 /// Writes files durably on one thread, so that a stalled disk never holds up the loop. Files are written in the order
-/// in which they were asked for. If several writes to one path wait, only the last content is written. The thread ends
-/// when the writer is released: what waits then is not written, so `flush` first.
+/// in which they were asked for. If several writes to one path wait, only the last content is written. What waits
+/// when the writer is released is not written, so `flush` first.
 public final class FileWriter {
     /// The most paths that may wait to be written.
     public static let maximumWaitingPaths = 64
     /// The most writes that may wait for their completion.
     public static let maximumWaitingWrites = 1024
 
+    private struct Job: Sendable {
+        var path: String
+        var contents: [UInt8]
+        var mode: UInt32
+        var delegate: String?
+    }
+
     private let loop: Loop
-    private let queue: WriteQueue
-    private var source: IOSource?
-    private var completions: [UInt64: (Result<Void, Errno>) -> Void] = [:]
-    private var nextID: UInt64 = 0
+    private let worker: Worker
+    /// The worker has the first one.
+    private var queue: [(job: Job, completions: [(Result<Void, Errno>) -> Void])] = []
 
     /// A writer that reports to handlers on `loop`.
     ///
-    /// - Throws: `Errno` if the kernel gives no descriptor or thread.
+    /// - Throws: `Errno` if the kernel gives no descriptor.
     public init(loop: Loop) throws(Errno) {
         self.loop = loop
-        queue = try WriteQueue()
-        source = try loop.watch(queue.finished, for: .readable) { [weak self] _ in self?.complete() }
-        try queue.startThread()
-    }
-
-    deinit {
-        source = nil
-        queue.stop()
+        worker = try Worker(loop: loop)
     }
 
     /// Writes `contents` to `path` as `AtomicFile.write` does. `completion` gets the outcome, from the loop or from
-    /// `flush`, never during this call. If a later write to the same path replaces this one, it gets the later one's
-    /// outcome. A write beyond the limits gets ENOBUFS. If this process may not write there, the process behind the
-    /// socket `delegate` is asked to (`DelegatedFile`).
+    /// `flush`. If a later write to the same path replaces this one, it gets the later one's outcome. A write beyond
+    /// the limits gets ENOBUFS at once. If this process may not write there, the process behind the socket `delegate`
+    /// is asked to (`DelegatedFile`).
     public func write(
         path: String, contents: [UInt8], mode: UInt32, delegate: String? = nil,
         completion: @escaping (Result<Void, Errno>) -> Void
     ) {
-        let id = nextID
-        nextID += 1
-        let isWithinLimit = completions.count < Self.maximumWaitingWrites
-        completions[id] = completion
-        if isWithinLimit {
-            queue.add(WriteQueue.Job(path: path, contents: contents, mode: mode, delegate: delegate, ids: [id]))
+        let job = Job(path: path, contents: contents, mode: mode, delegate: delegate)
+        let index = queue.dropFirst().firstIndex { $0.job.path == path }
+        guard index != nil || queue.dropFirst().count < Self.maximumWaitingPaths,
+            queue.reduce(0, { $0 + $1.completions.count }) < Self.maximumWaitingWrites
+        else { return completion(.failure(Errno(ENOBUFS, "write \(path), too many writes are queued"))) }
+        if let index {
+            queue[index] = (job, queue[index].completions + [completion])
         } else {
-            queue.refuse(id, path: path)
+            queue.append((job, [completion]))
+            if queue.count == 1 { startNext() }
         }
     }
 
@@ -55,21 +56,40 @@ public final class FileWriter {
     @discardableResult
     public func flush(within limit: Duration) -> Bool {
         let deadline = loop.now.advanced(by: limit)
-        while !completions.isEmpty {
-            let remaining = loop.now.duration(to: deadline).nanoseconds
-            guard remaining > 0 else { return false }
-            var request = pollfd(fd: queue.finished, events: Int16(POLLIN), revents: 0)
-            let milliseconds = min(remaining / 1_000_000 + 1, 1000)
-            if poll(&request, 1, Int32(milliseconds)) > 0 { complete() }
-        }
-        return true
+        while !queue.isEmpty, loop.now < deadline { worker.wait(atMost: loop.now.duration(to: deadline)) }
+        return queue.isEmpty
     }
 
-    private func complete() {
-        for outcome in queue.takeFinished() {
-            for id in outcome.ids {
-                completions.removeValue(forKey: id)?(outcome.result)
+    private func startNext() {
+        guard let job = queue.first?.job else { return }
+        worker.run {
+            Self.perform(job)
+        } completion: { [unowned self] result in
+            let completions = queue.removeFirst().completions
+            startNext()
+            for completion in completions { completion(result) }
+        }
+    }
+
+    private static func perform(_ job: Job) -> Result<Void, Errno> {
+        do throws(Errno) {
+            try AtomicFile.write(path: job.path, contents: job.contents, mode: job.mode)
+            return .success(())
+        } catch {
+            guard let delegate = job.delegate, [EACCES, EPERM, EROFS].contains(error.code) else {
+                return .failure(error)
             }
+            return delegated(job, to: delegate, after: error)
+        }
+    }
+
+    private static func delegated(_ job: Job, to socket: String, after refusal: Errno) -> Result<Void, Errno> {
+        do throws(Errno) {
+            try DelegatedFile.write(path: job.path, contents: job.contents, by: socket)
+            return .success(())
+        } catch {
+            // If no process listens there, the first error counts.
+            return .failure([ENOENT, ECONNREFUSED].contains(error.code) ? refusal : error)
         }
     }
 }

@@ -44,6 +44,13 @@ public final class Worker {
         }
     }
 
+    /// Blocks until some work is finished, and calls its completions in place of the loop.
+    func wait(atMost limit: Duration) {
+        var request = pollfd(fd: queue.report.rawValue, events: Int16(POLLIN), revents: 0)
+        poll(&request, 1, Int32(clamping: max(limit.nanoseconds / 1_000_000 + 1, 0)))
+        for id in queue.takeFinished() { complete(id) }
+    }
+
     private func complete(_ id: UInt64) { completions.removeValue(forKey: id)?() }
 }
 
