@@ -174,7 +174,8 @@ let package = Package(
         unitTests("SystemTests", dependencies: ["System", "Wire"]),
         unitTests("EventLoopTests", dependencies: ["EventLoop", "System", "Wire"]),
         unitTests(
-            "DiscoveryTests", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model", "NetLink", "Discovery"]),
+            "DiscoveryTests",
+            dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model", "NetLink", "Discovery"]),
         unitTests("YAMLParserTests", dependencies: ["YAMLParser"]),
         unitTests(
             "ConfigTests",

@@ -28,7 +28,7 @@ public enum Directive: Hashable, Sendable {
     case beat(on: [UInt32])
     /// Do this on this node's interfaces.
     case network(NetworkDirective)
-    /// Make the open connections of these addresses lead through this node; report by `Event.handover`.
+    /// Make the open connections of these addresses lead through this node; report by `FeatureReport.handover`.
     case fetchConnections(HandoverRequest)
     /// Hand this to the DHCP client.
     case dhcp(DHCP.Client.Event)

@@ -65,9 +65,8 @@ struct Names {
         let soon = now.advanced(by: Self.delay)
         switch event {
         case .changed(let parts):
-            let matters =
-                table == nil
-                || !parts.isDisjoint(with: [.phase, .services, .ingresses, .nodes, .lease(ReservationStore.leaseName)])
+            let used: Set<ViewPart> = [.phase, .services, .ingresses, .nodes, .lease(ReservationStore.leaseName)]
+            let matters = table == nil || !parts.isDisjoint(with: used)
             let due = max(soon, restsUntil)
             if matters { reviewAt = min(reviewAt ?? due, due) }
         case .received(let message, from: let source, on: let channel):
@@ -134,9 +133,8 @@ struct Names {
         directives += publish(in: view, withdrawing: result.confirmedAt != nil, at: now)
         guard let confirmedAt = result.confirmedAt else { return directives }
         directives += respond(to: .confirmed(confirmedAt), at: now)
-        if store.takeWrite(
-            of: result.text, over: view.leases[ReservationStore.leaseName], isLeader: view.isLeader, at: now)
-        {
+        let lease = view.leases[ReservationStore.leaseName]
+        if store.takeWrite(of: result.text, over: lease, isLeader: view.isLeader, at: now) {
             directives.append(.store(result.text))
         }
         if upkeepAt <= now {

@@ -54,8 +54,7 @@ extension Situation {
     init(_ view: any ClusterView) {
         self.init(
             node: view.nodeName, isLeader: view.isLeader, liveNodes: view.liveNodes,
-            lease: view.leases[Ledger.leaseName],
-            announced: view.announced, receives: view.owns)
+            lease: view.leases[Ledger.leaseName], announced: view.announced, receives: view.owns)
         guard view.phase == .current, view.hasPools else { return }
         sources = view.services(annotatedWith: Wishes.annotations).map { service in
             let addresses = view.addresses(of: service)

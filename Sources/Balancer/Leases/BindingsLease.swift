@@ -13,7 +13,6 @@ struct BindingsLease {
     /// How often the bindings age.
     private static let ageing = Duration.seconds(3_600 * Int64(ageingHours))
     static let ageingHours = 6
-
     static let leaseName = "lbd-bindings"
 
     private let key: ObjectKey

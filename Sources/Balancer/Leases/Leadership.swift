@@ -32,9 +32,9 @@ struct Leadership {
         case release
     }
 
-    private let identity: String
     static let leaseName = "lbd-controller"
 
+    private let identity: String
     private let key: ObjectKey
     let timing: LeaseTiming
     private let mutations: Mutation

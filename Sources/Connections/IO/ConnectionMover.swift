@@ -58,8 +58,8 @@ package final class ConnectionMover: Feature {
         switch directive {
         case .send(let message, to: let node): host.post(message.bytes, to: node)
         case .list(let addresses, for: let node):
-            run { [uplinks = Set(host.view.interfaces.keys)] in .listed($0.list(addresses, uplinks: uplinks), for: node)
-            }
+            let uplinks = Set(host.view.interfaces.keys)
+            run { .listed($0.list(addresses, uplinks: uplinks), for: node) }
         case .install(let connections, let participants, let isOptional):
             let view = host.view
             run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in

@@ -19,9 +19,7 @@ package final class DisabledPortMapper: Feature {
     /// Takes the forwards that this node would have to renew out of the Lease, since they will expire.
     package func update(_ changes: Set<ViewPart>) {
         guard !changes.isDisjoint(with: PortMapper.parts), let lease = host.view.leases[Ledger.leaseName], lease != done
-        else {
-            return
-        }
+        else { return }
         let entries = Entry.decode(lease.addresses)
         let kept = remaining(of: entries)
         if entries.isEmpty || kept != entries { done = lease }
