@@ -3,6 +3,7 @@ import NetLink
 import Wire
 
 @testable import Balancer
+@testable import Model
 @testable import SWIM
 
 /// What libFuzzer calls with each input, which is what a daemon tells another: a direct message, what it says about
