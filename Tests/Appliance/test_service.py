@@ -137,7 +137,9 @@ def test_a_busy_machine_does_not_keep_it_waiting(served: Served) -> None:
     # proc(5): the name stands in brackets; rt_priority and policy are fields 40 and 41, the first after it is the third.
     policies = {int(line.split()[0]): tuple(map(int, line.rpartition(")")[2].split()[37:39])) for line in stats}
     assert policies.pop(owner.pid) == (1, os.SCHED_RR)
-    assert set(policies.values()) == {(0, os.SCHED_OTHER)}
+    assert set(policies.values()) <= {(0, os.SCHED_OTHER)}
+    # An idle daemon has no other thread. This flag decides how the next one is scheduled.
+    assert "SCHED_RR|SCHED_RESET_ON_FORK" in owner.machine.run("chrt", "--pid", str(owner.pid)).stdout
     _is_as_it_was(served)
 
 
