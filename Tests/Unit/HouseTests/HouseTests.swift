@@ -62,12 +62,12 @@ import Testing
         ],
     ]
 
-    /// The folders that decide and do no I/O; in those marked true, a folder `IO` is the shell.
+    /// The folders that decide and do no I/O; in those marked true, a folder `IO` is the shell. Features follow
+    /// that rule without an entry.
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Model", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("MDNS", true), ("Bypass", true), ("Netfilter", true), ("Connections", true), ("Forwarding", true),
-        ("Ping", true), ("PortMapping", true), ("Discovery", false),
+        ("Netfilter", true), ("Discovery", false),
     ]
 
     /// The C libraries.
@@ -83,8 +83,8 @@ import Testing
 
     static let allFiles: [SourceFile] = SourceFile.all()
 
-    static let features = Set(allFiles.filter { $0.imports.contains("FeatureAPI") }.map(\.module)).subtracting(["Shell"]
-    )
+    static let features = Set(
+        allFiles.filter { $0.module != "Shell" && $0.imports.contains("FeatureAPI") }.map(\.module))
 
     @Test func theTreeIsFound() {
         #expect(Set(Self.allFiles.map(\.module)) == Set(Self.arrows.keys), "each module needs a row in `arrows`")
@@ -128,8 +128,9 @@ import Testing
         }
     }
 
-    /// A target may come to be built before, or without, what it imports and does not list.
-    @Test func importsAreListedInThePackage() throws {
+    /// A target may come to be built before, or without, what it imports and does not list. It also waits for all
+    /// that it lists, imported or not.
+    @Test func thePackageListsTheImportsAndNoHigherLayer() throws {
         let manifest = try String(contentsOf: repository.appendingPathComponent("Package.swift"), encoding: .utf8)
         let modules = Dictionary(grouping: Self.allFiles, by: \.module)
         let targets = Set(modules.keys).union(Self.cModules).subtracting(["Glibc"])
@@ -140,7 +141,19 @@ import Testing
             let imported = Set(files.flatMap(\.imports)).intersection(targets)
             let missing = imported.filter { !listed.contains("\"\($0)\"") }
             #expect(missing.isEmpty, "\(module) imports \(missing.sorted()), which Package.swift does not list for it")
+            let upward = modules.keys.filter {
+                listed.contains("\"\($0)\"") && Self.arrows[module]?.contains($0) != true
+            }
+            #expect(upward.isEmpty, "Package.swift makes \(module) depend on \(upward.sorted())")
         }
+    }
+
+    @Test(arguments: [
+        "import Balancer", "internal import Balancer", "@_exported public import Balancer",
+        "import struct Balancer.Instance",
+    ])
+    func everyFormOfImportIsFound(line: String) {
+        #expect(SourceFile(path: "Sources/Ping/Table.swift", code: [line]).imports == ["Balancer"])
     }
 
     @Test func pureFoldersArePure() {
@@ -171,7 +184,8 @@ import Testing
     }
 
     private func isPure(_ file: SourceFile) -> Bool {
-        Self.pureFolders.contains { $0.module == file.module && !($0.hasShell && file.path.contains("/IO/")) }
+        let folders = Self.pureFolders + Self.features.map { (module: $0, hasShell: true) }
+        return folders.contains { $0.module == file.module && !($0.hasShell && file.path.contains("/IO/")) }
     }
 
     /// Every extension of the Instance sees all of its properties, so new state belongs into one of its parts.

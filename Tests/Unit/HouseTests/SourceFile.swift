@@ -13,12 +13,12 @@ struct SourceFile: Sendable {
 
     /// The modules that the file imports.
     var imports: [String] {
-        code.compactMap { line in
-            let words = line.split(separator: " ")
-            guard let keyword = words.firstIndex(of: "import"), keyword <= 1, keyword + 1 < words.count else {
-                return nil
-            }
-            return String(words[keyword + 1])
+        let kinds: Set<Substring> = ["struct", "class", "enum", "protocol", "typealias", "func", "let", "var"]
+        let modifiers: Set<Substring> = ["public", "package", "internal", "fileprivate", "private"]
+        return code.compactMap { line in
+            let words = line.split(separator: " ").drop { $0.hasPrefix("@") || modifiers.contains($0) }
+            guard words.first == "import" else { return nil }
+            return words.dropFirst().first { !kinds.contains($0) }.map { String($0.prefix { $0 != "." }) }
         }
     }
 
