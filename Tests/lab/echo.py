@@ -1,5 +1,5 @@
 """A pod's process: `echo.py NAME PORT...` replies to all data on these TCP and UDP ports with its name and the
-sender's address."""
+sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end."""
 
 from __future__ import annotations
 
@@ -7,28 +7,34 @@ import contextlib
 import socket
 import sys
 import threading
+import time
 
 
-def _reply(peer: str) -> bytes:
-    return f"{sys.argv[1]} {peer.removeprefix('::ffff:')}".encode()
+def _reply(request: bytes, peer: tuple[str, int]) -> bytes:
+    port = f"#{peer[1]}" if request == b"@" else ""
+    return f"{sys.argv[1]} {peer[0].removeprefix('::ffff:')}{port}".encode()
 
 
-def _talk(connection: socket.socket, peer: str) -> None:
+def _talk(connection: socket.socket, peer: tuple[str, int]) -> None:
     with connection, contextlib.suppress(OSError):
-        while connection.recv(100):
-            connection.sendall(_reply(peer))
+        while request := connection.recv(100):
+            # The client ends a download by closing the connection.
+            while request == b">":
+                connection.sendall(b"." * 1000)
+                time.sleep(0.1)
+            connection.sendall(_reply(request, peer))
 
 
 def _serve_tcp(listener: socket.socket) -> None:
     while True:
         connection, peer = listener.accept()
-        threading.Thread(target=_talk, args=(connection, peer[0])).start()
+        threading.Thread(target=_talk, args=(connection, peer[:2])).start()
 
 
 def _serve_udp(bound: socket.socket) -> None:
     while True:
-        _, peer = bound.recvfrom(100)
-        bound.sendto(_reply(peer[0]), peer)
+        request, peer = bound.recvfrom(100)
+        bound.sendto(_reply(request, peer[:2]), peer)
 
 
 if __name__ == "__main__":

@@ -11,9 +11,11 @@ management network.
 
 from __future__ import annotations
 
+import contextlib
 import ipaddress
 import re
 import time
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from .namespace import Namespace, sweep
@@ -173,6 +175,34 @@ class Lan(Scope):
     def join_switch(self, node: str) -> None:
         """Ends a `leave_switch`."""
         self.switch.ip("link", "set", f"port{self.nodes[node].number}", "master", "lan")
+
+    @contextlib.contextmanager
+    def unplugged(self, nodes: Sequence[str], loses_carrier: bool) -> Iterator[None]:
+        """Inside, these nodes reach neither network, like Pis whose only cable is out. All go and return at once."""
+
+        def set_ports(namespace: Namespace, state: str) -> None:
+            commands = "".join(f"link set port{self.nodes[node].number} {state}\n" for node in nodes)
+            namespace.run("ip", "-batch", "-", stdin=commands)
+
+        with contextlib.ExitStack() as undo:
+            undo.callback(set_ports, self.switch, "up" if loses_carrier else "master lan")
+            undo.callback(set_ports, self.control, "master mgmt0")
+            # Else a node could report the loss of its carrier to the API server.
+            set_ports(self.control, "nomaster")
+            set_ports(self.switch, "down" if loses_carrier else "nomaster")
+            yield
+        for node in nodes:
+            self.wait_for_carrier(node)
+
+    def set_gateway(self, replies: bool) -> None:
+        """Whether the router replies to ARP and NDP."""
+        rules = "add table bridge gateway\ndelete table bridge gateway\n"
+        if not replies:
+            rules += (
+                "table bridge gateway {\nchain input {\ntype filter hook input priority 0\n"
+                "arp operation request drop\nicmpv6 type nd-neighbor-solicit drop\n}\n}\n"
+            )
+        self.switch.run("nft", "-f", "-", stdin=rules)
 
     def set_voice(self, node: str, is_heard: bool) -> None:
         """Has the switch drop the ARP and NDP that a node sends in the name of the pools' addresses, or carry it again:

@@ -33,16 +33,22 @@ class Reply(NamedTuple):
     peer: str
 
 
-def ask(connection: socket.socket, timeout: float = _REPLY_SECONDS) -> Reply:
+def ask(connection: socket.socket, timeout: float = _REPLY_SECONDS, request: bytes = b"?") -> Reply:
     """One request and its reply. An error of the socket is a failed assertion."""
     connection.settimeout(timeout)
     try:
-        connection.send(b"?")
+        connection.send(request)
         data = connection.recv(100)
     except OSError as error:
         raise AssertionError(f"no reply on {connection}: {error!r}") from None
     assert data, f"the pod closed {connection}"
     return Reply(*data.decode().split())
+
+
+def retransmissions(connection: socket.socket) -> int:
+    """How many segments this end of a TCP connection has repeated."""
+    info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TOTAL_RETRANS.size)
+    return int(_TOTAL_RETRANS.unpack(info)[0])
 
 
 def is_reset(connection: socket.socket) -> bool:
@@ -80,10 +86,8 @@ class Flow:
         try:
             opened.settimeout(timeout)
             opened.connect((self.address, self.port))
-            if self.kind == socket.SOCK_STREAM and not may_retransmit:
-                info = opened.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TOTAL_RETRANS.size)
-                if _TOTAL_RETRANS.unpack(info)[0]:
-                    raise OSError("a SYN was lost")
+            if self.kind == socket.SOCK_STREAM and not may_retransmit and retransmissions(opened):
+                raise OSError("a SYN was lost")
         except OSError as error:
             opened.close()
             raise AssertionError(f"{self}: {error!r}") from None

@@ -1,0 +1,198 @@
+"""Faults that pass without the end of any pod, and what they do to open connections."""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import enum
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from .lan import Host, Lan
+from .streams import Stream, Use, streams
+from .traffic import Flow
+
+GRACE_SECONDS = 5
+"""For so long after a fault, lbd destroys no connection."""
+
+_RECOVERY_SECONDS = 1
+"""So long after an outage, the next packet of each connection has to pass."""
+_BUSY_RECOVERY_SECONDS = 3
+"""The most that this is stretched to on a busy machine."""
+_LATENESS_SECONDS = 2
+"""A shorter pause may be the fault of a client or pod that waits for a processor."""
+_FLAP_SECONDS = 0.7
+"""For so long a flapping link is up."""
+_PRESSURE = Path("/proc/pressure/cpu")
+
+
+class Part(enum.Enum):
+    """What is out."""
+
+    OWNER = "the owner's cable"
+    DAEMON = "the owner's daemon"
+    BYSTANDER = "a bystander's cable"
+    SWITCH = "the switch"
+
+
+@dataclass(frozen=True)
+class Outage:
+    """One part is out for so many seconds, so many times in a row."""
+
+    part: Part
+    seconds: float
+    loses_carrier: bool = False
+    times: int = 1
+
+    def __str__(self) -> str:
+        verb = "paused" if self.part is Part.DAEMON else "out"
+        repeated = f"{self.times} times " if self.times > 1 else ""
+        return f"{self.part.value} {verb} {repeated}for {self.seconds:g} s{', no carrier' * self.loses_carrier}"
+
+    @property
+    def label(self) -> str:
+        """Its name in a test's id."""
+        repeated = f"{self.times}x" if self.times > 1 else ""
+        return f"{self.part.name.lower()}-{repeated}{self.seconds:g}s{'-carrier' * self.loses_carrier}"
+
+
+def matrix(pod_count: int) -> list[Outage]:
+    """The outages that every connection to a Service with so many pods has to survive."""
+    owner = [Outage(Part.OWNER, seconds) for seconds in (0.5, 1, 3)]
+    # With other pods to go to, clients are told to reconnect after the grace time.
+    long = [Outage(Part.OWNER, 8)] if pod_count == 1 else []
+    return [*owner, *long, Outage(Part.DAEMON, 1), Outage(Part.BYSTANDER, 8), Outage(Part.SWITCH, 8)]
+
+
+def passing_tables(host: Host) -> set[str]:
+    """Those of the host's nftables tables that lbd only has during a fault or a move."""
+    listed = host.namespace.run("nft", "list", "tables").stdout
+    return {"lbd", "lbd-handover", "lbd-takeover"}.intersection(listed.split())
+
+
+@dataclass(frozen=True)
+class Result:
+    """What an outage did. The instants are on the monotonic clock."""
+
+    streams: list[Stream]
+    began: float
+    recovered: float
+    """From here on, every packet should have passed."""
+    checked: float
+    """A stream that got a reply after this has survived."""
+
+    @property
+    def survivors(self) -> list[Stream]:
+        """The streams that still reach their pod from the same source."""
+        return [stream for stream in self.streams if stream.works_since(self.checked)]
+
+    @property
+    def problems(self) -> list[str]:
+        """A line for each stream that broke, or went on later than it could have."""
+        return [f"{stream}: {problem}" for stream in self.streams if (problem := self._problem(stream))]
+
+    def __str__(self) -> str:
+        pauses = [end - begin for stream in self.survivors for begin, end in stream.pauses()]
+        longest = f", longest pause {max(pauses):.1f} s" if pauses else ""
+        return f"{len(self.survivors)} of {len(self.streams)} live{longest}"
+
+    def _problem(self, stream: Stream) -> str:
+        if stream.broken_at is not None:
+            return f"{stream.error!r} {stream.broken_at - self.began:.1f} s after the outage began"
+        if not stream.works_since(self.checked):
+            return stream.stranger or "no reply any more"
+        if stream.use in (Use.IDLE, Use.DORMANT) and stream.first_retransmissions > 1:
+            return f"its first request after the outage needed {stream.first_retransmissions} retransmissions"
+        due = self.recovered if stream.use is Use.UDP else _next_retransmission(self.began, self.recovered)
+        for begin, end in stream.pauses():
+            if end > due and end - max(begin, self.recovered) > _LATENESS_SECONDS:
+                return (
+                    f"paused from {begin - self.began:.1f} to {end - self.began:.1f} s after the outage began, "
+                    f"but was due at {due - self.began:.1f} s"
+                )
+        return ""
+
+
+def _next_retransmission(began: float, instant: float) -> float:
+    """By when TCP retransmits after this instant, if nothing has passed since `began`. Each wait is as long as all
+    before it together, and the kernel's timers are up to an eighth late."""
+    return began + 2 * 1.125 * (instant - began) + 0.5
+
+
+def _wait(is_done: Callable[[], bool], deadline: float) -> None:
+    while time.monotonic() < deadline and not is_done():
+        time.sleep(0.05)
+
+
+def _contended_seconds() -> float:
+    """For how long some process has had to wait for a processor; 0 if the kernel does not tell."""
+    with contextlib.suppress(OSError):
+        return int(_PRESSURE.read_text().split()[4].removeprefix("total=")) / 1e6
+    return 0
+
+
+def _let_recover() -> None:
+    """Time in which the daemons may have had no processor does not count."""
+    start, contended = time.monotonic(), _contended_seconds()
+    _wait(
+        lambda: time.monotonic() - start - (_contended_seconds() - contended) >= _RECOVERY_SECONDS,
+        start + _BUSY_RECOVERY_SECONDS,
+    )
+
+
+class Target(abc.ABC):
+    """A Service whose pods run `lab.echo`, and whose addresses all have one owner."""
+
+    def __init__(self, lan: Lan, flows: list[Flow], udp_port: int, pods: dict[str, str]) -> None:
+        """`flows` lead to its TCP port at each address. `pods` has each pod's node by the pod's name."""
+        self.lan = lan
+        self.flows = flows
+        self.udp_port = udp_port
+        self.pods = pods
+
+    @abc.abstractmethod
+    def settle(self) -> str:
+        """Waits until no trace of an earlier fault is left, and returns the owner."""
+
+    @abc.abstractmethod
+    def paused(self, node: str) -> contextlib.AbstractContextManager[None]:
+        """Inside, the node's daemon is stopped by SIGSTOP."""
+
+    def suffer(self, outage: Outage) -> Result:
+        """Opens streams of each use, inflicts the outage, and watches them until lbd's grace time is over."""
+        owner = self.settle()
+        bystander = next(node for node in self.lan.nodes if node != owner)
+        # The connections to a node that stays away for longer than the grace time are reset on purpose.
+        pods = [pod for pod, node in self.pods.items() if outage.part is not Part.BYSTANDER or node != bystander]
+        nodes = {Part.BYSTANDER: [bystander], Part.SWITCH: list(self.lan.nodes)}.get(outage.part, [owner])
+        with streams(self.flows, self.udp_port, pods) as opened:
+            time.sleep(0.3)
+            began = time.monotonic()
+            for number in range(outage.times):
+                time.sleep(_FLAP_SECONDS if number else 0)
+                is_paused = outage.part is Part.DAEMON
+                with self.paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
+                    time.sleep(outage.seconds)
+            over = time.monotonic()
+            _let_recover()
+            recovered = time.monotonic()
+            _wake(opened, Use.IDLE)
+            time.sleep(max(0, over + GRACE_SECONDS + 1 - time.monotonic()))
+            checked = time.monotonic()
+            _wake(opened, Use.DORMANT)
+            # Until the second retransmission, to tell a late connection from a lost one.
+            deadline = max(_next_retransmission(began, _next_retransmission(began, recovered)), checked + 5)
+            _wait(lambda: all(_is_decided(stream, checked) for stream in opened), deadline)
+        return Result(opened, began, recovered, checked)
+
+
+def _wake(opened: list[Stream], use: Use) -> None:
+    for stream in opened:
+        if stream.use is use:
+            stream.wake()
+
+
+def _is_decided(stream: Stream, checked: float) -> bool:
+    return bool(stream.error or stream.stranger) or stream.works_since(checked)
