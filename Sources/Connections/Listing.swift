@@ -5,8 +5,6 @@ import Wire
 struct Listing: Hashable, Sendable {
     /// The most connections in one handover.
     static let limit = 4_096
-    /// TCP_CONNTRACK_SYN_RECV to TCP_CONNTRACK_LAST_ACK.
-    private static let liveStates: ClosedRange<UInt8> = 2...6
 
     var connections: [TrackedConnection] = []
     /// Whether open connections are missing, because they are too many or of another protocol than TCP and UDP.
@@ -15,7 +13,7 @@ struct Listing: Hashable, Sendable {
     /// Whether `flow` leads from one of these `addresses` to a pod, and may carry further packets.
     static func isWanted(_ flow: Flow, to addresses: ClosedRange<IPAddress>) -> Bool {
         addresses.contains(flow.destination.address) && flow.server != flow.destination && flow.isAnswered
-            && !flow.hasZone && (flow.transport != TrackedConnection.tcp || liveStates.contains(flow.connection.state))
+            && !flow.hasZone && (flow.transport != TrackedConnection.tcp || flow.isLiveTCP)
     }
 }
 
@@ -26,14 +24,26 @@ extension Listing {
             $0.transport == TrackedConnection.tcp || $0.transport == TrackedConnection.udp
         }
         let open = movable.filter(\.isOpen)
-        self.connections = Array((open + movable.filter { !$0.isOpen }).prefix(Self.limit))
+        self.connections = Array((open + movable.filter { !$0.isOpen && !$0.isFinishedQuery }).prefix(Self.limit))
         isCut = open.count > Self.limit || movable.count < connections.count
     }
 }
 
+extension Flow {
+    /// Whether it is a TCP connection in a state from TCP_CONNTRACK_SYN_RECV to TCP_CONNTRACK_LAST_ACK.
+    var isLiveTCP: Bool { transport == TrackedConnection.tcp && isAnswered && (2...6).contains(connection.state) }
+}
+
 extension TrackedConnection {
+    /// The ports of DNS and NTP.
+    private static let queryPorts: Set<UInt16> = [53, 123]
+
     /// Whether a client would notice its loss. A DNS query or a connection that is being closed does not count.
     var isOpen: Bool { transport == Self.tcp ? state <= Self.established : isAssured }
+
+    /// Whether this answered flow was one request. conntrack alone cannot tell: it assures no UDP flow in its first
+    /// 2 s, be it a call or a QUIC connection.
+    var isFinishedQuery: Bool { transport == Self.udp && !isAssured && Self.queryPorts.contains(destination.port) }
 
     /// What stays the same while a connection lives.
     var identity: TrackedConnection {

@@ -26,7 +26,8 @@ struct Plan: Hashable, Sendable {
             else { continue }
             nodes[address] = endpoint.nodeName ?? nodes[address]
         }
-        for connection in all {
+        // A donor of 0.4 lists finished queries too.
+        for connection in all where !connection.isFinishedQuery {
             if let node = nodes[connection.server.address], participants.contains(node) {
                 // An entry would pin the flow to a pod that is about to end. Without one, the bypass picks another.
                 if connection.transport == TrackedConnection.udp, signals[node] == .shuttingDown { continue }
@@ -51,6 +52,8 @@ struct Installation: Hashable, Sendable {
     }
 
     var moved: [Moved] = []
+    /// Those whose client port has a live TCP connection here: a newer one, or the same from an earlier handover.
+    var superseded: [TrackedConnection] = []
     /// How many open connections cannot move.
     var strandedCount = 0
     /// What the kernel has refused.
@@ -58,8 +61,9 @@ struct Installation: Hashable, Sendable {
 
     /// What the `donor` and the pods' nodes have to do, in order.
     func requests(donor: String) -> [(node: String, body: Message.Body)] {
-        let elsewhere = moved.filter { $0.node != donor }.map(\.connection)
-        var requests = Message.pages(of: elsewhere).map { (node: donor, body: Message.Body.expire($0)) }
+        // A superseded entry would keep the newer connection from ever moving to the donor.
+        let obsolete = moved.filter { $0.node != donor }.map(\.connection) + superseded
+        var requests = Message.pages(of: obsolete).map { (node: donor, body: Message.Body.expire($0)) }
         for (node, group) in Dictionary(grouping: moved, by: \.node).sorted(by: { $0.key < $1.key }) {
             let redirects = group.compactMap { moved in
                 moved.source.map { source in
@@ -75,6 +79,33 @@ struct Installation: Hashable, Sendable {
 }
 
 extension TrackedConnection {
+    /// kube-proxy's timeout for an idle TCP connection.
+    private static let idleSeconds: UInt32 = 86_400
+    /// conntrack's timeout while data is unacknowledged. That of a handshake is shorter.
+    private static let unacknowledgedSeconds: UInt32 = 300
+    private static let datagramOverlapSeconds: UInt32 = 5
+
+    /// The entry for the new path. A handshake or a transfer that is under way is taken as complete, since its last
+    /// packets may pass the entry by. A UDP flow outlasts its `overlap`, whose replies it carries.
+    var settled: TrackedConnection {
+        var entry = self
+        if transport == Self.tcp, isOpen {
+            (entry.state, entry.isAssured) = (Self.established, true)
+            if timeoutSeconds <= Self.unacknowledgedSeconds { entry.timeoutSeconds = Self.idleSeconds }
+        }
+        entry.timeoutSeconds = max(entry.timeoutSeconds, transport == Self.udp ? retired.timeoutSeconds : 1)
+        return entry
+    }
+
+    /// The entry that keeps the old path open on the pod's node. It would capture a new UDP flow from the same port,
+    /// which no SYN announces. So it ends long before the old owner's `retired` entry frees that port, and before that
+    /// node could have rebooted.
+    var overlap: TrackedConnection {
+        var entry = retired
+        if transport == Self.udp { entry.timeoutSeconds = Self.datagramOverlapSeconds }
+        return entry
+    }
+
     /// The same connection as the next node sees it, after this translation.
     var forwarded: TrackedConnection {
         var next = self

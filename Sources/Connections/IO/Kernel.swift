@@ -22,9 +22,7 @@ final class Kernel: Sendable {
         do throws(Errno) {
             try table.check(Ruleset.hold)
             let socket = try ConntrackSocket()
-            try? socket.send(sample.deletion)
-            try socket.send(sample.creation(.oneWay))
-            try? socket.send(sample.deletion)
+            try socket.send(sample.deletion, sample.creation(.oneWay), sample.deletion)
             return nil
         } catch {
             return "\(error)"
@@ -56,8 +54,11 @@ final class Kernel: Sendable {
             for (node, connections) in plan.connections {
                 for connection in connections {
                     do throws(Errno) {
-                        if node != nodeName {
-                            let source = try Self.forward(connection, socket)
+                        let own = try socket.find(connection)
+                        if let own, own.isLiveTCP {
+                            result.superseded.append(connection)
+                        } else if node != nodeName {
+                            let source = try Self.forward(connection, inPlaceOf: own?.connection, socket)
                             result.moved.append(.init(connection: connection, node: node, source: source))
                         } else if try Self.replace(connection.forwarded, by: connection, socket) {
                             result.moved.append(.init(connection: connection, node: node, source: nil))
@@ -94,14 +95,22 @@ final class Kernel: Sendable {
     func hold() throws(Errno) { if !table.isInstalled { try table.replace(by: Ruleset.hold) } }
 
     /// Creates the entry for a pod on another node, masqueraded as kube-proxy would. Returns the new source.
-    private static func forward(_ connection: TrackedConnection, _ socket: borrowing ConntrackSocket) throws(Errno)
-        -> SocketAddress
+    private static func forward(
+        _ connection: TrackedConnection, inPlaceOf own: TrackedConnection?, _ socket: borrowing ConntrackSocket
+    )
+        throws(Errno) -> SocketAddress
     {
         var entry = connection.settled
         entry.peer = SocketAddress(try SourceAddress.towards(connection.server.address), port: 0)
+        if let own, own.server == entry.server, own.peer.address == entry.peer.address {
+            // The pod's node may still translate this port for this flow, so no other flow must get it.
+            entry.peer = own.peer
+            try create(entry, .exact, socket)
+            return entry.peer
+        }
         try create(entry, .anyPeerPort, socket)
         guard let found = try socket.find(entry) else { throw Errno(ENOENT, "find a conntrack entry") }
-        return found.peer
+        return found.connection.peer
     }
 
     /// On the pod's node: makes the packets of `new` reach the pod with the source that those of `old` have there, and
@@ -111,22 +120,27 @@ final class Kernel: Sendable {
     )
         throws(Errno) -> Bool
     {
-        guard let previous = try socket.find(old), previous.client == old.client, previous.server == old.server else {
-            return false
-        }
+        guard let previous = try known(old, socket) else { return false }
         var entry = new.settled
         entry.peer = previous.peer
         // Packets that are still on the old way must reach the pod too, or it would reset the connection.
-        let overlap = previous.retired
-        try? socket.send(entry.deletion)
+        let overlap = previous.overlap
         do throws(Errno) {
             // In one call, since packets are lost in between.
-            try socket.send(previous.deletion, overlap.creation(.oneWay), entry.creation(.exact))
+            try socket.send(entry.deletion, previous.deletion, overlap.creation(.oneWay), entry.creation(.exact))
         } catch {
             try? create(overlap, .oneWay, socket)
             try create(entry, .exact, socket)
         }
         return true
+    }
+
+    /// The entry that leads the packets of `connection` to its server.
+    private static func known(_ connection: TrackedConnection, _ socket: borrowing ConntrackSocket) throws(Errno)
+        -> TrackedConnection?
+    {
+        let found = try socket.find(connection)?.connection
+        return found?.client == connection.client && found?.server == connection.server ? found : nil
     }
 
     /// Creates an entry, in place of those that have one of its directions.
@@ -139,31 +153,12 @@ final class Kernel: Sendable {
         (reply.client, reply.destination) = (entry.server, entry.peer)
         for attempt in 1...attemptLimit {
             do throws(Errno) {
-                return try socket.send(entry.creation(variant))
+                // In one call, or the next datagram of a busy flow would take the place again.
+                return try socket.send(entry.deletion, entry.creation(variant))
             } catch {
                 guard error.code == EEXIST, attempt < attemptLimit else { throw error }
-                try? socket.send(entry.deletion)
                 if variant == .exact { try? socket.send(reply.deletion) }
             }
         }
-    }
-}
-
-extension TrackedConnection {
-    /// kube-proxy's timeout for an idle TCP connection.
-    private static let idleSeconds: UInt32 = 86_400
-    /// conntrack's timeout while data is unacknowledged. That of a handshake is shorter.
-    private static let unacknowledgedSeconds: UInt32 = 300
-
-    /// The same with a handshake or a transfer that is under way taken as complete, since its last packets may pass the
-    /// new entry by.
-    fileprivate var settled: TrackedConnection {
-        var entry = self
-        if transport == Self.tcp, isOpen {
-            (entry.state, entry.isAssured) = (Self.established, true)
-            if timeoutSeconds <= Self.unacknowledgedSeconds { entry.timeoutSeconds = Self.idleSeconds }
-        }
-        entry.timeoutSeconds = max(entry.timeoutSeconds, 1)
-        return entry
     }
 }

@@ -1,3 +1,4 @@
+internal import Glibc
 public import System
 internal import Wire
 
@@ -11,18 +12,19 @@ public struct ConntrackSocket: ~Copyable {
     }
 
     /// The entry that packets from the connection's client to its destination match; nil if there is none.
-    public func find(_ connection: TrackedConnection) throws(Errno) -> TrackedConnection? {
-        try socket.ask([connection.lookup]).first.flatMap { try? Flow($0) }?.connection
+    public func find(_ connection: TrackedConnection) throws(Errno) -> Flow? {
+        try socket.ask([connection.lookup]).first.flatMap { try? Flow($0) }
     }
 
     /// Carries out requests of `TrackedConnection`, in one system call. One that fails does not stop the others.
     ///
-    /// - Throws: `Errno` with the kernel's first refusal.
+    /// - Throws: `Errno` with the kernel's first refusal. It is none that an entry to delete does not exist.
     public func send(_ requests: Message...) throws(Errno) {
-        for answer in try socket.ask(requests) where answer.type == Message.Kind.error {
+        for (request, answer) in zip(requests, try socket.ask(requests)) where answer.type == Message.Kind.error {
             var reader = ByteReader(answer.payload)
             let code = 0 &- Int32(bitPattern: (try? reader.readNative()) ?? 0)
-            guard code == 0 else { throw Errno(code, "change a conntrack entry") }
+            if code == 0 || code == ENOENT && request.type == Flow.delete { continue }
+            throw Errno(code, "change a conntrack entry")
         }
     }
 }

@@ -68,7 +68,7 @@ private struct Group {
         }
     }
 
-    private static func install(_ all: [TrackedConnection], _ participants: Set<String>, isOptional: Bool)
+    static func install(_ all: [TrackedConnection], _ participants: Set<String>, isOptional: Bool)
         -> Installation
     {
         let slice = EndpointSlice(
@@ -262,5 +262,28 @@ private struct Group {
         let listing = Listing(queries + [connection()])
         #expect(!listing.isCut && listing.connections.count == Listing.limit && listing.connections[0] == connection())
         #expect(Listing([connection(transport: 132)]).isCut)
+    }
+
+    @Test func finishedQueriesStayAndYoungStreamsMove() {
+        var flows = [53, 123, 443, 53].map { (port: UInt16) in
+            var flow = connection(transport: 17)
+            (flow.destination.port, flow.isAssured) = (port, false)
+            return flow
+        }
+        flows[3].isAssured = true
+        #expect(Listing(flows).connections == [flows[3], flows[2]])
+        #expect(Group.install(flows, ["new"], isOptional: false).moved.map(\.connection) == [flows[2], flows[3]])
+    }
+
+    @Test func theOldPathOfAUDPFlowEndsBeforeTheEntriesThatItDependsOn() {
+        var flow = connection(transport: 17)
+        flow.timeoutSeconds = 1
+        #expect(flow.overlap.timeoutSeconds < min(flow.retired.timeoutSeconds, flow.settled.timeoutSeconds))
+        #expect(connection().overlap == connection().retired)
+    }
+
+    @Test func aSupersededConnectionOnlyExpiresOnTheDonor() {
+        let requests = Installation(superseded: [connection()]).requests(donor: "old")
+        #expect(requests.map(\.node) == ["old"] && requests.map(\.body) == [.expire([connection()])])
     }
 }
