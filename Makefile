@@ -214,9 +214,9 @@ check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 mach
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
 	  $(PYTEST) --timeout=3600 arm64
 
-check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (needs micromamba)
+check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage; needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
-	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) --timeout=3600 kubeadm
+	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(SELECTION) --timeout=3600 kubeadm
 
 check-upgrade: root packages-check $(PACKAGED) ## from each release and back, node by node and by the package (RELEASES=0.3: from one)
 	for release in $(RELEASES); do \
@@ -267,7 +267,7 @@ packages-bench:
 bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass or names)
 	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
-bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests; needs micromamba)
+bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests or outages; needs micromamba)
 	$(BENCH) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
 bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)

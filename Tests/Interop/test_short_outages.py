@@ -64,17 +64,11 @@ def home(request: pytest.FixtureRequest, shared_home: Home) -> Home:
     return shared_home
 
 
-def _assert_harmless(target: PodTarget, outage: Outage) -> None:
-    result = target.suffer(outage)
-    print(f"{outage}: {result}")
-    assert not result.problems, "\n".join([str(result), *result.problems])
-
-
 def test_the_new_owner_fetches_the_connections_when_the_old_one_is_back(home: Home) -> None:
     pod_count, outage = IN_EVERY_CHECK[0]
     with home.target(pod_count) as target:
         marks = home.cluster.marks()
-        _assert_harmless(target, outage)
+        target.suffer(outage).assert_harmless()
         lines = [line for name in (SECOND, THIRD) for line in home.cluster.nodes[name].process.lines(marks[name])]
         assert any("took over" in line and "open connections" in line for line in lines), lines
 
@@ -83,7 +77,7 @@ def test_connections_wait_for_the_only_pod(home: Home) -> None:
     """The outage is longer than the grace time, but a reconnect would have no pod to go to."""
     pod_count, outage = IN_EVERY_CHECK[1]
     with home.target(pod_count) as target:
-        _assert_harmless(target, outage)
+        target.suffer(outage).assert_harmless()
 
 
 def test_after_a_power_cut_connections_are_reset_when_the_grace_time_is_over(home: Home) -> None:
@@ -118,7 +112,7 @@ def test_after_a_power_cut_connections_are_reset_when_the_grace_time_is_over(hom
 ])
 def test_every_connection_survives(home: Home, has_gateway: bool, pod_count: int, outage: Outage) -> None:
     with home.target(pod_count, has_gateway) as target:
-        _assert_harmless(target, outage)
+        target.suffer(outage).assert_harmless()
 
 
 def test_a_returning_bystander_without_a_gateway_takes_no_address(home: Home) -> None:

@@ -6,9 +6,10 @@ import abc
 import contextlib
 import enum
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from .lan import Host, Lan
 from .streams import Stream, Use, streams
@@ -72,6 +73,26 @@ def passing_tables(host: Host) -> set[str]:
     return {"lbd", "lbd-handover", "lbd-takeover"}.intersection(listed.split())
 
 
+def assert_calm(host: Host, status: dict[str, Any], running: set[str]) -> bool:
+    """The daemon with this status counts on all running ones, and has no table of a fault or a move."""
+    members = [each for each in status["members"] if each["alive"] and "problem" not in each]
+    assert {each["name"] for each in members if each.get("kubeProxy") != "silent"} >= running, status["members"]
+    gossiping = {each["name"] for each in status["gossip"] if each["status"] == "alive"}
+    assert gossiping >= running - {host.name}, status["gossip"]
+    assert not (tables := passing_tables(host)), tables
+    return True
+
+
+def announcers(statuses: dict[str, dict[str, Any]], service: str) -> set[str]:
+    """The nodes whose own status says that they announce an address of the Service."""
+    return {
+        node
+        for node, status in statuses.items()
+        for each in status["services"] if each["name"] == service
+        for address in each["addresses"] if address.get("owner") == node
+    }
+
+
 @dataclass(frozen=True)
 class Result:
     """What an outage did. The instants are on the monotonic clock."""
@@ -93,10 +114,18 @@ class Result:
         """A line for each stream that broke, or went on later than it could have."""
         return [f"{stream}: {problem}" for stream in self.streams if (problem := self._problem(stream))]
 
+    @property
+    def longest_pause(self) -> float:
+        """The longest time for which a survivor got no reply."""
+        return max((end - begin for stream in self.survivors for begin, end in stream.pauses()), default=0)
+
     def __str__(self) -> str:
-        pauses = [end - begin for stream in self.survivors for begin, end in stream.pauses()]
-        longest = f", longest pause {max(pauses):.1f} s" if pauses else ""
+        longest = f", longest pause {self.longest_pause:.1f} s" if self.survivors else ""
         return f"{len(self.survivors)} of {len(self.streams)} live{longest}"
+
+    def assert_harmless(self) -> None:
+        """Every stream lives, and went on as early as it could."""
+        assert not self.problems, "\n".join([str(self), *self.problems])
 
     def _problem(self, stream: Stream) -> str:
         if stream.broken_at is not None:
@@ -157,8 +186,20 @@ class Target(abc.ABC):
         """Waits until no trace of an earlier fault is left, and returns the owner."""
 
     @abc.abstractmethod
-    def paused(self, node: str) -> contextlib.AbstractContextManager[None]:
-        """Inside, the node's daemon is stopped by SIGSTOP."""
+    def freeze(self, node: str) -> None:
+        """SIGSTOP to the node's daemon."""
+
+    @abc.abstractmethod
+    def thaw(self, node: str) -> None:
+        """SIGCONT."""
+
+    @contextlib.contextmanager
+    def _paused(self, node: str) -> Iterator[None]:
+        try:
+            self.freeze(node)
+            yield
+        finally:
+            self.thaw(node)
 
     def suffer(self, outage: Outage) -> Result:
         """Opens streams of each use, inflicts the outage, and watches them until lbd's grace time is over."""
@@ -173,7 +214,7 @@ class Target(abc.ABC):
             for number in range(outage.times):
                 time.sleep(_FLAP_SECONDS if number else 0)
                 is_paused = outage.part is Part.DAEMON
-                with self.paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
+                with self._paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
                     time.sleep(outage.seconds)
             over = time.monotonic()
             _let_recover()

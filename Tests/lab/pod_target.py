@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import contextlib
-from collections.abc import Iterator
 from pathlib import Path
 
 from . import objects
-from .node import LbdNode
-from .outages import Target, passing_tables
+from .outages import Target, announcers, assert_calm
 from .pod_cluster import EchoPod, PodCluster, load_balancer_addresses, wait_for_pods
 from .traffic import Flow
 from .waiting import eventually
@@ -17,17 +14,8 @@ from .waiting import eventually
 def wait_until_calm(cluster: PodCluster) -> None:
     """Waits until the running daemons count on each other, and none has a table of a fault or a move."""
     running = {name for name, node in cluster.nodes.items() if node.is_running}
-
-    def is_calm(node: LbdNode) -> bool:
-        members = node.status()["members"]
-        fit = {each["name"] for each in members if each.get("kubeProxy") == "healthy" and "problem" not in each}
-        assert fit >= running, members
-        assert all(node.group().get(name) == "alive" for name in running - {node.name}), node.group()
-        assert not (tables := passing_tables(node.host)), tables
-        return True
-
-    for name in running:
-        eventually(f"{name} is calm", lambda: is_calm(cluster.nodes[name]))
+    for node in (cluster.nodes[name] for name in running):
+        eventually(f"{node.name} is calm", lambda: assert_calm(node.host, node.status(), running))
 
 
 def restart(cluster: PodCluster, programs: dict[str, Path] | None = None) -> None:
@@ -38,47 +26,51 @@ def restart(cluster: PodCluster, programs: dict[str, Path] | None = None) -> Non
         wait_until_calm(cluster)
 
 
-class PodTarget(Target):
-    """Has an address of each family."""
+class PodService(Target):
+    """Has an address of each family. A subclass creates it, and has some daemon announce the addresses."""
 
-    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], owner: str) -> None:
-        """The addresses begin at `owner`."""
-        wait_until_calm(cluster)
-        self.addresses = load_balancer_addresses(cluster.add_service(name, pods, owner))
-        flows = [Flow(cluster.lan.client.namespace, address) for address in self.addresses]
+    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], addresses: list[str]) -> None:
+        flows = [Flow(cluster.lan.client.namespace, address) for address in addresses]
         super().__init__(cluster.lan, flows, 53, {pod.name: pod.host.name for pod in pods})
-        self._cluster, self._name, self._echo_pods, self._owner = cluster, name, pods, owner
+        self.addresses = addresses
+        self._cluster, self._name, self._echo_pods = cluster, name, pods
 
     def close(self) -> None:
         """Deletes the Service."""
         self._cluster.control.api("DELETE", f"{objects.SERVICES}/{self._name}")
 
+    def wait_for_pods(self) -> None:
+        """Waits until the client reaches the pods, and so does the kube-proxy of each node that may take over."""
+        hosts = {pod.host for pod in self._cluster.echo_pods.values() if pod.process.is_running}
+        for flow in [*(Flow(host.namespace, self.addresses[0]) for host in hosts), *self.flows]:
+            wait_for_pods(flow, self._echo_pods)
+
+
+class PodTarget(PodService):
+    """A LoadBalancer of lbd."""
+
+    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], owner: str) -> None:
+        """The addresses begin at `owner`."""
+        wait_until_calm(cluster)
+        super().__init__(cluster, name, pods, load_balancer_addresses(cluster.add_service(name, pods, owner)))
+        self._owner = owner
+
     def owners(self) -> set[str]:
         """The nodes whose daemons say that they announce one of the addresses."""
-        return {
-            name
-            for name, node in self._cluster.nodes.items() if node.is_running
-            for service in node.status()["services"] if service["name"] == self._name
-            for address in service["addresses"]
-            if address.get("owner") == name and address.get("announcedSeconds") is not None
-        }
+        statuses = {name: node.status() for name, node in self._cluster.nodes.items() if node.is_running}
+        return announcers(statuses, self._name)
 
     def settle(self) -> str:
         """The addresses have to be where they began."""
         wait_until_calm(self._cluster)
         eventually(f"{self._owner} announces {self._name}", lambda: self.owners() == {self._owner})
-        for node in self._cluster.nodes.values():
-            if node.is_running:
-                wait_for_pods(Flow(node.host.namespace, self.addresses[0]), self._echo_pods)
-        for flow in self.flows:
-            wait_for_pods(flow, self._echo_pods)
+        self.wait_for_pods()
         return self._owner
 
-    @contextlib.contextmanager
-    def paused(self, node: str) -> Iterator[None]:
-        """Inside, the node's daemon is stopped by SIGSTOP."""
+    def freeze(self, node: str) -> None:
+        """SIGSTOP to the node's daemon."""
         self._cluster.nodes[node].freeze()
-        try:
-            yield
-        finally:
-            self._cluster.nodes[node].thaw()
+
+    def thaw(self, node: str) -> None:
+        """SIGCONT."""
+        self._cluster.nodes[node].thaw()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -17,6 +18,7 @@ import yaml
 from images import pack
 from lab.cache import cached
 from lab.lan import NODES, Host, Lan
+from lab.objects import Json
 from lab.process import Process
 from lab.scope import Scope
 from lab.waiting import eventually
@@ -103,6 +105,11 @@ class RealCluster(Scope):
     def admin(self, command: str) -> str:
         """What a command prints that has the admin's kubeconfig."""
         return self._run(NODES[0], f"KUBECONFIG=/etc/kubernetes/admin.conf KUBECACHEDIR=/run/kube {command}")
+
+    def apply(self, *items: Json) -> None:
+        """Creates or changes these objects."""
+        manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+        self.admin(f"sh -c {shlex.quote(f'printf %s {shlex.quote(manifest)} | kubectl apply --filename=-')}")
 
     def end_pod(self, pod: str, node: str) -> None:
         """Kills a terminating Pod's containers, as the end of its grace period would, and waits until it is gone. The

@@ -2,56 +2,36 @@
 
 from __future__ import annotations
 
-import json
-import shlex
 import socket
-import sysconfig
 import threading
-from pathlib import Path
 
-import lab
+from echo_pods import ECHO_PORT, PORTS, echo_spec
 from lab import objects
 from lab.lan import Host
 from lab.scope import Scope, in_background
 from lab.traffic import Flow, Reply, ask
 from lab.waiting import eventually
-from real_cluster import PYTHON_IMAGE, WEB_IMAGE, RealCluster
+from real_cluster import WEB_IMAGE, RealCluster
 
 FILM_BYTES = 64 << 20
 """The size of `/film`, which the Pod serves at port 80."""
 
-_ECHO_PORT = 8080
 _TCP_COUNT = 20
 
 
 def roll(cluster: RealCluster, node: str) -> str:
     """Creates the Deployment or rolls it to this node, and returns its ready Pod. An old Pod ignores SIGTERM, so it
     is terminating until `RealCluster.end_pod`."""
-    library = sysconfig.get_path("stdlib")
-    echo = {
-        "name": "echo", "image": PYTHON_IMAGE,
-        "args": ["-ISc", Path(lab.__file__).with_name("echo.py").read_text(), "$(POD)", str(_ECHO_PORT)],
-        "env": [{"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
-        "volumeMounts": [{"name": "library", "mountPath": library, "readOnly": True}],
-        "readinessProbe": {"tcpSocket": {"port": _ECHO_PORT}, "periodSeconds": 1, "failureThreshold": 60},
-    }
     serve = f"busybox truncate -s {FILM_BYTES} film; exec busybox httpd -f"
-    pod = {
-        "nodeName": node, "terminationGracePeriodSeconds": 3600,
-        "containers": [{"name": "film", "image": WEB_IMAGE, "command": ["busybox", "sh", "-c", serve]}, echo],
-        "volumes": [{"name": "library", "hostPath": {"path": library}}],
-    }
+    pod = echo_spec(node) | {"terminationGracePeriodSeconds": 3600}
+    pod["containers"].insert(0, {"name": "film", "image": WEB_IMAGE, "command": ["busybox", "sh", "-c", serve]})
     labels = {"app": "single"}
     template = {"metadata": {"labels": labels | {"node": node}}, "spec": pod}
     deployment = {
         "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "single"},
         "spec": {"selector": {"matchLabels": labels}, "template": template},
     }
-    ports = [{"name": "film", "port": 80}]
-    ports += [{"name": each.lower(), "protocol": each, "port": _ECHO_PORT} for each in ("TCP", "UDP")]
-    items = [deployment, objects.service("single", selector=labels, ports=ports)]
-    manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
-    cluster.admin(f"sh -c {shlex.quote(f'printf %s {shlex.quote(manifest)} | kubectl apply --filename=-')}")
+    cluster.apply(deployment, objects.service("single", selector=labels, ports=[{"name": "film", "port": 80}, *PORTS]))
     cluster.admin("kubectl rollout status deployment/single --timeout=180s")
     found = cluster.admin(f"kubectl get pods --selector=app=single,node={node} --output=name")
     return found.strip().removeprefix("pod/")
@@ -71,8 +51,8 @@ class Clients(Scope):
     """Twenty TCP connections and a UDP flow to one Pod, in use from `with` on."""
 
     def __init__(self, host: Host, address: str, pod: str) -> None:
-        self._tcp = Flow(host.namespace, address, _ECHO_PORT)
-        self._udp = Flow(host.namespace, address, _ECHO_PORT, socket.SOCK_DGRAM)
+        self._tcp = Flow(host.namespace, address, ECHO_PORT)
+        self._udp = Flow(host.namespace, address, ECHO_PORT, socket.SOCK_DGRAM)
         self._pod = pod
         self._ended = threading.Event()
         self._errors: list[AssertionError] = []

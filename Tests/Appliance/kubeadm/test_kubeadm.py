@@ -1,4 +1,4 @@
-"""docs/install.md on a cluster in which nothing is played; then nodes fail, and a Pod moves."""
+"""docs/install.md on a cluster in which nothing is played; then nodes fail, a Pod moves, and cables are loose."""
 
 from __future__ import annotations
 
@@ -11,12 +11,15 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+import echo_pods
 import pytest
 import single_pod
+from echo_pods import EchoService
 from lab import logs
 from lab.dhcp import Dnsmasq
 from lab.lan import NODES, Host, Lan
 from lab.node import REPOSITORY
+from lab.outages import GRACE_SECONDS, Outage, matrix
 from lab.waiting import HANG_SECONDS, eventually
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
 from rig.machine import Machine
@@ -152,12 +155,53 @@ def test_only_the_end_of_its_pod_breaks_a_connection(home: Home) -> None:
                 for other in cluster.machines.keys() - {name}:
                     eventually(f"{other} misses {name}", lambda: name not in _alive(cluster.machines[other]))
                 # Longer than a bypass waits before it resets connections.
-                time.sleep(3)
+                time.sleep(GRACE_SECONDS + 1)
                 clients.assert_unbroken()
             for machine in cluster.machines.values():
                 eventually(f"{name} is back", lambda: _alive(machine) == set(NODES), pause=1)
             clients.assert_unbroken()
             assert _owner(lan, address) == NODES[-1]
+
+
+@pytest.fixture(scope="module")
+def services(home: Home) -> dict[int, EchoService]:
+    """A Service with one Pod and one with three, by that number."""
+    home.add_late_node()
+    home.cluster.admin(f"kubectl label node gooseberry {_EXCLUSION}-")
+    return {
+        len(pods): EchoService(home.lan, home.cluster, name, home.address(f"kubectl get service {name}"), pods)
+        for name, pods in echo_pods.create(home.cluster).items()
+    }
+
+
+@pytest.fixture(scope="module", params=["gateway", "silent"])
+def gateway(request: pytest.FixtureRequest, home: Home, services: dict[int, EchoService]) -> Iterator[str]:
+    """The gateway replies or is silent. A daemon expects replies from one that has ever sent any, so all begin anew."""
+    with ExitStack() as ends:
+        if request.param == "silent":
+            ends.callback(home.lan.set_gateway, True)
+            home.lan.set_gateway(False)
+            for machine in home.cluster.machines.values():
+                machine.run("systemctl", "restart", "lbd")
+                echo_pods.wait_until_calm(home.cluster)
+        yield request.param
+
+
+@pytest.mark.parametrize("pod_count, outage", [
+    pytest.param(count, outage, id=f"{count}pod-{outage.label}") for count in (1, 3) for outage in matrix(count)
+])
+def test_a_short_outage_breaks_no_connection(
+    home: Home, services: dict[int, EchoService], gateway: str, pod_count: int, outage: Outage,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    cursors = {machine: machine.cursor() for machine in home.cluster.machines.values()}
+    result = services[pod_count].suffer(outage)
+    with capsys.disabled():
+        print(f"\n{gateway}, {pod_count} of 3 nodes with a Pod, {outage}: {result} ", end="")
+    # The report of a failure shows this. The journals end with their machines.
+    for machine, cursor in cursors.items():
+        print(machine.shell(f"journalctl --unit=lbd --output=short-precise --after-cursor='{cursor}'"))
+    result.assert_harmless()
 
 
 @contextmanager
