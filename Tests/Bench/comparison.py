@@ -17,7 +17,7 @@ from .table import Row, beside
 
 
 def released_name() -> str:
-    """Such as "lbd 0.3"."""
+    """Such as "lbd 0.4"."""
     return "lbd {}.{}".format(*released_version())
 
 

@@ -92,11 +92,12 @@ def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest
     monkeypatch.setattr(report, "machine", lambda: "another machine")
     samples = [Sample("lbd", POWER_CUT, True, Figures({"Linux": ms}, [], ms, 0, False)) for ms in (1, 2, 777)]
     old = (DOCS / "failover.md").read_text()
-    new = report.page(old, samples, "| new requests |", 3)
+    new = report.page(old, {"requests": "| new requests |"}, samples, "bench-failover TRIALS=3")
     generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
     assert generated.sub("", new) == generated.sub("", old)
-    clients, faults, machine, requests = sorted(" ".join(part.split()) for part in generated.findall(new))
+    clients, faults, machine, outages, requests = sorted(" ".join(part.split()) for part in generated.findall(new))
     assert "another machine" in machine and "make bench-failover TRIALS=3" in machine
-    assert "| new requests |" in requests
+    assert "| new requests |" in requests and "another machine" in requests
+    assert outages in " ".join(old.split()), "a part that was not measured stays"
     assert "| lbd | 3 | 777 |" in clients
     assert "| lbd | 3 | 2 | 777 | 2 | 777 | 0 | 0 |" in faults

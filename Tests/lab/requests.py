@@ -8,7 +8,8 @@ import time
 from typing import NamedTuple
 
 LATE_SECONDS = 0.5
-LOST_SECONDS = 5
+LOST_SECONDS = 8
+"""A request that a proxy has sent to a dead pod succeeds after about 5.5 s, once the bypass resets its connection."""
 
 
 class Outcome(NamedTuple):

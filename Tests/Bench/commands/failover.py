@@ -1,9 +1,10 @@
 """Counts the requests that are lost and the open connections that survive when a node fails with its pods, or gives up
-its address. Then measures how long clients of several kinds and a newcomer lose an address, with lbd and with
-keepalived. Prints three tables.
+its address, and the connections that survive a short outage. Then measures how long clients of several kinds and a
+newcomer lose an address, with lbd and with keepalived. Prints four tables.
 
-Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of trials of
-each fault, 100 unless told otherwise. With --docs, a whole run writes failover.svg, and failover.md with new tables.
+Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of
+trials of each fault, 100 unless told otherwise. With --docs, a whole run writes failover.svg, and failover.md with new
+tables; --requests and --outages write only their own tables.
 Exit status 0: all could be measured; no figure is judged.
 """
 
@@ -13,11 +14,12 @@ import argparse
 import dataclasses
 import json
 import os
+import shlex
 import shutil
 import sys
 from pathlib import Path
 
-from Bench.failover import requests, run
+from Bench.failover import outages, requests, run
 from Bench.failover.histogram import histogram
 from Bench.failover.report import page, tables
 from Bench.progress import say
@@ -30,11 +32,12 @@ def main() -> int:
     parser.add_argument("--trials", type=int, default=int(os.environ.get("TRIALS", "100")), help="of each fault")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all samples here too")
     parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write failover.md and failover.svg here")
+    parser.add_argument("--requests", action="store_true", help="only the table of lost requests")
+    parser.add_argument("--outages", action="store_true", help="only the table of short outages")
     only = parser.add_mutually_exclusive_group()
-    only.add_argument("--requests", action="store_true", help="the table of lost requests alone")
     only.add_argument("--lbd", action="store_true", help="lbd on three nodes alone")
     only.add_argument("--seven", action="store_true", help="lbd on seven nodes alone")
-    only.add_argument("--keepalived", type=float, metavar="SECONDS", help="keepalived alone, with this time between adverts")
+    only.add_argument("--keepalived", type=float, metavar="SECONDS", help="keepalived alone, with adverts so often")
     options = parser.parse_args()
     if options.trials < 1:
         parser.error("there must be a trial at least")
@@ -42,33 +45,43 @@ def main() -> int:
         parser.error("network namespaces need root")
     if options.keepalived is None and not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    if not (options.requests or options.lbd or options.seven) and shutil.which("keepalived") is None:
+    chosen = [name for name in ("requests", "outages") if getattr(options, name)]
+    is_whole = not (chosen or options.lbd or options.seven or options.keepalived is not None)
+    if (is_whole or chosen or options.keepalived is not None) and shutil.which("keepalived") is None:
         parser.error("keepalived is missing: install Debian's package")
-    samples, counted = [], []
+    samples, counted, suffered = [], [], []
     try:
-        if options.requests:
+        if is_whole or options.requests:
             counted = requests.measure(options.trials)
+        if is_whole or options.outages:
+            suffered = outages.measure(options.trials)
+        if is_whole:
+            samples = run.all_contenders(options.trials)
         elif options.lbd:
             samples = run.lbd(options.trials)
         elif options.seven:
             samples = run.lbd_on_seven(options.trials)
         elif options.keepalived is not None:
             samples = run.keepalived(options.keepalived, options.trials)
-        else:
-            counted = requests.measure(options.trials)
-            samples = run.all_contenders(options.trials)
     except KeyboardInterrupt:
         say("interrupted")
         return 130
-    lost = requests.table(counted) if counted else ""
+    parts = {"requests": requests.table(counted)} if counted else {}
+    parts |= {"outages": outages.table(suffered)} if suffered else {}
     if options.json is not None:
-        records = {"samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)]}
+        records = {
+            "samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)],
+            "outages": [*map(dataclasses.asdict, suffered)],
+        }
         options.json.write_text(json.dumps(records, indent=1) + "\n")
-    if options.docs is not None and samples and counted:
+    if options.docs is not None and parts:
         text = (REPOSITORY / "docs/failover.md").read_text()
-        (options.docs / "failover.md").write_text(page(text, samples, lost, options.trials))
-        (options.docs / "failover.svg").write_text(histogram(samples))
-    print("\n\n".join(filter(None, [lost, samples and tables(samples)])))
+        selection = f" ONLY={shlex.quote(' '.join(chosen))}" if chosen else ""
+        command = f"bench-failover TRIALS={options.trials}{selection}"
+        (options.docs / "failover.md").write_text(page(text, parts, samples if is_whole else [], command))
+        if is_whole:
+            (options.docs / "failover.svg").write_text(histogram(samples))
+    print("\n\n".join(filter(None, [*parts.values(), samples and tables(samples)])))
     return 0
 
 

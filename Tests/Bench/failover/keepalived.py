@@ -38,24 +38,27 @@ vrrp_instance lan {{
 
 
 class Keepalived(Contender):
-    """On a LAN of its own. The first node has the highest priority and takes the address back, as is the default."""
+    """The first node has the highest priority and takes the address back, as is the default."""
 
-    def __init__(self, advert_seconds: float, disks: dict[str, Path] | None = None) -> None:
-        """With `disks`, each node's files but for the log are in the folder that stands there for it."""
+    def __init__(self, advert_seconds: float, disks: dict[str, Path] | None = None, lan: Lan | None = None) -> None:
+        """With `disks`, each node's files but for the log are in the folder that stands there for it. A given `lan` has
+        IPv6 and a data path for the addresses; without one, it makes its own, whose nodes reply themselves."""
         self.name = f"keepalived, adverts each {advert_seconds:g} s"
         self.address, self.address6 = ADDRESS, ADDRESS6
         self._advert = advert_seconds
         self._disks = disks or {}
+        self._given_lan = lan
         self._marks: dict[str, int] = {}
         self.processes: dict[str, Process] = {}
 
     def _begin(self) -> None:
         folder = Path(tempfile.mkdtemp(prefix="lbd-keepalived-"))
         self._open.callback(shutil.rmtree, folder, ignore_errors=True)
-        self.lan = self._open.enter_context(Lan())
+        self.lan = self._given_lan or self._open.enter_context(Lan())
         for rank, host in enumerate(self.lan.nodes.values()):
-            self._open.enter_context(address6(host))
-            prepare(host, self.address, self.address6)
+            if self._given_lan is None:
+                self._open.enter_context(address6(host))
+                prepare(host, self.address, self.address6)
             self.processes[host.name] = self._process(host, 150 - 50 * rank, self._disks.get(host.name, folder), folder)
             self._open.callback(self._end, host)
             self.start(host)

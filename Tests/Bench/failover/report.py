@@ -92,8 +92,11 @@ def machine() -> str:
     return f"{pages.hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
 
 
-def page(text: str, samples: list[Sample], requests: str, trials: int) -> str:
-    """The text of docs/failover.md with the tables of `samples` and the table of `requests` between its markers."""
-    run = pages.provenance(f"bench-failover TRIALS={trials}", machine())
-    parts = {"machine": run, "requests": requests, "clients": kinds(samples), "faults": table(samples)}
+def page(text: str, parts: dict[str, str], samples: list[Sample], command: str) -> str:
+    """The text of docs/failover.md with these tables, and those of `samples` if there are any, between their markers.
+    Each says where it is from, since a run may renew only some."""
+    run = pages.provenance(command, machine())
+    parts = {name: f"{part}\n\n{run}" for name, part in parts.items()}
+    if samples:
+        parts |= {"machine": run, "clients": kinds(samples), "faults": table(samples)}
     return pages.filled(text, parts)

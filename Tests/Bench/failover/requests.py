@@ -19,7 +19,6 @@ from dataclasses import dataclass
 from lab import traefik
 from lab.node import LbdNode
 from lab.objects import endpoint, endpoints
-from lab.released import released_version
 from lab.requests import LOST_SECONDS, Outcome, request
 from lab.scope import Scope
 from lab.waiting import eventually
@@ -150,14 +149,7 @@ class Site(Scope):
         self._program = released_name()
         self._bed.use(released_program())
         for node in self._bed.nodes:
-            if self._is_before_0_4:
-                del node.settings["election"]
-                node.write_settings()
             node.restart()
-
-    @property
-    def _is_before_0_4(self) -> bool:
-        return self._program != "lbd" and released_version() < (0, 4)
 
     def trial(self, fault: Fault) -> list[Sample]:
         """Inflicts the fault under both clients, and repairs it."""
@@ -206,8 +198,7 @@ class Site(Scope):
             (node.exclude if fault.is_label else node.stop)()
             return start
         if fault.is_planned:
-            # Before 0.4, a shutdown is an ordinary stop.
-            node.process.signal(signal.SIGTERM if self._is_before_0_4 else signal.SIGUSR2)
+            node.process.signal(signal.SIGUSR2)
             node.process.wait()
             self._pods[node.name].kill()
             time.sleep(_SHUTDOWN_SECONDS)
