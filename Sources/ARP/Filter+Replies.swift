@@ -2,10 +2,12 @@ public import Wire
 
 extension Filter {
     /// A program that accepts the answers that a `Resolver` waits for, and little else: ARP replies, or neighbour
-    /// advertisements.
-    public static func answers(of family: AddressFamily) -> Filter {
+    /// advertisements. It also accepts ARP requests for addresses in `ranges`.
+    public static func answers(of family: AddressFamily, andRequestsFor ranges: [AddressRange] = []) -> Filter {
         switch family {
-        case .ipv4: replies
+        case .ipv4 where ranges.isEmpty: replies
+        // The last instruction drops the frame.
+        case .ipv4: Filter(instructions: replies.instructions.dropLast() + Filter(for: ranges).instructions)
         case .ipv6: advertisements
         }
     }

@@ -86,6 +86,8 @@ public struct Resolver: Sendable {
         var nextDeadline: Instant { nextRequestAt ?? endsAt }
     }
 
+    /// The host that has last been overheard asking for an address.
+    public private(set) var lastAsker: ScopedAddress?
     private var stations: [UInt32: Station] = [:]
     private var inquiries: [ScopedAddress: Inquiry] = [:]
     private var wakeAt: Instant?
@@ -154,11 +156,13 @@ public struct Resolver: Sendable {
         inquiries[question] = inquiry
     }
 
-    /// Notes an answer; any other frame is ignored.
+    /// Notes an answer, or the sender of an ARP request; any other frame is ignored.
     private mutating func hear(_ bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]) {
-        guard let own = stations[index]?.hardwareAddress, let frame = try? Frame(bytes),
-            let (address, sender) = frame.answer(to: own)
-        else { return }
+        guard let own = stations[index]?.hardwareAddress, let frame = try? Frame(bytes) else { return }
+        if case .arp = frame, let request = Request(frame), request.sender != own {
+            lastAsker = ScopedAddress(request.senderAddress, on: index)
+        }
+        guard let (address, sender) = frame.answer(to: own) else { return }
         let question = ScopedAddress(address, on: index)
         guard sender != own, sender != .zero, !sender.isMulticast, var inquiry = inquiries[question],
             !inquiry.answers.contains(sender), inquiry.answers.count < Self.answerLimit

@@ -104,7 +104,7 @@ extension Instance {
         /// The Services that have it and for which no node announces it, ascending.
         var unserved: [ObjectKey]
         /// The owner, if this node can fetch the open connections from it.
-        var donor: String?
+        var donor: Ownership.Donor?
         /// Whether a node announces it, and it is no node's or gateway's own address.
         var isAnnounced: Bool
     }
@@ -150,7 +150,9 @@ extension Instance {
             else { continue }
             let backends = cluster.backends(of: key)
             guard let nodes = try? backends.trafficNodes(for: service) else { continue }
-            holders.append(Holder(key: key, nodes: nodes, readyNodes: backends.readyNodes))
+            holders.append(
+                Holder(
+                    key: key, nodes: nodes, readyNodes: backends.readyNodes, hasAffinity: service.proxying.hasAffinity))
         }
         return holders
     }
@@ -169,11 +171,14 @@ extension Instance {
         let keys = holders.map(\.key)
         var first: IPAddress?
         if let key = keys.min() { first = cluster.services[key]?.ingressAddresses.first }
+        let home = holders.onlyPodNode
         var candidates = nodes.election.candidates(
             for: address, besides: first, servedBy: serving.intersection(chosen).intersection(bearers(of: address)),
-            ready: mutations.contains(.ignoresTermination) ? .everywhere : holders.readyLocalNodes)
+            ready: mutations.contains(.ignoresTermination) ? .everywhere : holders.readyLocalNodes,
+            keeper: home == ownership.registers[address]?.owner ? home : nil)
         candidates.weights = nodeWeights(for: address, of: keys)
         if nodes.election.followsPods { candidates.pods = holders.podNodes }
+        candidates.hasAffinity = holders.contains(where: \.hasAffinity) && !mutations.contains(.ignoresAffinity)
         if ownership.unconfirmed.contains(address), let owner = ownership.registers[address]?.owner,
             owner != settings.nodeName, bearers(of: address).includes(owner),
             let voter = nodes.election.voter(

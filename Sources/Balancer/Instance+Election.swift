@@ -20,7 +20,7 @@ extension Instance {
         if let due = nodes.live.reviewDue, due <= turn.now { turn.markNodes() }
         guard turn.takeNodesMark() else { return }
         turn.mark(hostAddresses.all)
-        nodes.noteSignals(in: &turn)
+        defer { nodes.noteSignals(in: &turn) }
         guard knowledge.takesPart else { return }
         if knowledge.isCurrent, nodes.membership.alive[settings.nodeName] != nil { nodes.lacksLease = false }
         let before = nodes.live
@@ -89,6 +89,9 @@ extension Instance {
         presence.isShuttingDown = knowledge.departure?.isShutdown ?? false
         presence.defect = nodes.dataPath.diagnosis?.defect
         if presence.defect == nil { presence.kubeProxy = detour == nil ? nodes.dataPath.kubeProxy : .silent }
+        presence.servesOwnPods =
+            !presence.canDeliver && nodes.dataPath.servesOwnPods && detour == nil
+            && !mutations.contains(.ignoresOnlyPods)
         if settings.hasCluster { presence.view = nodes.freshness.isCurrent ? .current : .stale }
         presence.followsPods = settings.followsPods
         presence.handsOver = ownership.handovers.isSupported

@@ -53,6 +53,8 @@ private final class Snapshot: ClusterView {
     var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
     var liveNodes: Set<String> { Set(instance.nodes.live.byName.keys) }
     var signals: [String: NodeSignal] { instance.nodes.reported.signals }
+    var participants: Set<String> { instance.nodes.reported.participants }
+    var isCutOff: Bool { instance.nodes.reported.isCutOff }
     var gossipPort: UInt16 { instance.nodes.reported.port }
     var hasKubeProxy: Bool { instance.nodes.reported.hasKubeProxy }
     var isKubeProxyHealthy: Bool { instance.nodes.dataPath.isHealthy == true }

@@ -29,6 +29,24 @@ extension Instance {
         }
     }
 
+    /// Notes if kube-proxy is down and misses this `object`, which needs a new rule for an address of this node.
+    mutating func noteMissedRule(for object: Object, in turn: inout Turn) {
+        guard nodes.dataPath.isHealthy == false, !nodes.dataPath.lacksRules, knowledge.isCurrent else { return }
+        let (key, isNew): (ObjectKey, Bool)
+        switch object {
+        case .service(let service):
+            (key, isNew) = (service.metadata.key, service.ports != cluster.services[service.metadata.key]?.ports)
+        case .endpointSlice(let slice):
+            let known = Set(cluster.slices.endpoints(of: slice.serviceKey).filter(\.isServing).map(\.address))
+            (key, isNew) = (slice.serviceKey, slice.endpoints.contains { $0.isServing && !known.contains($0.address) })
+        default: return
+        }
+        let addresses = cluster.services[key]?.ingressAddresses ?? []
+        guard isNew, addresses.contains(where: { ownership.registers[$0]?.owner == settings.nodeName }) else { return }
+        nodes.dataPath.lacksRules = true
+        presenceChanged(in: &turn)
+    }
+
     /// Whether this node alone lacks the endpoints, so that kube-proxy may know newer ones.
     var isLockedOut: Bool { cluster.isRefused || nodes.freshness.isOutdated }
 

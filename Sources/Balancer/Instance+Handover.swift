@@ -1,18 +1,18 @@
 import KubeWatch
 import Wire
 
-/// Open connections go along when an address moves between two live nodes: see `Handovers`.
+/// Open connections go along when an address moves: see `Handovers`.
 extension Instance {
     /// The owner of `address`, if this node can fetch the open connections from it.
-    func donor(of address: IPAddress) -> String? {
+    func donor(of address: IPAddress) -> Ownership.Donor? {
         guard ownership.handovers.isSupported, let owner = ownership.registers[address]?.owner,
-            owner != settings.nodeName, let presence = nodes.gossip.presence(of: owner), presence.handsOver,
-            // A node that has lost its link can only say so in its Lease.
-            !presence.isNowhere, nodes.live.byName[owner]?.isNowhere != true,
+            owner != settings.nodeName, Register.isNode(owner),
             // Their clients are spread over several nodes.
             announcer.shares.current[address] == nil, !isAdvertised(address)
         else { return nil }
-        return owner
+        if nodes.canHandOver(owner) { return .present(owner) }
+        let isWell = nodes.gossip.verdict(on: owner).isAlive && nodes.live.byName[owner]?.isNowhere == false
+        return isWell || nodes.gossip.hasLeft(owner) ? nil : .absent(owner)
     }
 
     /// Asks for the connections of the addresses that this node is about to take.
@@ -20,12 +20,15 @@ extension Instance {
         let wishes = ownership.handovers.takeWishes()
         guard !wishes.isEmpty else { return }
         let participants = Set(nodes.gossip.presences.filter(\.value.handsOver).keys)
+        // An earlier owner may have connections too, or a node that is away may have their pods.
+        let away = nodes.gossip.signals.filter { $0.value != .alive && !nodes.gossip.hasLeft($0.key) }.keys
         for wish in wishes {
             turn.emit(
                 .fetchConnections(
                     HandoverRequest(
-                        addresses: wish.addresses, donor: wish.donor, isOptional: wish.isOptional,
-                        participants: participants)))
+                        addresses: wish.addresses, donor: wish.donor, isOptional: wish.kind == .optional,
+                        participants: participants,
+                        absent: wish.kind == .unplanned ? Set(away).union([wish.donor]) : [])))
         }
     }
 
@@ -39,6 +42,9 @@ extension Instance {
                 ownership.handovers.finish(address)
                 turn.mark(address)
             }
+        case .held(let addresses):
+            for address in addresses { ownership.handovers.finishHolding(address, at: turn.now) }
+            turn.mark(addresses)
         case .donating(let isDonating):
             ownership.handovers.isDonating = isDonating
         }

@@ -92,8 +92,10 @@ extension Instance {
     mutating func ask(_ gateways: [Gateway], hosts: [ScopedAddress], in turn: inout Turn) {
         guard survey.isForQuestions else { return }
         survey.isForQuestions = false
+        let peers = nodes.gossip.addresses.filter { peer in !localNetworks.all.contains { $0.prefix.address == peer } }
         let (questions, consequence) = nodes.isolation.ask(
-            gateways, hosts: hosts, hasInterfaces: !interfacesToAsk.isEmpty, at: turn.now)
+            gateways, hosts: hosts, nodes: Array(peers.sorted().compactMap(localNetworks.scoped).prefix(8)),
+            hasInterfaces: !interfacesToAsk.isEmpty, at: turn.now)
         // Not cut off: the question was asked because one node did not answer. Any answer shows that this node can
         // hear.
         let others =
@@ -127,6 +129,7 @@ extension Instance {
         for question in questions { turn.emit(.network(.ask(question))) }
         let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
         nodes.isolation.endHoldIfDue(isWhole: isWhole, at: turn.now)
+        if nodes.isolation.reachesNobody != nodes.reported.isCutOff { turn.markNodes() }
         guard nodes.isolation.takeChange() else { return }
         presenceChanged(in: &turn)
     }
@@ -146,6 +149,8 @@ extension Instance {
                 "isolated: \(nodes.isolation.silence); this node announces nothing until a node or the gateway "
                     + "is reachable",
                 node: settings.nodeName)
+        case .isUnanswered:
+            turn.record(.warning, .cutOff, Isolation.unanswered, node: settings.nodeName)
         case .isBack:
             turn.record(.notice, .reconnected, "no longer isolated", node: settings.nodeName)
             beAbsent(in: &turn)

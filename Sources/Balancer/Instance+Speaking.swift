@@ -41,7 +41,10 @@ extension Instance {
 
     /// The routes of `address` that this node announces; nil for none.
     private func share(of address: IPAddress) -> RouteTable.Share? {
-        guard let pool = pool(advertising: address), nodes.election.includes(settings.nodeName) else { return nil }
+        let isReserve = nodes.election.isReserve(settings.nodeName)
+        guard let pool = pool(advertising: address), isReserve || nodes.election.includes(settings.nodeName) else {
+            return nil
+        }
         let holders = holders(of: address)
         guard let serving = TrafficNodes.shared(by: holders.map(\.nodes)), serving.includes(settings.nodeName) else {
             return nil
@@ -57,8 +60,8 @@ extension Instance {
         let ready = holders.readyLocalNodes
         let isImpaired =
             nodes.dataPath.kubeProxy == .silent || nodes.dataPath.diagnosis != nil || !ready.includes(settings.nodeName)
-        if isImpaired, let speakers = try? speakers(for: address, of: keys, among: serving, ready: ready),
-            !speakers.contains(settings.nodeName)
+        if isImpaired || isReserve, case let speakers = advertisers(of: address, heldBy: holders),
+            !speakers.isEmpty, !speakers.contains(settings.nodeName)
         {
             return nil
         }
@@ -89,8 +92,10 @@ extension Instance {
     /// The same for a caller that has looked up the `holders`.
     func advertisers(of address: IPAddress, heldBy holders: [Holder]) -> [String] {
         guard isAdvertised(address), let serving = TrafficNodes.shared(by: holders.map(\.nodes)) else { return [] }
-        return (try? speakers(for: address, of: holders.map(\.key), among: serving, ready: holders.readyLocalNodes))
-            ?? []
+        let found = try? speakers(
+            for: address, of: holders.map(\.key), among: serving, ready: holders.readyLocalNodes,
+            keeper: holders.onlyPodNode)
+        return found ?? []
     }
 
     /// The names of the BGPPeers to which the node `name` is to announce `address` of the Service `key`.
@@ -107,13 +112,15 @@ extension Instance {
     /// Those of the `serving` nodes that can announce `address`, which these Services have, to routers, ascending; or
     /// why there are none.
     func speakers(
-        for address: IPAddress, of keys: [ObjectKey], among serving: TrafficNodes, ready: TrafficNodes = .everywhere
+        for address: IPAddress, of keys: [ObjectKey], among serving: TrafficNodes, ready: TrafficNodes = .everywhere,
+        keeper: String? = nil
     ) throws(Hindrance) -> [String] {
         let peers = allocator.pools.peers
         guard !peers.isEmpty else { throw .noPeers }
         var applying: [Advertisement] = []
         if let pool = pool(advertising: address) { applying = advertisements(in: pool, for: keys) }
-        return try nodes.election.speakers(among: serving, ready: ready) { [objects = cluster.nodes] name in
+        return try nodes.election.speakers(among: serving, ready: ready, keeper: keeper) {
+            [objects = cluster.nodes] name in
             let labels = objects[name]?.labels ?? [:]
             let own = peers.filter { $0.nodeSelectors.choose(labels) }
             return applying.contains { $0.nodeSelectors.choose(labels) && own.contains(where: $0.isFor) }

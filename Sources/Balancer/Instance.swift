@@ -38,7 +38,7 @@ public struct Instance: Sendable {
         self.settings = settings
         self.mutations = mutations
         allocator = Allocator(settings, timing: timing, mutations: mutations)
-        nodes = Nodes(settings)
+        nodes = Nodes(settings, mutations: mutations)
         hostAddresses = HostAddresses(settings.hostAddresses)
         ownership = Ownership(
             nodeName: settings.nodeName, question: UInt32(truncatingIfNeeded: settings.instance),
@@ -204,6 +204,7 @@ public struct Instance: Sendable {
     }
 
     private mutating func upserted(_ object: Object, in turn: inout Turn) {
+        noteMissedRule(for: object, in: &turn)
         switch object {
         case .service(let service):
             update(service, in: &turn)

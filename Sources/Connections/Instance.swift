@@ -14,6 +14,14 @@ struct Instance {
         case changed(for: String)
         /// The end of a `Directive.install`.
         case installed(Installation)
+        /// Needed only while there are `takeovers`.
+        case surroundings(Takeovers.Surroundings)
+        /// The end of a `Directive.holdUnknown`.
+        case held
+        /// The end of a `Directive.findPods`.
+        case foundPods([SocketAddress: Set<String>])
+        /// The end of a `Directive.probe`.
+        case probed(String, isReachable: Bool)
         case timer
     }
 
@@ -29,6 +37,12 @@ struct Instance {
         case hold
         /// Remove them.
         case release
+        /// Replace the table of `Ruleset.takeover`.
+        case holdUnknown(Takeovers.Held)
+        /// Find the ports of these addresses that only have pods on nodes with a silent daemon.
+        case findPods(of: Set<IPAddress>)
+        /// Find out whether the host of this node replies.
+        case probe(String)
         case report(HandoverReport)
         case log(String, MessageID)
         case wake(at: Instant)
@@ -37,13 +51,15 @@ struct Instance {
     /// How long the rules stay after a change of entries or a `hold` message. Two of those may be lost in a row.
     private static let holdTime = Duration.milliseconds(500)
 
+    private(set) var takeovers: Takeovers
     private var receiver: Receiver
     private var responder: Responder
     private var releaseAt: Instant?
     private var wakeAt: Instant?
 
     /// `number` is random, so that no reply to the previous daemon fits a request of this one.
-    init(nodeName: String, number: UInt32) {
+    init(nodeName: String, number: UInt32, mutations: Mutation = []) {
+        takeovers = Takeovers(mutations: mutations)
         receiver = Receiver(nodeName: nodeName, number: number)
         responder = Responder(nodeName: nodeName)
     }
@@ -54,7 +70,11 @@ struct Instance {
         let wasDonating = responder.isDonating
         switch event {
         case .fetch(let request):
-            receiver.add(request, at: now)
+            if request.absent.isEmpty { receiver.add(request, at: now) } else { takeovers.add(request, at: now) }
+        case .surroundings(let new): takeovers.follow(new)
+        case .held: takeovers.finishApplying()
+        case .foundPods(let nodes): takeovers.note(nodes, at: now, &directives)
+        case .probed(let node, let isReachable): takeovers.note(node, isReachable: isReachable)
         case .received(let message):
             switch message.body {
             case .page, .done, .busy: receiver.receive(message, at: now, &directives)
@@ -74,8 +94,15 @@ struct Instance {
         case .timer:
             wakeAt = nil
         }
+        for case .report(.fetched(let addresses, let donor)) in directives {
+            takeovers.finishFetching(addresses, from: donor)
+        }
+        var changes: [Directive] = []
+        for request in takeovers.act(at: now, &changes) { receiver.add(request, at: now) }
         // Before the requests, so that no node adds the rules only after a slow job.
         if receiver.renewHold(at: now, &directives) { hold(at: now, &directives) }
+        // After that, so that one table is there before the other goes.
+        directives += changes
         receiver.act(at: now, &directives)
         responder.act(at: now)
         if responder.isDonating != wasDonating { directives.append(.report(.donating(!wasDonating))) }
@@ -83,7 +110,7 @@ struct Instance {
             releaseAt = nil
             directives.insert(.release, at: 0)
         }
-        let deadlines = [receiver.nextDeadline, responder.nextDeadline, releaseAt]
+        let deadlines = [receiver.nextDeadline, responder.nextDeadline, takeovers.nextDeadline, releaseAt]
         if let next = deadlines.compactMap({ $0 }).min(), next != wakeAt {
             wakeAt = next
             directives.append(.wake(at: next))

@@ -74,7 +74,8 @@ struct Receiver {
         } else if let twin = waiting.firstIndex(where: {
             $0.index == 0 && !$0.request.isOptional && $0.request.donor == request.donor
         }) {
-            waiting[twin].request.addresses += request.addresses
+            waiting[twin].request.addresses = Set(waiting[twin].request.addresses + request.addresses).sorted()
+            waiting[twin].request.participants = request.participants
         } else {
             waiting.append(Round(request: request, dueAt: now))
         }
@@ -173,7 +174,14 @@ struct Receiver {
 
     private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [Instance.Directive]) {
         guard let (round, step) = current else { return }
-        if case .telling(let rest) = step { return tell(rest.filter { $0.node != call.node }, at: now, &directives) }
+        if case .telling(let rest) = step {
+            // A link that has just come back may flap, and half of a handover would break the connections.
+            if !round.request.absent.isEmpty, now < round.dueAt.advanced(by: NodeSignal.graceTime) {
+                self.call?.attemptCount = 0
+                return
+            }
+            return tell(rest.filter { $0.node != call.node }, at: now, &directives)
+        }
         guard !round.mayCancel else { return postpone("\"\(call.node)\" does not reply", &directives) }
         endRound(hasFailed: true, at: now, &directives)
     }

@@ -18,7 +18,7 @@ package protocol Feature: AnyObject {
     /// Another daemon has sent `bytes` by `FeatureHost.post`. Returns whether they are for this feature.
     func receive(_ bytes: [UInt8]) -> Bool
 
-    /// This node is about to take addresses from a live owner, and waits for a `FeatureReport.handover`.
+    /// This node is about to take addresses from their owner, and waits for a `FeatureReport.handover`.
     func prepare(_ request: HandoverRequest)
 }
 

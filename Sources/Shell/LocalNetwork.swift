@@ -148,6 +148,7 @@ final class LocalNetwork {
         case .listen(for: let ranges):
             announcer.listen(for: ranges)
             prober.listen(for: ranges)
+            resolver.overheard = ranges
         }
     }
 
@@ -184,7 +185,8 @@ final class LocalNetwork {
             let question = ScopedAddress(client.id.host, on: near.index)
             if !questions.contains(question) { questions.append(question) }
         }
-        return questions
+        // If all of those are asleep, a new client must still be able to show that this node is connected.
+        return questions + (resolver.lastAsker.map { questions.isEmpty || questions.contains($0) ? [] : [$0] } ?? [])
     }
 
     /// Leaves the placed addresses and the sockets to the next daemon.

@@ -27,6 +27,8 @@ extension Checker {
         check(.signals) { $0.signals }
         check(.signals) { $0.gossipPort }
         check(.signals) { $0.hasKubeProxy }
+        check(.signals) { $0.participants }
+        check(.signals) { $0.isCutOff }
         check(.kubeProxy) { $0.isKubeProxyHealthy }
         check(.networks) { $0.interfaces }
         check(.networks) { $0.networks }

@@ -31,6 +31,9 @@ final class Machine {
     var readySince: [SocketAddress: Instant] = [:]
     /// The bypass in its kernel.
     var table = Plan.Table()
+    var conntrack = Conntrack()
+    /// Whether other nodes reach its pods.
+    var hasPodNetwork = true
 }
 
 /// A pod of one of the Services.

@@ -1,11 +1,10 @@
 import Heartbeat
+import Model
 import SWIM
-
-@testable import Balancer
 
 /// What is wrong with the daemons, on purpose: to see whether the simulation finds it.
 struct Mutations {
-    var balancer: Balancer.Mutation = []
+    var balancer: Model.Mutation = []
     var gossip: SWIM.Mutation = []
     var beats: Heartbeat.Mutation = []
     var beatTiming = Heartbeat.Timing()

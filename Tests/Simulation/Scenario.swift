@@ -23,6 +23,9 @@ struct Scenario {
     var hasKubeProxies = false
     /// Whether there are Services with pods and requests for them, and the daemons run the bypass.
     var hasPods = false
+    /// Whether these Services are load balancers to which the client keeps connections open, and have session affinity.
+    var hasOpenConnections = false
+    var hasAffinity = false
     /// Whether the hosts of these pods lose power and reboot.
     var hasHostFaults = false
     /// Whether the load balancers have few pods, which are replaced while nodes lose the API server.

@@ -35,7 +35,7 @@ final class BypassShell {
 /// The bypass of each daemon, wired as `Bypasser` wires it, under a service manager that keeps the table over a
 /// restart.
 extension World {
-    private static let connectTimeout = Duration.milliseconds(500)
+    static let connectTimeout = Duration.milliseconds(500)
 
     mutating func startBypass(of daemon: Daemon) {
         guard scenario.hasPods else { return }
@@ -140,7 +140,7 @@ extension World {
     }
 
     /// How a TCP connection to a pod or a host ends. The address of a pod that is starting may not exist yet.
-    private mutating func connect(to address: SocketAddress, from daemon: Daemon) -> ConnectOutcome {
+    mutating func connect(to address: SocketAddress, from daemon: Daemon) -> ConnectOutcome {
         let pod = replicas.first { $0.address == address }
         guard let node = pod?.node ?? daemons.firstIndex(where: { $0.address == address.address }),
             connects(daemon.index, node), !isLost(lan), !isLost(lan)

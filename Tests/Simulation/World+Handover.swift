@@ -12,13 +12,16 @@ final class MoverShell {
     var instance: Connections.Instance
     var events = Mailbox<Event>()
 
-    init(nodeName: String, number: UInt32) {
-        instance = Connections.Instance(nodeName: nodeName, number: number)
+    /// The table of `Ruleset.takeover` that the kernel is being given.
+    var held = Takeovers.Held()
+
+    init(nodeName: String, number: UInt32, mutations: Mutation) {
+        instance = Connections.Instance(nodeName: nodeName, number: number, mutations: mutations)
     }
 }
 
-/// The handover of connections, wired as `ConnectionMover` wires it. In place of conntrack, an owner has some
-/// connections to each serving endpoint, and every change of an entry succeeds.
+/// The handover of connections, wired as `ConnectionMover` wires it. Unless the scenario has open connections, an owner
+/// seems to have some to each serving endpoint, and every change of an entry succeeds.
 extension World {
     /// Four endpoints fill more than one message.
     private static let connectionsPerEndpoint: UInt16 = 8
@@ -26,10 +29,18 @@ extension World {
 
     mutating func startMover(of daemon: Daemon, instance: UInt64) {
         guard scenario.hasCluster else { return }
-        daemon.mover = MoverShell(nodeName: daemon.name, number: UInt32(truncatingIfNeeded: instance))
+        daemon.mover = MoverShell(
+            nodeName: daemon.name, number: UInt32(truncatingIfNeeded: instance), mutations: scenario.mutations.balancer)
         plan(
             .tell(daemon.index, process: daemon.process, stream: nil, .feature(.handover(.supported))),
             within: Self.kernelTime)
+    }
+
+    mutating func updateMover(_ changes: Set<ViewPart>, of daemon: Daemon) {
+        guard !changes.isDisjoint(with: [.signals, .owned]), let addresses = daemon.mover?.instance.takeovers.addresses,
+            !addresses.isEmpty, let view = daemon.balancer?.view
+        else { return }
+        move(.surroundings(.init(view, addresses: addresses)), by: daemon)
     }
 
     mutating func ringMover(of daemon: Daemon) { move(.timer, by: daemon) }
@@ -45,6 +56,7 @@ extension World {
 
     mutating func move(_ event: MoverShell.Event, by daemon: Daemon) {
         guard daemon.isAlive, let shell = daemon.mover else { return }
+        if case .held = event { machine(of: daemon)?.conntrack.held = shell.held }
         guard daemon.frozenUntil == nil else { return daemon.inbox.append(.mover(event)) }
         shell.events.append(event)
         while let event = shell.events.begin() {
@@ -60,7 +72,8 @@ extension World {
         case .send(let message, to: let node):
             if !scenario.mutations.losesHandovers { post(message.bytes, from: daemon, to: .member(node)) }
         case .list(let addresses, for: let node):
-            finish(.listed(Connections.Listing(connections(to: addresses)), for: node), of: daemon)
+            let found = machine(of: daemon)?.conntrack.live.filter { addresses.contains($0.destination.address) }
+            finish(.listed(Connections.Listing(found ?? connections(to: addresses)), for: node), of: daemon)
         case .install(let connections, let participants, let isOptional):
             guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(
@@ -68,17 +81,46 @@ extension World {
             var result = Installation(strandedCount: plan.strandedCount)
             for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
             where !isOptional || plan.strandedCount == 0 {
-                result.moved += group.map {
-                    Installation.Moved(connection: $0, node: node, source: node == daemon.name ? nil : $0.peer)
-                }
+                result.moved += group.compactMap { install($0, toPodOn: node, by: daemon) }
             }
             finish(.installed(result), of: daemon)
-        case .redirect(_, for: let node), .expire(_, for: let node): finish(.changed(for: node), of: daemon)
-        case .hold, .release: break
+        case .redirect(let connections, for: let node):
+            for each in connections { _ = machine(of: daemon)?.conntrack.replace(each, by: each.forwarded) }
+            finish(.changed(for: node), of: daemon)
+        case .expire(let connections, for: let node):
+            for each in connections { machine(of: daemon)?.conntrack.retire(each) }
+            finish(.changed(for: node), of: daemon)
+        case .hold, .release: machine(of: daemon)?.conntrack.isHolding = directive == .hold
+        case .holdUnknown(let held):
+            daemon.mover?.held = held
+            finish(.held, of: daemon)
+        case .findPods(of: let addresses):
+            guard let view = daemon.balancer?.view else { return }
+            finish(.foundPods(view.routing.ports(of: addresses, onlyOn: view.silentNodes)), of: daemon)
+        case .probe(let node):
+            guard let other = daemons.first(where: { $0.name == node }) else { return }
+            let isReachable = connect(to: other.gossipAddress, from: daemon) != .failed
+            schedule.add(
+                .mover(daemon.index, process: daemon.process, .probed(node, isReachable: isReachable)),
+                at: now.advanced(by: isReachable ? Self.kernelTime : Self.connectTimeout))
         case .report(let report): deliver(.feature(.handover(report)), to: daemon)
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .wake(at: let instant): wake(.mover, of: daemon, at: instant)
         }
+    }
+
+    /// The daemon's host, if its conntrack is simulated.
+    private func machine(of daemon: Daemon) -> Machine? { scenario.hasOpenConnections ? machines[daemon.index] : nil }
+
+    private func install(_ connection: TrackedConnection, toPodOn node: String, by daemon: Daemon)
+        -> Installation.Moved?
+    {
+        guard node != daemon.name else {
+            let isKnown = machine(of: daemon)?.conntrack.replace(connection.forwarded, by: connection) ?? true
+            return isKnown ? Installation.Moved(connection: connection, node: node, source: nil) : nil
+        }
+        let entry = machine(of: daemon)?.conntrack.add(connection, masqueradingAs: daemon.address) ?? connection
+        return Installation.Moved(connection: connection, node: node, source: entry.peer)
     }
 
     private mutating func finish(_ event: MoverShell.Event, of daemon: Daemon) {

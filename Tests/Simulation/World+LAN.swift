@@ -99,6 +99,12 @@ extension World {
         return [Gateway(Client.gateway, on: Daemon.interfaceIndex)]
     }
 
+    /// The client that the daemon has heard of last. The router stands in for it where there is one.
+    func hostsToAsk(by daemon: Daemon) -> [ScopedAddress] {
+        guard !weather.hasGateway else { return [] }
+        return daemon.announcer.clients(at: now).prefix(1).map { ScopedAddress($0.id.host, on: Daemon.interfaceIndex) }
+    }
+
     /// Sends a frame of a node's to whom it is for. What is for all is of use to the client alone, and the questions to
     /// the other nodes as well.
     mutating func send(_ frame: EthernetFrame, by daemon: Daemon) {

@@ -26,14 +26,16 @@ extension World {
         guard scenario.hasPods else { return }
         machines = daemons.map { _ in Machine() }
         kubeProxies = daemons.map { _ in true }
-        controlPlane = Bool.random(using: &rng) ? 0 : nil
-        for (number, count) in [daemons.count, 2, Int.random(in: 1...daemons.count, using: &rng)].enumerated() {
+        controlPlane = scenario.hasOpenConnections || Bool.random(using: &rng) ? 0 : nil
+        let last = scenario.hasOpenConnections ? 1 : Int.random(in: 1...daemons.count, using: &rng)
+        for (number, count) in [daemons.count, 2, last].enumerated() {
             replicas += daemons.indices.shuffled(using: &rng).prefix(count).map { Replica(service: number, node: $0) }
             let (frontend, port) = (Replica.frontend(of: number), Service.Port(.tcp, 80))
             var service = Service(
-                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: false,
+                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: scenario.hasOpenConnections,
                 clusterIP: frontend.address.description, ports: [port])
             service.proxying.ports = [Proxying.Port(name: "", port: port)]
+            service.proxying.hasAffinity = scenario.hasAffinity
             publish(server.put(service))
             putSlice(of: number)
         }
@@ -47,7 +49,7 @@ extension World {
             schedule.add(.pods(.tick), at: now.advanced(by: Self.tick))
             continueShutdowns()
             followKubelets()
-            sendRequests()
+            if !scenario.hasOpenConnections { sendRequests() }
         case .trouble:
             guard !isPeaceful else { return }
             plan(.pods(.trouble), within: .seconds(25))
@@ -85,6 +87,7 @@ extension World {
         end(index, startsAgainWithin: .zero)
         (machine.isOn, machine.shutdown, machine.offSince, machine.table) = (false, nil, now, Plan.Table())
         (daemons[index].handover, daemons[index].bypassHandover) = (nil, nil)
+        machine.conntrack = Conntrack()
         stopPods(on: index)
         schedule.add(.pods(.powerOn(index)), at: now.advanced(by: time))
     }
@@ -138,7 +141,8 @@ extension World {
 
     /// Whether packets get from one host to the other.
     func connects(_ first: Int, _ second: Int) -> Bool {
-        first == second ? isOn(first) : daemons[first].isLinkUp && daemons[second].isLinkUp
+        guard first != second else { return isOn(first) }
+        return daemons[first].isLinkUp && daemons[second].isLinkUp && lan.openSince(between: first, and: second) <= now
     }
 
     // MARK: Kubernetes
@@ -170,7 +174,7 @@ extension World {
         }
     }
 
-    private mutating func putSlice(of service: Int) {
+    mutating func putSlice(of service: Int) {
         let key = Self.key(of: service)
         let endpoints = replicas.filter { $0.service == service }.map { pod in
             EndpointSlice.Endpoint(
@@ -189,5 +193,5 @@ extension World {
         }
     }
 
-    private static func key(of service: Int) -> ObjectKey { ObjectKey(namespace: "apps", name: "app\(service)") }
+    static func key(of service: Int) -> ObjectKey { ObjectKey(namespace: "apps", name: "app\(service)") }
 }

@@ -175,11 +175,11 @@ extension World {
         daemon.events.append(event)
         var changes: Set<ViewPart> = []
         while let event = daemon.events.begin() {
-            let new = handle(event, of: daemon)
-            if scenario.hasPods { changes.formUnion(new) }
+            changes.formUnion(handle(event, of: daemon))
             daemon.events.end()
         }
         updateBypass(changes, of: daemon)
+        updateMover(changes, of: daemon)
         // First the Balancer, so that the group hears of this node when its network is known.
         if case .links = event { linksChanged(of: daemon) }
     }
@@ -264,7 +264,8 @@ extension World {
             daemon.isMuted = !isOn
             respond(to: .muted(!isOn), by: daemon)
             Log.line("\(daemon.name) \(isOn ? "answers again" : "is to hear the others first")", at: now)
-        case .findGateways(on: let interfaces): deliver(.gateways(gateways(on: interfaces)), to: daemon)
+        case .findGateways(on: let interfaces):
+            deliver(.gateways(gateways(on: interfaces), hosts: hostsToAsk(by: daemon)), to: daemon)
         case .ask(let question): resolve(.ask(question), by: daemon)
         case .probe(let probe): self.probe(.probe(probe), by: daemon)
         case .watch(on: let interfaces): probe(.watch(interfaces.isEmpty ? [] : Self.watched), by: daemon)

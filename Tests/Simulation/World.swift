@@ -105,6 +105,7 @@ struct World {
     /// The node that runs the API server; nil if that runs elsewhere.
     var controlPlane: Int?
     var requests = Requests()
+    var connections: [OpenConnection] = []
     /// The nodes that have lost the API server, and until when each Service's pods are being replaced.
     var apiOutages: [Int: APIOutage] = [:]
     var rolloutEnds: [ObjectKey: Instant] = [:]
@@ -143,7 +144,7 @@ struct World {
         }
         _ = server.put(scenario.hasResources ? allResources : pools(rangeCount: 1))
         if scenario.hasResources { plan(.resources(.comes), within: .seconds(8)) }
-        for _ in 0..<Int.random(in: 1...6, using: &rng) { createService() }
+        for _ in 0..<Int.random(in: 1...6, using: &rng) where !scenario.hasOpenConnections { createService() }
         for index in daemons.indices { plan(.start(index), within: .seconds(3)) }
         if !weather.faults.isEmpty { plan(.trouble, within: .seconds(8)) }
         if weather.hasChurn { plan(.churn, within: .seconds(5)) }
@@ -224,6 +225,7 @@ struct World {
             }
         }
         if !checker.contested.isEmpty, weather.isGood { checkOwners() }
+        sendSegments()
     }
 
     // MARK: Chance

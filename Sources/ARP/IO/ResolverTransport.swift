@@ -15,6 +15,12 @@ public final class ResolverTransport {
     private var closer: Timer?
     private var ports: [PortID: Port] = [:]
 
+    /// The addresses for which sockets that are opened from now on overhear requests.
+    public var overheard: [AddressRange] = []
+
+    /// The last sender of such a request.
+    public var lastAsker: ScopedAddress? { resolver.lastAsker }
+
     /// A resolver without questions; their results go to `onReport`.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
@@ -63,7 +69,7 @@ public final class ResolverTransport {
             loop, index: id.interfaceIndex,
             socket: try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
-                filter: Filter.answers(of: id.family).instructions),
+                filter: Filter.answers(of: id.family, andRequestsFor: overheard).instructions),
             handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
             // A frame that cannot be received is no answer.
             onError: { _ in })

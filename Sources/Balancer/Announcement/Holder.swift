@@ -7,6 +7,8 @@ struct Holder {
     var nodes = TrafficNodes.everywhere
     /// The nodes with a ready endpoint; empty if none is known.
     var readyNodes: Set<String> = []
+    /// Whether kube-proxy on the owner remembers each client's pod.
+    var hasAffinity = false
 }
 
 extension [Holder] {
@@ -15,7 +17,13 @@ extension [Holder] {
         TrafficNodes.shared(by: compactMap { $0.readyNodes.isEmpty ? nil : .only($0.readyNodes) }) ?? .everywhere
     }
 
-    /// The same for those whose traffic is local. The pods of other nodes are terminating, and may have closed their
-    /// ports.
+    /// The node that has all ready endpoints of these Services, if there is one.
+    var onlyPodNode: String? {
+        guard let nodes = first?.readyNodes, nodes.count == 1 else { return nil }
+        return allSatisfy { $0.readyNodes == nodes } ? nodes.first : nil
+    }
+
+    /// The same as `podNodes` for those whose traffic is local. The pods of other nodes are terminating, and may have
+    /// closed their ports.
     var readyLocalNodes: TrafficNodes { filter { $0.nodes != .everywhere }.podNodes }
 }

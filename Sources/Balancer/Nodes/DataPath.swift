@@ -27,12 +27,19 @@ struct DataPath: Hashable {
     /// This or any other defect of this node, as it was last judged.
     var diagnosis: Diagnosis?
 
+    /// Whether kube-proxy has not run yet, or has missed a change of a Service that this node announces.
+    var lacksRules = true
+
+    /// Whether this node can deliver to its own pods, whatever else is wrong. kube-proxy's rules outlast it.
+    var servesOwnPods: Bool { diagnosis?.defect.sparesOwnPods != false && (!lacksRules || !isExpected) }
+
     /// What the other nodes are told; nil if there is nothing to tell.
     var kubeProxy: KubeProxy? { verdict == .silent && !isExpected ? nil : verdict }
 
     /// Notes what kube-proxy reports now.
     mutating func note(isHealthy: Bool, at now: Instant) {
         guard isHealthy != self.isHealthy else { return }
+        if self.isHealthy == nil, isRestart { lacksRules = false }
         self.isHealthy = isHealthy
         let mayPass = isHealthy ? verdict == .silent : verdict == .healthy || verdict == nil && isRestart
         dueAt = now.advanced(by: mayPass ? isHealthy ? Self.warmUp : Self.patience : .zero)
@@ -43,6 +50,7 @@ struct DataPath: Hashable {
         if let due = dueAt, due <= now {
             dueAt = nil
             verdict = isHealthy == true ? .healthy : .silent
+            if verdict == .healthy { lacksRules = false }
         }
         if !isExpected, verdict != nil { isExpected = verdict == .healthy || isHeardElsewhere }
     }

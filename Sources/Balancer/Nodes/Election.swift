@@ -11,6 +11,8 @@ struct Election: Hashable {
     /// The nodes whose daemon is alive but that may not answer, ascending by name. `bars` has the reasons.
     private var barred: [Voter] = []
     private var bars: [String: Bar] = [:]
+    /// Those of `barred` that answer if no voter can. Network plugins sometimes leave NetworkUnavailable behind.
+    private var reserves: [Voter] = []
 
     /// A node that may answer.
     struct Voter: Hashable {
@@ -53,6 +55,11 @@ struct Election: Hashable {
         if isExclusionIgnored { bars = bars.filter { $0.value != .excluded || liveNodes.isSpeaker($0.key) } }
         voters = present.filter { bars[$0.name] == nil }
         barred = present.filter { bars[$0.name] != nil }
+        let isExcluded = { (voter: Voter) in nodes?[voter.name]?.isExcluded == true }
+        reserves = barred.filter { [bars] in
+            bars[$0.name] == .networkUnavailable && !liveNodes.isSpeaker($0.name)
+                && (!isExcluded($0) || present.allSatisfy(isExcluded))
+        }
         followsMetalLB = voters.contains { liveNodes.isSpeaker($0.name) }
         followsPods = !hasSpeakers && voters.allSatisfy(\.presence.followsPods)
         prefersReady = voters.allSatisfy { $0.presence.view != nil }
@@ -61,11 +68,15 @@ struct Election: Hashable {
     /// Whether the node `name` may answer for anything.
     func includes(_ name: String) -> Bool { voters.contains { $0.name == name } }
 
+    /// Whether it may do so only where no other node can.
+    func isReserve(_ name: String) -> Bool { reserves.contains { $0.name == name } }
+
     /// The `nodes` that forward the traffic they attract, as far as that is known. If none does, all of them: a silent
-    /// kube-proxy lowers a node's rank and does not exclude it.
-    private static func forwarders(among nodes: [Voter]) -> [Voter] {
-        let forwarders = nodes.filter { $0.presence.canDeliver }
-        return forwarders.isEmpty ? nodes : forwarders
+    /// kube-proxy lowers a node's rank and does not exclude it. The `keeper` has all the pods, so no other node
+    /// would do better.
+    private static func forwarders(among nodes: [Voter], keeper: String? = nil) -> [Voter] {
+        guard nodes.contains(where: \.presence.canDeliver) else { return nodes }
+        return nodes.filter { $0.presence.canDeliver || $0.name == keeper && $0.presence.servesOwnPods }
     }
 
     /// Those of the `nodes` that are `preferred`; all if none is.
@@ -86,14 +97,17 @@ struct Election: Hashable {
 
     /// The nodes that can answer for `address`, of those that `serve` it. A node that the gossip does not reach goes by
     /// the order alone: the address is its own if it comes first, else it is no candidate. `first` is the first address
-    /// of the Service. Nodes that are not `ready` are a last resort.
+    /// of the Service. Nodes that are not `ready` are a last resort. `keeper` is the owner if it has all the pods.
     func candidates(
         for address: IPAddress, besides first: IPAddress? = nil, servedBy serve: TrafficNodes,
-        ready: TrafficNodes = .everywhere
+        ready: TrafficNodes = .everywhere, keeper: String? = nil
     ) -> Candidates {
         // A speaker of MetalLB's chooses once for all addresses of a Service.
         let subject = followsMetalLB ? first ?? address : address
-        let eligible = Self.neighbours(of: subject, among: voters.filter { serve.includes($0.name) })
+        var eligible = Self.neighbours(of: subject, among: voters.filter { serve.includes($0.name) })
+        if eligible.isEmpty {
+            eligible = Self.neighbours(of: subject, among: reserves.filter { serve.includes($0.name) })
+        }
         guard !eligible.isEmpty else {
             let others = Self.neighbours(of: subject, among: barred.filter { serve.includes($0.name) })
             return Candidates(
@@ -104,7 +118,7 @@ struct Election: Hashable {
             return Candidates(voters: deputies(of: eligible, for: subject), haveRegisters: false, subject: subject)
         }
         let order = followsFirst ? first ?? address : address
-        let able = Self.narrow(Self.forwarders(among: eligible), to: prefersReady ? ready : .everywhere)
+        let able = Self.narrow(Self.forwarders(among: eligible, keeper: keeper), to: prefersReady ? ready : .everywhere)
         var candidates = Self.candidates(among: able, for: order)
         if order != address { candidates.subject = order }
         return candidates
@@ -136,11 +150,14 @@ struct Election: Hashable {
     }
 
     /// Those of `nodes` that announce an address to routers, of those for which `isFit` holds, ascending; or why there
-    /// are none. Nodes that are not `ready` are a last resort.
+    /// are none. Nodes that are not `ready` are a last resort. `keeper` has all the pods.
     func speakers(
-        among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, where isFit: (String) -> Bool
+        among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, keeper: String? = nil,
+        where isFit: (String) -> Bool
     ) throws(Hindrance) -> [String] {
-        let speakers = Self.forwarders(among: voters.filter { nodes.includes($0.name) && isFit($0.name) })
+        var fit = voters.filter { nodes.includes($0.name) && isFit($0.name) }
+        if fit.isEmpty { fit = reserves.filter { nodes.includes($0.name) && isFit($0.name) } }
+        let speakers = Self.forwarders(among: fit, keeper: keeper)
         guard speakers.isEmpty else { return Self.narrow(speakers, to: ready).map(\.name) }
         throw hindrance(of: barred.filter { nodes.includes($0.name) && isFit($0.name) }) ?? .noSpeaker(among: nodes)
     }

@@ -6,8 +6,11 @@ import Wire
 ///
 /// It sends an ARP request to the gateway of each interface on which addresses are answered. A node that hears neither
 /// the others nor a gateway has no clients any more, while the others serve them. Such a node answers for nothing and
-/// takes nothing over. A node that hears a gateway goes on serving, and so does one whose networks have no gateway, or
-/// only one that never answers. While a router restarts, an answer of any client shows as much.
+/// takes nothing over. A node that hears a gateway goes on serving. While a router restarts, an answer of any client
+/// shows as much.
+///
+/// Without a gateway that answers, silence proves nothing, since all clients may be asleep. Such a node keeps its
+/// addresses, but takes no others until some host replies.
 struct Isolation {
     /// How often a node that is cut off asks the gateways.
     private static let askPeriod = Duration.seconds(1)
@@ -27,8 +30,12 @@ struct Isolation {
         case inDoubtAboutOwners
         /// Neither another node nor a gateway is heard.
         case cutOff
-        /// A gateway is heard, or none is known.
+        /// There is no gateway, and no client replies.
+        case unanswered
+        /// A gateway or another host is heard.
         case alone
+        /// There is no gateway, and no client is known that a needless failover could harm.
+        case aloneUnchecked
     }
 
     /// What a change means for this node.
@@ -38,13 +45,18 @@ struct Isolation {
         case servesOn
         /// It is cut off.
         case isCutOff
+        /// It may be cut off.
+        case isUnanswered
         /// It is no longer cut off.
         case isBack
     }
 
+    private let mutations: Mutation
     private var state = State.inCompany
     /// The questions that have not been answered.
     private var questions: Set<ScopedAddress> = []
+    /// When they were asked, and whether a gateway was among them.
+    private var asked = (at: Instant.zero, hasGateway: true)
     /// The gateways that were asked last.
     private(set) var gateways: [Gateway] = []
     /// Of the gateways, those that have answered since the start, and those that did not while another node was heard:
@@ -58,6 +70,11 @@ struct Isolation {
     var silentNodes = SilentNodes()
     /// Whether this node takes no address over. It follows `isHeldBack` once in each event.
     private(set) var takesNothingOver = false
+    init(mutations: Mutation = []) { self.mutations = mutations }
+
+    /// Whether no node, gateway or client is known to be reachable.
+    var reachesNobody: Bool { state != .inCompany && state != .alone && !mutations.contains(.trustsItself) }
+
     /// Whether this node was cut off until just now: not all others hear it yet.
     var isReturning: Bool { returnsUntil != nil }
 
@@ -94,16 +111,22 @@ struct Isolation {
     mutating func hearSomebody(at now: Instant) -> Consequence { leave(for: .inCompany, at: now) }
 
     /// Takes the gateways, and questions for some clients, the `hosts`. `hasInterfaces` says whether any interface
-    /// could lead to one. Returns the questions to ask now.
+    /// could lead to one. Without a gateway, the other `nodes` are asked too. Returns the questions to ask now.
     mutating func ask(
-        _ gateways: [Gateway], hosts: [ScopedAddress] = [], hasInterfaces: Bool, at now: Instant
+        _ gateways: [Gateway], hosts: [ScopedAddress] = [], nodes: [ScopedAddress] = [], hasInterfaces: Bool,
+        at now: Instant
     ) -> (questions: [ScopedAddress], consequence: Consequence) {
         guard isInDoubtOrCutOff else { return ([], .nothing) }
+        asked = (now, true)
         guard hasInterfaces else { return ([], hearNobody(at: now)) }
         let gateways = gateways.filter { !known.mute.contains($0.address) }
         self.gateways = gateways.isEmpty ? self.gateways : gateways
-        guard !gateways.isEmpty else { return ([], leave(for: .alone, at: now)) }
-        questions = Set(gateways.map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) } + hosts)
+        asked.hasGateway = !gateways.isEmpty
+        guard asked.hasGateway || !hosts.isEmpty && !mutations.contains(.trustsItself) else {
+            return ([], leave(for: .aloneUnchecked, at: now))
+        }
+        let first = asked.hasGateway ? gateways.map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) } : nodes
+        questions = Set(first + hosts)
         return (questions.sorted(), .nothing)
     }
 
@@ -137,11 +160,16 @@ struct Isolation {
         guard isInDoubtOrCutOff else { return .nothing }
         switch report {
         case .answered(let question, by: _):
-            return questions.contains(question) ? leave(for: .alone, at: now) : .nothing
+            guard questions.contains(question) else { return .nothing }
+            // The first request was lost, so the link may only now be back, and the heartbeats with it.
+            if isInDoubt, !isHolding, asked.at.advanced(by: Resolver.requestInterval) <= now {
+                heldUntil = now.advanced(by: Self.informedHoldTime)
+            }
+            return leave(for: .alone, at: now)
         case .failed(let question):
             // The question could not be sent, which says nothing about the gateway.
             guard questions.remove(question) != nil, questions.isEmpty else { return .nothing }
-            return leave(for: .alone, at: now)
+            return leave(for: .aloneUnchecked, at: now)
         case .ended(let question, answers: let answers):
             // The question was open already for another reason, and its answer came before the doubt.
             if !answers.isEmpty, questions.contains(question) { askAt = now }
@@ -169,15 +197,17 @@ struct Isolation {
     var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutOwners }
 
     /// Whether no other node is heard although, as far as this node can tell, it is not cut off.
-    var isAlone: Bool { state == .alone }
+    var isAlone: Bool { state == .alone || state == .aloneUnchecked }
 
     /// Whether the gateways are asked to find out if this node is cut off.
-    var isInDoubtOrCutOff: Bool { isInDoubt || state == .cutOff }
+    var isInDoubtOrCutOff: Bool { isInDoubt || state == .cutOff || state == .unanswered }
 
     private mutating func hearNobody(at now: Instant) -> Consequence {
-        askAt = now.advanced(by: Self.askPeriod)
-        defer { state = .cutOff }
-        return state == .cutOff ? .nothing : .isCutOff
+        let new: State = asked.hasGateway ? .cutOff : .unanswered
+        defer { (state, askAt) = (new, now.advanced(by: Self.askPeriod)) }
+        guard state != new else { return .nothing }
+        if state == .cutOff { return leave(for: new, at: now) }
+        return new == .cutOff ? .isCutOff : .isUnanswered
     }
 
     private mutating func leave(for new: State, at now: Instant) -> Consequence {
@@ -195,12 +225,21 @@ struct Isolation {
             hold(at: now)
             returnsUntil = heldUntil
             return .isBack
-        case .inCompany, .alone: return .nothing
+        case .unanswered:
+            hold(at: now)
+            return .isBack
+        case .inCompany, .alone, .aloneUnchecked: return .nothing
         }
     }
 
     /// The problem for the status line; nil if there is none.
-    var problem: String? { isCutOff ? "isolated: \(silence), so this node announces nothing" : nil }
+    var problem: String? {
+        if state == .unanswered { return Self.unanswered }
+        return isCutOff ? "isolated: \(silence), so this node announces nothing" : nil
+    }
+
+    /// The same without a gateway.
+    static let unanswered = "isolated: no other node or client replies, so this node takes over no address"
 
     /// The reason why this node takes itself for cut off.
     var silence: String {

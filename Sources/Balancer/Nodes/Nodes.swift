@@ -9,7 +9,7 @@ struct Nodes {
     /// What the gossip and the beats show.
     var gossip: Gossip
     /// Whether this node is cut off.
-    var isolation = Isolation()
+    var isolation: Isolation
     /// Whether this node forwards the traffic that it attracts.
     var dataPath = DataPath()
     /// Whether this node's view of the cluster is up to date.
@@ -25,12 +25,22 @@ struct Nodes {
     /// Whether the cluster has no Node of this node's name.
     private(set) var isUnknown = false
     /// The part `signals` of the `ClusterView`, as it was last reported.
-    private(set) var reported: (signals: [String: NodeSignal], port: UInt16, hasKubeProxy: Bool) = ([:], 7946, false)
+    private(set) var reported = Signals()
 
-    init(_ settings: Settings) {
+    /// See `ClusterView`.
+    struct Signals: Hashable {
+        var signals: [String: NodeSignal] = [:]
+        var port: UInt16 = 7946
+        var hasKubeProxy = false
+        var participants: Set<String> = []
+        var isCutOff = false
+    }
+
+    init(_ settings: Settings, mutations: Mutation = []) {
         ownName = settings.nodeName
         membership = Membership(settings)
         gossip = Gossip(nodeName: settings.nodeName)
+        isolation = Isolation(mutations: mutations)
     }
 
     // MARK: Which are alive
@@ -50,9 +60,20 @@ struct Nodes {
 
     /// Tells the features what the other daemons show of their hosts, if that has changed.
     mutating func noteSignals(in turn: inout Turn) {
-        let fresh = (gossip.signals, gossip.port, dataPath.isExpected)
+        let signals = gossip.signals
+        let fresh = Signals(
+            signals: signals, port: gossip.port, hasKubeProxy: dataPath.isExpected,
+            participants: Set(signals.filter { $0.value != .silent && canHandOver($0.key) }.keys),
+            isCutOff: isolation.reachesNobody)
         if fresh != reported { turn.changes.insert(.signals) }
         reported = fresh
+    }
+
+    /// Whether the node `name` can give and take open connections now.
+    func canHandOver(_ name: String) -> Bool {
+        guard let presence = gossip.presence(of: name), presence.handsOver else { return false }
+        // A node that has lost its link can only say so in its Lease.
+        return !presence.isNowhere && live.byName[name]?.isNowhere != true
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.

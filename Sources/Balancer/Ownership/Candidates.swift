@@ -11,6 +11,8 @@ struct Candidates: Hashable {
     var weights: [String: Int] = [:]
     /// The nodes with a ready endpoint, which come before their equals.
     var pods = TrafficNodes.everywhere
+    /// Whether a move would send clients to other pods, because of session affinity.
+    var hasAffinity = false
     /// Whether the owner is a voter only because this node's view may be stale: see `Unconfirmed`.
     var isOwnerOnTrust = false
     /// Why there are no voters; nil if there are some.
@@ -37,7 +39,8 @@ struct Candidates: Hashable {
     /// Whether `address` is to follow its pod from `owner` to `node`: the owner has no ready endpoint, `node` is the
     /// first that has one, and the settings do not prefer the owner.
     func attracts(_ node: String, _ address: IPAddress, from owner: String) -> Bool {
-        !pods.includes(owner) && pods.includes(node) && order(for: address).first(where: pods.includes) == node
+        !hasAffinity && !pods.includes(owner) && pods.includes(node)
+            && order(for: address).first(where: pods.includes) == node
             && !preference(for: owner).lexicographicallyPrecedes(preference(for: node))
     }
 

@@ -1,18 +1,23 @@
 import Wire
 
-/// The addresses whose open connections this node fetches from their owner before it takes them.
+/// The addresses whose open connections this node fetches from their owner before it takes them, or protects from
+/// resets if that owner is unreachable.
 struct Handovers {
     /// How long a necessary move waits for the connections. The owner keeps announcing meanwhile.
     static let patience = Duration.milliseconds(500)
+    /// How long a failover waits for the rules that protect the connections. They usually take a few milliseconds.
+    static let holdPatience = Duration.milliseconds(150)
     /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
     /// restart of the pod passes through such states.
     static let settleTime = Duration.seconds(10)
 
     /// A request that is yet to be made.
     struct Wish {
+        enum Kind { case necessary, optional, unplanned }
+
         var addresses: [IPAddress]
         var donor: String
-        var isOptional: Bool
+        var kind: Kind
     }
 
     private enum State {
@@ -21,6 +26,8 @@ struct Handovers {
         /// An optional move is tried then, for the first time or again.
         case settling(until: Instant)
         case fetched
+        /// A failover waits until then.
+        case holding(until: Instant)
     }
 
     /// Whether this node can give and take connections.
@@ -35,19 +42,40 @@ struct Handovers {
         if case .fetching(let until) = states[address] { return now < until ? until : nil }
         let until = now.advanced(by: Self.patience)
         states[address] = .fetching(until: until)
-        if let index = wishes.firstIndex(where: { $0.donor == donor && !$0.isOptional }) {
+        wish(address, from: donor, .necessary)
+        return until
+    }
+
+    /// The same for an `owner` that is unreachable: this waits until unknown connections are safe from resets.
+    mutating func hold(_ address: IPAddress, from owner: String, at now: Instant) -> Instant? {
+        // If something else has delayed the failover, the grace time begins again.
+        if case .holding(let until) = states[address], now < until.advanced(by: Self.patience) {
+            return now < until ? until : nil
+        }
+        let until = now.advanced(by: Self.holdPatience)
+        states[address] = .holding(until: until)
+        wish(address, from: owner, .unplanned)
+        return until
+    }
+
+    /// The connections of `address` are safe from resets.
+    mutating func finishHolding(_ address: IPAddress, at now: Instant) {
+        if case .holding(let until) = states[address] { states[address] = .holding(until: min(until, now)) }
+    }
+
+    private mutating func wish(_ address: IPAddress, from donor: String, _ kind: Wish.Kind) {
+        if let index = wishes.firstIndex(where: { $0.donor == donor && $0.kind == kind }) {
             wishes[index].addresses.append(address)
         } else {
-            wishes.append(Wish(addresses: [address], donor: donor, isOptional: false))
+            wishes.append(Wish(addresses: [address], donor: donor, kind: kind))
         }
-        return until
     }
 
     /// This node would be a better owner of `address`. Returns when to call this again if it still is.
     mutating func attract(_ address: IPAddress, from donor: String, at now: Instant) -> Instant {
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
-            wishes.append(Wish(addresses: [address], donor: donor, isOptional: true))
+            wishes.append(Wish(addresses: [address], donor: donor, kind: .optional))
         }
         let until = now.advanced(by: Self.settleTime)
         states[address] = .settling(until: until)
@@ -72,6 +100,6 @@ struct Handovers {
     /// The requests to make now.
     mutating func takeWishes() -> [Wish] {
         defer { wishes = [] }
-        return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, isOptional: $0.isOptional) }
+        return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, kind: $0.kind) }
     }
 }

@@ -25,6 +25,13 @@ struct Ownership {
         var to: String
     }
 
+    /// An owner that has open connections.
+    enum Donor {
+        case present(String)
+        /// It is unreachable, and may return.
+        case absent(String)
+    }
+
     /// What a decision about an address depends on, besides its register.
     struct Circumstances {
         /// The nodes that can answer for it.
@@ -37,8 +44,8 @@ struct Ownership {
         var isHeldBack = false
         /// Since when this daemon may take such addresses; nil while its `Introduction` lasts.
         var introducedAt: Instant?
-        /// The owner, if this node can fetch the open connections from it.
-        var donor: String?
+        /// The owner, if this node can fetch the open connections from it, now or later.
+        var donor: Donor?
         /// Whether the view is known to be up to date, so that an address may move for an optimization.
         var isFresh = true
         /// Whether the order changes with the pods.
@@ -206,7 +213,7 @@ struct Ownership {
                 take(address, at: now)
                 return true
             }
-            if let donor = circumstances.donor, candidates.attracts(nodeName, address, from: owner) {
+            if case .present(let donor) = circumstances.donor, candidates.attracts(nodeName, address, from: owner) {
                 schedule(address, at: handovers.attract(address, from: donor, at: now))
                 return false
             }
@@ -220,11 +227,14 @@ struct Ownership {
     private mutating func awaitsConnections(of address: IPAddress, in circumstances: Circumstances, at now: Instant)
         -> Bool
     {
-        guard let donor = circumstances.donor, let until = handovers.fetch(address, from: donor, at: now) else {
-            return false
-        }
-        schedule(address, at: until)
-        return true
+        let until: Instant? =
+            switch circumstances.donor {
+            case .present(let owner): handovers.fetch(address, from: owner, at: now)
+            case .absent(let owner): handovers.hold(address, from: owner, at: now)
+            case nil: nil
+            }
+        if let until { schedule(address, at: until) }
+        return until != nil
     }
 
     /// Makes this node the owner of `address`.
@@ -253,7 +263,7 @@ struct Ownership {
         // The turns are counted from the end of the wait, or all nodes would take the address at once.
         let start = max(since, introduction, freedUntil[address] ?? since)
         // The nodes before this one may be waiting for the connections.
-        let period = Self.turnPeriod * (circumstances.donor == nil ? 1 : 2)
+        let period = if case .present = circumstances.donor { Self.turnPeriod * 2 } else { Self.turnPeriod }
         let turn = start.advanced(by: period * position)
         let due = max(turn, claimedAt[address]?.advanced(by: Self.turnPeriod) ?? turn)
         if let until = renouncedUntil[address] {

@@ -1,16 +1,21 @@
 import EventLoop
 import FeatureAPI
 import Model
+import Netfilter
 import Reporting
 import System
 import Wire
 
 /// Hands open connections over between nodes: it carries out the directives of `Instance`.
 package final class ConnectionMover: Feature {
+    private static let probeTimeout = Duration.milliseconds(500)
+
     private unowned let host: any FeatureHost
     private let worker: Worker
     private let kernel = Kernel()
+    private let takeoverTable = KernelTable("lbd-takeover", isOwned: true)
     private var instance: Instance
+    private var probes: [String: TCPProbe] = [:]
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
     private var isStarted = false
@@ -23,8 +28,11 @@ package final class ConnectionMover: Feature {
         timer = try host.loop.timer { [unowned self] in handle(.timer) }
     }
 
-    /// Checks the kernel, once, and reports if it supports handovers.
+    /// Checks the kernel, once, and reports if it supports handovers. After a takeover it follows the other nodes.
     package func update(_ changes: Set<ViewPart>) {
+        if !instance.takeovers.addresses.isEmpty, !changes.isDisjoint(with: [.signals, .owned]) {
+            handle(.surroundings(.init(host.view, addresses: instance.takeovers.addresses)))
+        }
         // Without kube-proxy, as with Cilium, the connections are not in conntrack.
         guard !isStarted, changes.contains(.kubeProxy), host.view.isKubeProxyHealthy else { return }
         isStarted = true
@@ -78,9 +86,40 @@ package final class ConnectionMover: Feature {
             }
         case .hold: worker.run({ [kernel] in _ = try? kernel.hold() }, completion: { _ in })
         case .release: worker.run({ [kernel] in kernel.release() }, completion: { _ in })
+        case .holdUnknown(let held): hold(held)
+        case .findPods(of: let addresses):
+            run { [routing = host.view.routing, silent = host.view.silentNodes] _ in
+                .foundPods(routing.ports(of: addresses, onlyOn: silent))
+            }
+        case .probe(let node): probe(node)
         case .report(let news): host.tell(.handover(news))
         case .log(let text, let id): host.report.notify(text, id)
         case .wake(at: let instant): timer?.arm(at: instant)
+        }
+    }
+
+    private func hold(_ held: Takeovers.Held) {
+        worker.run { [takeoverTable] in
+            Result { () throws(Errno) in
+                if held == Takeovers.Held() { return takeoverTable.release() }
+                try takeoverTable.replace { Ruleset.takeover(held, $0) }
+            }
+        } completion: { [unowned self] (result: Result<Void, Errno>) in
+            if case .failure(let error) = result {
+                host.report.notify("\(error): this failover may reset open connections", .cannotMoveConnections)
+            }
+            handle(.held)
+        }
+    }
+
+    /// The host's kernel accepts or refuses a connection to the gossip's port, whatever has become of the daemon.
+    private func probe(_ node: String) {
+        guard probes[node] == nil, let address = host.view.nodes[node]?.first else { return }
+        let probe = TCPProbe(SocketAddress(address, port: host.view.gossipPort))
+        probes[node] = probe
+        probe.wait(on: host.loop, timeout: Self.probeTimeout) { [unowned self] result in
+            probes[node] = nil
+            handle(.probed(node, isReachable: ConnectOutcome(result) != .failed))
         }
     }
 

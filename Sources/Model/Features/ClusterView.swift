@@ -43,6 +43,10 @@ package protocol ClusterView: AnyObject, Sendable {
     var liveNodes: Set<String> { get }
     /// What the other nodes' daemons show of their hosts. A node without lbd has no entry.
     var signals: [String: NodeSignal] { get }
+    /// The other nodes that can give and take open connections now. Part of `signals`.
+    var participants: Set<String> { get }
+    /// Whether this node reaches nobody, so that the fault may be its own. Part of `signals`.
+    var isCutOff: Bool { get }
     /// The port on which each daemon listens. Part of `signals`.
     var gossipPort: UInt16 { get }
     /// Whether a kube-proxy has been seen, on this node or another. Part of `signals`.

@@ -1,6 +1,6 @@
 public import Wire
 
-/// Addresses that this node is about to take from a live owner, with their open connections.
+/// Addresses that this node is about to take from their owner, with their open connections.
 public struct HandoverRequest: Hashable, Sendable {
     /// The addresses, ascending. An optional request has one.
     public var addresses: [IPAddress]
@@ -10,9 +10,15 @@ public struct HandoverRequest: Hashable, Sendable {
     public var isOptional: Bool
     /// The other nodes that can rewrite the connections of their pods.
     public var participants: Set<String>
+    /// Empty for a planned move. Otherwise the `donor` and the other nodes that have become unreachable: their
+    /// connections can only be fetched later.
+    public var absent: Set<String>
 
     /// A value with these fields.
-    package init(addresses: [IPAddress], donor: String, isOptional: Bool, participants: Set<String>) {
+    package init(
+        addresses: [IPAddress], donor: String, isOptional: Bool, participants: Set<String>, absent: Set<String> = []
+    ) {
+        self.absent = absent
         (self.addresses, self.donor, self.isOptional, self.participants) = (addresses, donor, isOptional, participants)
     }
 }
@@ -24,6 +30,8 @@ public enum HandoverReport: Hashable, Sendable {
     /// The connections of these addresses lead through this node now, as far as that was possible. A request that was
     /// given up gets no report.
     case fetched([IPAddress], from: String)
+    /// The unknown connections of these addresses are safe from resets now, until their `absent` owner returns.
+    case held([IPAddress])
     /// Whether another node is still fetching connections from this one.
     case donating(Bool)
 }

@@ -16,6 +16,9 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     /// A newer daemon has named a reason that this one does not know.
     case other
 
+    /// Whether the node may still deliver to its own pods.
+    package var sparesOwnPods: Bool { self == .staleView || self == .kubelet || self == .noRoute }
+
     /// The reason, as messages give it after the node's name.
     public var description: String {
         switch self {

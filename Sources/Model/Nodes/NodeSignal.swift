@@ -8,4 +8,7 @@ package enum NodeSignal: Hashable, Sendable {
     case absent
     /// It has said that its host is shutting down.
     case shuttingDown
+
+    /// How long a node may be unreachable before lbd destroys a connection that depends on it.
+    package static let graceTime = Duration.seconds(5)
 }

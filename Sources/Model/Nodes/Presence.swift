@@ -10,6 +10,7 @@ import Wire
 /// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
 /// - `defect:rules` or another `Defect`. The text then also calls kube-proxy silent, which older daemons understand
+/// - `local` where it cannot deliver in general, but still can to its own pods
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
 ///   pods, and `handover` where it can give and take open connections
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
@@ -33,6 +34,7 @@ package struct Presence: Hashable, Sendable {
     private static let returningWord = "returning"
     private static let shutdownWord = "shutdown"
     private static let proxyWord = "kube-proxy"
+    private static let localWord = "local"
     private static let podsWord = "pods"
     private static let handoverWord = "handover"
     private static let defectMark = "defect:"
@@ -69,6 +71,8 @@ package struct Presence: Hashable, Sendable {
     package var kubeProxy: KubeProxy?
     /// Why it cannot deliver traffic, if that is not just kube-proxy's health.
     package var defect: Defect?
+    /// It can deliver to its own pods, although it does not `canDeliver`.
+    package var servesOwnPods = false
     /// nil for a daemon of 0.3 or older, and without a cluster.
     package var view: View?
     /// Its settings say that nodes with an endpoint come first.
@@ -131,6 +135,7 @@ package struct Presence: Hashable, Sendable {
             switch word {
             case View.current.rawValue: view = .current
             case View.stale.rawValue: view = .stale
+            case Self.localWord: servesOwnPods = true
             case Self.podsWord: followsPods = true
             case Self.handoverWord: handsOver = true
             case Self.namedWord: hasNamedInterface = true
@@ -159,7 +164,7 @@ package struct Presence: Hashable, Sendable {
             (isShuttingDown, Self.shutdownWord), (kubeProxy == .healthy && canDeliver, Self.proxyWord),
             (!canDeliver && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
-            (followsPods, Self.podsWord), (handsOver, Self.handoverWord),
+            (followsPods, Self.podsWord), (handsOver, Self.handoverWord), (servesOwnPods, Self.localWord),
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }

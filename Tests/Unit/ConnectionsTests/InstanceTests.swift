@@ -62,7 +62,7 @@ private struct Group {
                 case .install(let all, let participants, let isOptional):
                     queue.append((node, .installed(Self.install(all, participants, isOptional: isOptional))))
                 case .wake(at: let instant): wakes[node] = instant
-                case .hold, .release, .report, .log: break
+                case .hold, .release, .holdUnknown, .findPods, .probe, .report, .log: break
                 }
             }
         }

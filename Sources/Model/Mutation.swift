@@ -1,4 +1,4 @@
-/// Bugs that the simulation puts into the Balancer to see whether it finds them. The daemon has none of them.
+/// Bugs that the simulation puts into the daemon to see whether it finds them. The daemon has none of them.
 package struct Mutation: OptionSet, Hashable, Sendable {
     /// The mutations, a bit each.
     package let rawValue: UInt32
@@ -44,4 +44,12 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let ignoresTermination = Mutation(rawValue: 65_536)
     /// A daemon that may not read the ConfigMap does not go by the mirror.
     package static let needsConfigMap = Mutation(rawValue: 1 << 20)
+    /// A node that takes an address from an unreachable owner lets the pods reset the open connections at once.
+    package static let hasNoGrace = Mutation(rawValue: 1 << 24)
+    /// An owner with a Service's only pods gives way when its kube-proxy is silent.
+    package static let ignoresOnlyPods = Mutation(rawValue: 1 << 25)
+    /// A node that reaches nobody takes itself for the last survivor, unless a gateway fails to reply.
+    package static let trustsItself = Mutation(rawValue: 1 << 26)
+    /// An address follows its pod despite session affinity.
+    package static let ignoresAffinity = Mutation(rawValue: 1 << 27)
 }
