@@ -20,7 +20,7 @@ struct Host {
     /// How long to wait for a reply once no node receives its heartbeats: time for two requests.
     static let confirmationTime = Duration.milliseconds(80)
     /// How long it may be unreachable before connections are reset. A cable that is back by then breaks nothing.
-    static let resetDelay = Duration.seconds(2)
+    static let resetDelay = NodeSignal.graceTime
     /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
     /// be what refuses the probes.
     static let recoveryLimit = Duration.seconds(120)
@@ -75,6 +75,10 @@ struct Host {
         // Time without the API server does not count: Kubernetes learns nothing then.
         if failure?.cause == .recovering {
             expiresAt = surroundings.isUpToDate ? expiresAt ?? now.advanced(by: Self.recoveryLimit) : nil
+        }
+        // Nor does the time in which this node reaches nobody, since the fault may be its own.
+        if failure?.cause == .unreachable, failure?.isOverdue == false {
+            expiresAt = surroundings.isCutOff ? nil : expiresAt ?? now.advanced(by: Self.resetDelay)
         }
         guard new != signal else { return }
         (signal, askAt, verdictAt) = (new, now, nil)

@@ -43,13 +43,16 @@ struct Plan: Sendable {
     /// The dead addresses whose established connections are reset.
     var overdue: Set<IPAddress> { Set(deadNodes.filter { failures[$0.value]?.isOverdue == true }.keys) }
 
-    /// What to do about a flow to `destination` that goes to `server`.
+    /// What to do about a flow to `destination` that goes to `server`. A UDP flow `isEstablished` if it is a stream,
+    /// and not just a query.
     func treatment(of destination: Destination, server: IPAddress, isEstablished: Bool) -> Treatment {
         guard table.dead[destination]?.contains(server) == true, let node = deadNodes[server],
             let failure = failures[node]
         else { return .keep }
         switch failure.cause {
-        case .unreachable where isEstablished: return failure.isOverdue ? .reset(node: node) : .keep
+        case .unreachable where isEstablished:
+            guard failure.isOverdue else { return .keep }
+            return destination.transport == .udp ? .delete : .reset(node: node)
         case .unreachable: return .delete
         // Its pods still complete a TCP handshake, but a UDP flow would never move by itself.
         case .shuttingDown: return destination.transport == .udp ? .delete : .keep

@@ -18,6 +18,8 @@ struct Surroundings: Hashable {
     var isRefused = false
     /// Without kube-proxy, Services are resolved before netfilter sees a packet.
     var hasKubeProxy = true
+    /// Whether this node reaches nobody.
+    var isCutOff = false
 }
 
 extension Surroundings {
@@ -33,6 +35,6 @@ extension Surroundings {
             nodeName: view.nodeName, nodes: nodes, neighbours: neighbours, signals: view.signals,
             gossipPort: view.gossipPort, uplinks: Set(view.interfaces.keys), isUpToDate: view.isUpToDate,
             isRefused: view.isRefused,
-            hasKubeProxy: inherited != nil || view.hasKubeProxy)
+            hasKubeProxy: inherited != nil || view.hasKubeProxy, isCutOff: view.isCutOff)
     }
 }

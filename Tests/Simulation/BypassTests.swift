@@ -95,7 +95,7 @@ import Wire
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed)
             world.setLink(false, of: world.daemons[index])
-            world.pass(.seconds(2) - world.duration(within: seed % 2 == 0 ? .milliseconds(100) : .seconds(2)))
+            world.pass(.seconds(5) - world.duration(within: seed % 2 == 0 ? .milliseconds(100) : .seconds(5)))
             world.setLink(true, of: world.daemons[index])
             world.pass(.seconds(4))
             world.checker.require(world.requests.resetCount == 0, "connections were reset", at: world.now)
