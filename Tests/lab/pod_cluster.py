@@ -205,6 +205,14 @@ class PodCluster(Cluster):
             self.select(name, [pod for pod in pods if pod not in first])
         return stored
 
+    def delete_service(self, name: str) -> None:
+        """Deletes a Service of `add_service`. Its addresses are used again when all others have been."""
+        path = f"{objects.SERVICES}/{name}"
+        wanted = self.control.get(path)["metadata"].get("annotations", {}).get("metallb.io/loadBalancerIPs")
+        self.control.api("DELETE", path)
+        for free, address in zip(self._free, wanted.split(",") if wanted else []):
+            free.append(address)
+
     def _listed_families(self, service: str) -> set[str]:
         slices = self.control.get(f"{_SLICES}?labelSelector=kubernetes.io/service-name%3D{service}")["items"]
         return {each["addressType"] for each in slices if each["endpoints"]}

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from . import objects
 from .outages import Target, announcers, assert_calm
 from .pod_cluster import EchoPod, PodCluster, load_balancer_addresses, wait_for_pods
 from .traffic import Flow
@@ -37,7 +36,7 @@ class PodService(Target):
 
     def close(self) -> None:
         """Deletes the Service."""
-        self._cluster.control.api("DELETE", f"{objects.SERVICES}/{self._name}")
+        self._cluster.delete_service(self._name)
 
     def wait_for_pods(self) -> None:
         """Waits until the client reaches the pods, and so does the kube-proxy of each node that may take over."""
