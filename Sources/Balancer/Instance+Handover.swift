@@ -19,7 +19,7 @@ extension Instance {
     mutating func fetchConnections(in turn: inout Turn) {
         let wishes = ownership.handovers.takeWishes()
         guard !wishes.isEmpty else { return }
-        let participants = Set(nodes.gossip.presences.filter(\.value.handsOver).keys)
+        let participants = nodes.participants
         // An earlier owner may have connections too, or a node that is away may have their pods.
         let away = nodes.gossip.signals.filter { $0.value != .alive && !nodes.gossip.hasLeft($0.key) }.keys
         for wish in wishes {

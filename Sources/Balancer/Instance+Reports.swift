@@ -47,7 +47,9 @@ extension Instance {
         case .alone(true): loseOthers(in: &turn)
         case .differs(let name): ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
-        case .answering, .lost: break
+        // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
+        case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
+        case .answering: break
         }
         turn.markNodes()
     }

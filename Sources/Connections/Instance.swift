@@ -14,7 +14,7 @@ struct Instance {
         case changed(for: String)
         /// The end of a `Directive.install`.
         case installed(Installation)
-        /// Needed only while there are `takeovers`.
+        /// See `Takeovers.surroundings(in:)`.
         case surroundings(Takeovers.Surroundings)
         /// The end of a `Directive.holdUnknown`.
         case held
@@ -71,7 +71,7 @@ struct Instance {
         switch event {
         case .fetch(let request):
             if request.absent.isEmpty { receiver.add(request, at: now) } else { takeovers.add(request, at: now) }
-        case .surroundings(let new): takeovers.follow(new)
+        case .surroundings(let new): takeovers.follow(new, at: now)
         case .held: takeovers.finishApplying()
         case .foundPods(let nodes): takeovers.note(nodes, at: now, &directives)
         case .probed(let node, let isReachable): takeovers.note(node, isReachable: isReachable)

@@ -29,7 +29,7 @@ struct Receiver {
         var strandedCount = 0
 
         /// Whether the addresses may still stay where they are.
-        var mayCancel: Bool { request.isOptional && index == 0 }
+        var mayCancel: Bool { request.isOptional && index == 0 && movedCount == 0 }
 
         func isOverdue(at now: Instant) -> Bool { dueAt.advanced(by: Receiver.roundLimit) <= now }
     }
@@ -175,12 +175,11 @@ struct Receiver {
     private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [Instance.Directive]) {
         guard let (round, step) = current else { return }
         if case .telling(let rest) = step {
-            // A link that has just come back may flap, and half of a handover would break the connections.
-            if !round.request.absent.isEmpty, now < round.dueAt.advanced(by: NodeSignal.graceTime) {
-                self.call?.attemptCount = 0
-                return
-            }
-            return tell(rest.filter { $0.node != call.node }, at: now, &directives)
+            // Half of a handover would break the connections, so a node gets the grace time, unless the owner must go.
+            let isUrgent = !round.request.isOptional && round.request.absent.isEmpty
+            let isLate = isUrgent || round.dueAt.advanced(by: NodeSignal.graceTime) <= now
+            let again = isLate ? [] : [(call.node, call.message.body)] + rest.filter { $0.node == call.node }
+            return tell(rest.filter { $0.node != call.node } + again, at: now, &directives)
         }
         guard !round.mayCancel else { return postpone("\"\(call.node)\" does not reply", &directives) }
         endRound(hasFailed: true, at: now, &directives)

@@ -6,6 +6,9 @@ import Wire
 /// That owner may be back in a moment. So the kernel drops the segments of unknown connections, which their pods would
 /// reset, and the connections are fetched when the owner returns. After the grace time they are reset, unless a new
 /// connection would have no pod to go to.
+///
+/// A node that reaches nobody protects its own addresses in the same way. Another node may have taken them, and clients
+/// of that node may be misled to this one in the moment of its return.
 struct Takeovers {
     /// The destinations whose unknown segments are dropped.
     struct Held: Hashable, Sendable {
@@ -17,7 +20,7 @@ struct Takeovers {
     struct Surroundings: Hashable {
         /// The other nodes that can take part in a handover now.
         var participants: Set<String> = []
-        /// Those of `addresses` that this node announces.
+        /// The addresses that this node announces; at least those that were taken over, or all if it `isCutOff`.
         var owned: Set<IPAddress> = []
         /// Whether this node reaches nobody.
         var isCutOff = false
@@ -56,7 +59,13 @@ struct Takeovers {
 
     init(mutations: Mutation = []) { self.mutations = mutations }
 
-    var addresses: some Collection<IPAddress> { byAddress.keys }
+    /// The `Surroundings` in this `view`; nil if they do not matter.
+    func surroundings(in view: any ClusterView) -> Surroundings? {
+        guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }
+        let addresses = (view.isCutOff ? view.announced : []).union(byAddress.keys)
+        return Surroundings(
+            participants: view.participants, owned: addresses.filter(view.owns), isCutOff: view.isCutOff)
+    }
 
     /// This node is about to take these addresses.
     mutating func add(_ request: HandoverRequest, at now: Instant) {
@@ -68,10 +77,14 @@ struct Takeovers {
         requested += request.addresses
         surroundings.participants = request.participants
         surroundings.owned.subtract(request.addresses)
-        reviewAt = reviewAt ?? now.advanced(by: Self.period)
     }
 
-    mutating func follow(_ new: Surroundings) { surroundings = new }
+    mutating func follow(_ new: Surroundings, at now: Instant) {
+        for address in new.owned where new.isCutOff && !surroundings.isCutOff && byAddress[address] == nil {
+            byAddress[address] = Takeover(absent: [], since: now, endsAt: now)
+        }
+        surroundings = new
+    }
 
     /// The end of a `Directive.holdUnknown`.
     mutating func finishApplying() { isApplying = false }
@@ -105,9 +118,10 @@ struct Takeovers {
         forget(at: now)
         if byAddress.isEmpty {
             (reviewAt, unreachable) = (nil, [])
-        } else if isDue {
+        } else if isDue || reviewAt == nil {
             reviewAt = now.advanced(by: Self.period)
-            directives.append(.findPods(of: Set(byAddress.keys)))
+            let taken = Set(byAddress.filter { !$0.value.absent.isEmpty }.keys)
+            if isDue, !taken.isEmpty { directives.append(.findPods(of: taken)) }
         }
         apply(at: now, &directives)
         let ends = byAddress.values.lazy.map(\.endsAt).filter { now < $0 }
@@ -138,7 +152,8 @@ struct Takeovers {
     private mutating func forget(at now: Instant) {
         let patient = Set(waiting.lazy.filter { now < $0.value }.map(\.key.address))
         byAddress = byAddress.filter { address, takeover in
-            (now < takeover.endsAt || patient.contains(address)) && takeover.fetched != takeover.absent
+            let isComplete = !takeover.fetched.isEmpty && takeover.fetched == takeover.absent
+            return (now < takeover.endsAt || patient.contains(address)) && !isComplete
                 && now < takeover.since.advanced(by: Self.limit)
         }
         waiting = waiting.filter { now < $0.value && byAddress[$0.key.address] != nil }
@@ -155,12 +170,6 @@ struct Takeovers {
             directives.append(.report(.held(requested)))
             requested = []
         }
-    }
-}
-
-extension Takeovers.Surroundings {
-    init(_ view: any ClusterView, addresses: some Collection<IPAddress>) {
-        self.init(participants: view.participants, owned: Set(addresses.filter(view.owns)), isCutOff: view.isCutOff)
     }
 }
 

@@ -37,10 +37,10 @@ extension World {
     }
 
     mutating func updateMover(_ changes: Set<ViewPart>, of daemon: Daemon) {
-        guard !changes.isDisjoint(with: [.signals, .owned]), let addresses = daemon.mover?.instance.takeovers.addresses,
-            !addresses.isEmpty, let view = daemon.balancer?.view
+        guard !changes.isDisjoint(with: [.signals, .owned]), let view = daemon.balancer?.view,
+            let surroundings = daemon.mover?.instance.takeovers.surroundings(in: view)
         else { return }
-        move(.surroundings(.init(view, addresses: addresses)), by: daemon)
+        move(.surroundings(surroundings), by: daemon)
     }
 
     mutating func ringMover(of daemon: Daemon) { move(.timer, by: daemon) }

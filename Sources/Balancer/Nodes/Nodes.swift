@@ -60,14 +60,15 @@ struct Nodes {
 
     /// Tells the features what the other daemons show of their hosts, if that has changed.
     mutating func noteSignals(in turn: inout Turn) {
-        let signals = gossip.signals
         let fresh = Signals(
-            signals: signals, port: gossip.port, hasKubeProxy: dataPath.isExpected,
-            participants: Set(signals.filter { $0.value != .silent && canHandOver($0.key) }.keys),
-            isCutOff: isolation.reachesNobody)
+            signals: gossip.signals, port: gossip.port, hasKubeProxy: dataPath.isExpected,
+            participants: participants, isCutOff: isolation.reachesNobody)
         if fresh != reported { turn.changes.insert(.signals) }
         reported = fresh
     }
+
+    /// The other nodes that can give and take open connections now.
+    var participants: Set<String> { Set(gossip.signals.filter { $0.value != .silent && canHandOver($0.key) }.keys) }
 
     /// Whether the node `name` can give and take open connections now.
     func canHandOver(_ name: String) -> Bool {

@@ -30,8 +30,10 @@ package final class ConnectionMover: Feature {
 
     /// Checks the kernel, once, and reports if it supports handovers. After a takeover it follows the other nodes.
     package func update(_ changes: Set<ViewPart>) {
-        if !instance.takeovers.addresses.isEmpty, !changes.isDisjoint(with: [.signals, .owned]) {
-            handle(.surroundings(.init(host.view, addresses: instance.takeovers.addresses)))
+        if isStarted, !changes.isDisjoint(with: [.signals, .owned]),
+            let surroundings = instance.takeovers.surroundings(in: host.view)
+        {
+            handle(.surroundings(surroundings))
         }
         // Without kube-proxy, as with Cilium, the connections are not in conntrack.
         guard !isStarted, changes.contains(.kubeProxy), host.view.isKubeProxyHealthy else { return }

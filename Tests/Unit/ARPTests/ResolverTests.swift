@@ -136,6 +136,18 @@ private struct Host: Clocked {
         #expect(host.reports == [.failed(Self.gateway)])
     }
 
+    @Test func requestsForThePoolsAreOverheard() throws {
+        for (pool, length) in [("10.77.0.0/28", 42), ("10.77.9.0/28", 0)] {
+            let program = Filter.answers(of: .ipv4, andRequestsFor: [try #require(Prefix(pool)).range]).instructions
+            #expect(try BPFMachine.run(program, on: Capture.request) == length)
+            #expect(try BPFMachine.run(program, on: Capture.reply) == 42)
+        }
+        var resolver = Resolver()
+        _ = resolver.handle(.interfaces([2: Resolver.Station(MACAddress(rawValue: 7), addresses: [])]), at: .zero)
+        #expect(resolver.handle(.received(Capture.request[...], on: 2), at: .zero).isEmpty)
+        #expect(resolver.lastAsker?.address == IPAddress("10.77.0.11"))
+    }
+
     @Test func theFilterLetsRepliesThroughAndNothingElse() throws {
         let program = Filter.answers(of: .ipv4).instructions
         #expect(try BPFMachine.run(program, on: Capture.reply) == 42)

@@ -41,7 +41,7 @@ import Wire
         #expect(told(rig) == "192.168.1.11/24,kube-proxy,current", "a restart is let pass")
         rig.clear()
         rig.pass(.milliseconds(200))
-        #expect(told(rig) == "!192.168.1.11/24,current" && rig.records == [.proxySilent])
+        #expect(told(rig) == "!192.168.1.11/24,current,local" && rig.records == [.proxySilent])
         #expect(rig.answered == all)
         rig.send(Group.claims(Array(all), by: "pi2", epoch: 2))
         #expect(rig.answered.isEmpty)

@@ -40,6 +40,14 @@ import Wire
         #expect(try winner([node("pi1"), node("pi2", isExcluded: true), node("pi3")]) == "pi3")
     }
 
+    @Test func aNodeWithAnUnavailableNetworkIsALastResort() throws {
+        #expect(try winner(Self.three.map { node($0, isUnavailable: true) }) == "pi2")
+        #expect(try winner([node("pi1", isUnavailable: true), node("pi2")], serving: .only(["pi1"])) == "pi1")
+        #expect(try winner([node("pi1", isUnavailable: true, isExcluded: true)]) == "pi1")
+        let nodes = [node("pi1", isUnavailable: true, isExcluded: true), node("pi2")]
+        #expect(try winner(nodes, serving: .only(["pi1"])) == nil)
+    }
+
     @Test func theExcludingLabelIsIgnoredWhereAllNodesBearIt() throws {
         #expect(try winner([node("pi1", isExcluded: true)]) == "pi1")
     }

@@ -58,7 +58,7 @@ extension Rig {
         rig.pass(.seconds(19))
         #expect(rig.toldPresence?.groupText == "192.168.1.11/24,kube-proxy,stale,pods,handover")
         rig.pass(.milliseconds(1_100))
-        #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover")
+        #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover,local")
         #expect(rig.records.contains(.cannotDeliver) && rig.node.view.isRefused)
         rig.pass(.seconds(3))
         #expect(rig.answered.count == 1, "until another node has taken over")
@@ -99,9 +99,40 @@ extension Rig {
 
     @Test func aNodeWhoseKubeletIsSilentGivesWay() {
         var rig = Rig.owner()
+        rig.putPods(["pi1", "pi2"])
         rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi1"), isUnreachable: true)))))
         rig.pass(.seconds(3))
         #expect(rig.answered.isEmpty && rig.status?.contains("kubelet does not report") == true)
+    }
+
+    @Test(arguments: [(Defect.noRoute, true), (.noRules, false), (.forwardingOff, false)])
+    func theNodeOfTheOnlyPodKeepsTheAddressIfItCanDeliverThere(defect: Defect, isKept: Bool) {
+        var rig = Rig.owner()
+        rig.send(.feature(.diagnosis(Diagnosis(defect, "a problem"))))
+        rig.pass(.seconds(5))
+        #expect(rig.answered.count == (isKept ? 1 : 0))
+    }
+
+    @Test func withoutKubeProxyItKeepsTheAddressUntilAPodNeedsANewRule() {
+        var rig = Rig.owner()
+        rig.send(.kubeProxy(isHealthy: false))
+        rig.pass(.seconds(60))
+        #expect(rig.answered.count == 1 && rig.toldPresence?.servesOwnPods == true)
+        let endpoint = EndpointSlice.Endpoint(nodeName: "pi1", address: "10.42.1.99")
+        let slice = EndpointSlice(metadata: rig.meta("default", "web"), serviceName: "web", endpoints: [endpoint])
+        rig.send(.change(.upserted(.endpointSlice(slice))))
+        rig.pass(.seconds(3))
+        #expect(rig.answered.isEmpty)
+    }
+
+    /// A daemon of 0.4 does not say `local`, and lets the address go.
+    @Test(arguments: [(",local", 0), ("", 1)]) func othersLeaveTheAddressToSuchANode(word: String, takenCount: Int) {
+        var rig = Rig.owner()
+        rig.lose()
+        rig.putPods(["pi2"])
+        rig.send(Group.member("pi2", incarnation: 2, presence: "!192.168.1.12/24,current,pods,handover" + word))
+        rig.pass(.seconds(5))
+        #expect(rig.answered.count == takenCount)
     }
 
     @Test func theOnlyEligibleNodeKeepsTheAddressDespiteItsDefect() {

@@ -86,11 +86,28 @@ import Wire
         #expect(rig.answered.count == 1)
     }
 
-    @Test func aFailoverDoesNotWait() {
+    @Test(arguments: [true, false]) func aFailoverWaitsOnlyUntilConnectionsAreSafeFromResets(isAnswered: Bool) {
         var rig = standby()
         rig.send(Group.member("pi3", presence: "192.168.2.13/24"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(requests(rig).isEmpty && rig.answered.count == 1)
+        let absent = rig.directives.compactMap { if case .fetchConnections(let each) = $0 { each.absent } else { nil } }
+        #expect(absent == [["pi2"]] && rig.answered.isEmpty)
+        if isAnswered {
+            rig.send(.feature(.handover(.held(rig.occupied.sorted()))))
+        } else {
+            rig.pass(.milliseconds(151))
+        }
+        #expect(rig.answered.count == 1)
+    }
+
+    @Test func sessionAffinityKeepsTheAddressFromFollowingThePod() throws {
+        var rig = standby()
+        var service = try #require(rig.node.cluster.services[ObjectKey(namespace: "default", name: "web")])
+        service.proxying.hasAffinity = true
+        rig.put(service)
+        rig.putPods(["pi1"])
+        rig.pass(.seconds(60))
+        #expect(requests(rig).isEmpty && rig.answered.isEmpty)
     }
 
     @Test func aFailbackFetchesTheConnections() {

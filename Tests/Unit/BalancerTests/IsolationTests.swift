@@ -139,6 +139,26 @@ import Wire
         #expect(isAnswering(rig) == nil && isAnswering(other) == nil)
     }
 
+    @Test(arguments: [true, false]) func withoutAGatewayItTakesOverOnlyIfAClientReplies(isReplied: Bool) throws {
+        var rig = group(gateways: [])
+        let client = ScopedAddress(try #require(IPAddress("192.168.1.50")), on: 2)
+        rig.hosts = [client]
+        loseAll(&rig)
+        if isReplied { rig.send(.asked(.answered(client, by: Self.mac))) }
+        for case .ask(let question) in rig.networkDirectives { rig.send(.asked(.ended(question, answers: []))) }
+        rig.pass(.milliseconds(900))
+        #expect(rig.answered == addresses(isReplied ? 100...102 : 100...100) && isAnswering(rig) == nil)
+        #expect(rig.node.view.isCutOff == !isReplied && rig.records.contains(.cutOff) == !isReplied)
+    }
+
+    @Test func theOnlyOwnerDoubtsItselfWhenAllHeartbeatsStop() {
+        var rig = group()
+        rig.send(.heartbeat(.lost("pi2")))
+        #expect(questions(rig) == 0 && !rig.node.view.isCutOff)
+        rig.send(.heartbeat(.lost("pi3")))
+        #expect(questions(rig) == 1 && rig.node.view.isCutOff)
+    }
+
     @Test func whoIsAloneFromTheBeginningAsksNobody() {
         var rig = Rig.leader(services: [.named("web")])
         rig.gateways = [Self.gateway]

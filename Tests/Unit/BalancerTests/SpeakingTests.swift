@@ -67,6 +67,9 @@ import Wire
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isNetworkUnavailable = true
         rig.send(.change(.upserted(.node(node))))
+        #expect(rig.told?.count == 1, "no other node could")
+        rig.renew("pi2")
+        rig.send(Group.member("pi2"))
         #expect(rig.told == [:])
         node.isNetworkUnavailable = false
         rig.send(.change(.upserted(.node(node))))

@@ -110,7 +110,7 @@ private struct Rig: Clocked {
         rig.pass(.milliseconds(10))
         #expect(rig.lines == [#"bypassing node "pi2" (unreachable) for 1 Service: default/web"#])
         #expect(rig.reasons == ["BypassingNode"])
-        rig.pass(.milliseconds(1_980))
+        rig.pass(.milliseconds(4_980))
         #expect(rig.failure?.isOverdue == false)
         rig.pass(.milliseconds(20))
         #expect(rig.failure?.isOverdue == true && rig.lines.count == 1)
@@ -173,7 +173,7 @@ private struct Rig: Clocked {
         var rig = Rig()
         rig.cutPower()
         rig.isHostUp = true
-        rig.now = rig.now.advanced(by: .seconds(5))
+        rig.now = rig.now.advanced(by: .seconds(8))
         rig.pass(.seconds(1))
         #expect(!rig.hasReset && rig.failure?.cause == .recovering)
     }
@@ -182,7 +182,7 @@ private struct Rig: Clocked {
         var rig = Rig()
         rig.surroundings.neighbours = [:]
         rig.cutPower()
-        rig.pass(.milliseconds(4_200))
+        rig.pass(.milliseconds(7_200))
         #expect(rig.hasReset)
         rig.isHostUp = true
         rig.surroundings = .home
@@ -221,6 +221,18 @@ private struct Rig: Clocked {
         #expect(rig.failure?.cause == .recovering)
         rig.pass(.seconds(2))
         #expect(rig.failure == nil)
+    }
+
+    @Test func timeInWhichThisNodeReachesNobodyDoesNotCount() {
+        var rig = Rig()
+        rig.cutPower()
+        rig.surroundings.isCutOff = true
+        rig.pass(.seconds(60))
+        rig.surroundings.isCutOff = false
+        rig.pass(.milliseconds(4_900))
+        #expect(!rig.hasReset)
+        rig.pass(.milliseconds(200))
+        #expect(rig.hasReset)
     }
 
     @Test func aShutdownIsBypassedWhileItsPodsStillAccept() {

@@ -155,21 +155,22 @@ import Wire
         var objects = Objects { $0.proxying.ports.append(.init(name: "metrics", port: .init(.udp, 53))) }
         func treatments(server: String = "10.42.2.5") -> [Plan.Treatment] {
             let flows: [(Destination.Transport, UInt16, Bool)] = [
-                (.tcp, 80, true), (.tcp, 80, false), (.udp, 53, false),
+                (.tcp, 80, true), (.tcp, 80, false), (.udp, 53, false), (.udp, 53, true),
             ]
             return flows.map { transport, port, isEstablished in
                 let destination = Destination(transport: transport, address: SocketAddress(ip("10.43.0.1"), port: port))
                 return objects.plan.treatment(of: destination, server: ip(server), isEstablished: isEstablished)
             }
         }
-        #expect(treatments() == [.keep, .delete, .delete] && objects.plan.overdue.isEmpty)
+        #expect(treatments() == [.keep, .delete, .delete, .keep] && objects.plan.overdue.isEmpty)
         objects.failures["pi2"]?.isOverdue = true
-        #expect(treatments() == [.reset(node: "pi2"), .delete, .delete] && objects.plan.overdue == [ip("10.42.2.5")])
-        #expect(treatments(server: "10.42.3.5") == [.keep, .keep, .keep])
+        #expect(treatments() == [.reset(node: "pi2"), .delete, .delete, .delete])
+        #expect(objects.plan.overdue == [ip("10.42.2.5")])
+        #expect(treatments(server: "10.42.3.5") == [.keep, .keep, .keep, .keep])
         objects.failures["pi2"] = Failure(cause: .shuttingDown, since: .zero)
-        #expect(treatments() == [.keep, .keep, .delete])
+        #expect(treatments() == [.keep, .keep, .delete, .delete])
         objects.failures["pi2"]?.cause = .recovering
-        #expect(treatments() == [.keep, .keep, .keep])
+        #expect(treatments() == [.keep, .keep, .keep, .keep])
         #expect(
             objects.plan.outcome.targets.mapValues(\.mayRefuse) == [
                 socket("10.42.2.5:8080"): false, socket("10.42.2.5:9090"): true,

@@ -1,0 +1,123 @@
+import KubeWatch
+import Testing
+import Wire
+
+@testable import Connections
+@testable import Model
+
+/// This node takes an address from `old`, which is unreachable. The kernel does as it is told, at once.
+private struct Rig {
+    static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_0282))
+    static let port = SocketAddress(address, port: 80)
+
+    var now = Instant.zero
+    /// The ports whose only pods are on silent nodes.
+    var ports: [SocketAddress: Set<String>] = [:]
+    var isHostUp = false
+    private(set) var held = Takeovers.Held()
+    private(set) var directives: [Connections.Instance.Directive] = []
+    private(set) var wakeAt: Instant?
+    private var instance = Connections.Instance(nodeName: "new", number: 1)
+
+    /// The nodes that were asked for their connections. None replies.
+    var donors: Set<String> {
+        var donors: Set<String> = []
+        for case .send(let message, to: let node) in directives { if case .list = message.body { donors.insert(node) } }
+        return donors
+    }
+
+    mutating func takeOver(absent: Set<String> = ["old"]) {
+        let request = HandoverRequest(
+            addresses: [Self.address], donor: "old", isOptional: false, participants: [], absent: absent)
+        send(.fetch(request))
+        send(.surroundings(.init(owned: [Self.address])))
+    }
+
+    mutating func pass(_ duration: Duration) {
+        let end = now.advanced(by: duration)
+        while let due = wakeAt, due <= end {
+            (now, wakeAt) = (max(now, due), nil)
+            send(.timer)
+        }
+        now = end
+    }
+
+    mutating func send(_ event: Connections.Instance.Event) {
+        let new = instance.handle(event, at: now)
+        directives += new
+        for case .wake(at: let instant) in new { wakeAt = instant }
+        for directive in new {
+            switch directive {
+            case .holdUnknown(let wanted):
+                held = wanted
+                send(.held)
+            case .findPods: send(.foundPods(ports))
+            case .probe(let node): send(.probed(node, isReachable: isHostUp))
+            default: break
+            }
+        }
+    }
+}
+
+@Suite struct TakeoversTests {
+    @Test func theAddressMovesOnceTheRulesAreThereAndTheyGoAfterTheGraceTime() {
+        var rig = Rig()
+        rig.takeOver()
+        #expect(rig.directives.first == .holdUnknown(.init(addresses: [Rig.address])))
+        #expect(rig.directives.contains(.report(.held([Rig.address]))))
+        rig.pass(.milliseconds(4_999))
+        #expect(rig.held.addresses == [Rig.address])
+        rig.pass(.seconds(1))
+        #expect(rig.held == Takeovers.Held() && rig.wakeAt == nil && rig.donors.isEmpty)
+    }
+
+    @Test func clientsWaitWhileNoPodIsReachable() {
+        var rig = Rig()
+        rig.ports = [Rig.port: ["old"]]
+        rig.takeOver()
+        rig.pass(.seconds(60))
+        #expect(rig.held == Takeovers.Held(ports: [Rig.port]), "other Services on the address do not wait")
+        rig.isHostUp = true
+        rig.pass(.seconds(5))
+        #expect(rig.held.ports == [Rig.port], "its daemon gets the grace time")
+        rig.pass(.seconds(2))
+        #expect(rig.held == Takeovers.Held())
+    }
+
+    @Test func theWaitEndsWhenNoClientWouldStillRetransmit() {
+        var rig = Rig()
+        rig.ports = [Rig.port: ["old"]]
+        rig.takeOver()
+        rig.pass(.seconds(902))
+        #expect(rig.held == Takeovers.Held() && rig.wakeAt == nil)
+    }
+
+    @Test(arguments: [true, false]) func eachNodeThatReturnsIsAskedIfThisOneHasTheAddress(isOwner: Bool) {
+        var rig = Rig()
+        rig.takeOver(absent: ["old", "older"])
+        rig.send(.surroundings(.init(participants: ["older", "third"], owned: isOwner ? [Rig.address] : [])))
+        #expect(rig.donors == (isOwner ? ["older"] : []))
+    }
+
+    @Test func aNodeThatReachesNobodyProtectsItsOwnAddresses() {
+        var rig = Rig()
+        rig.send(.surroundings(.init(owned: [Rig.address], isCutOff: true)))
+        rig.pass(.seconds(60))
+        rig.send(.surroundings(.init(owned: [Rig.address])))
+        rig.pass(.seconds(3))
+        #expect(rig.held.addresses == [Rig.address])
+        rig.pass(.seconds(3))
+        #expect(rig.held == Takeovers.Held())
+    }
+
+    @Test(arguments: [(["old"], true), (["old", "new"], false), ([], false)])
+    func aPortWaitsOnlyForPodsOnSilentNodes(nodes: [String], isWaiting: Bool) {
+        let metadata = ObjectMeta(key: ObjectKey(namespace: "default", name: "web"))
+        var service = Service(metadata: metadata, ports: [.init(.tcp, 80), .init(.udp, 53)])
+        service.ingress = [.ip(Rig.address.description)]
+        let slice = EndpointSlice(
+            metadata: metadata, serviceName: "web", endpoints: nodes.map { EndpointSlice.Endpoint(nodeName: $0) })
+        let routing = Routing(services: [metadata.key: service], slices: EndpointSlices([slice]))
+        #expect(routing.ports(of: [Rig.address], onlyOn: ["old"]) == (isWaiting ? [Rig.port: ["old"]] : [:]))
+    }
+}
