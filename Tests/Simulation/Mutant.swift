@@ -8,7 +8,7 @@ import Wire
 /// Daemons with a bug that was put in on purpose, and where it shows.
 struct Mutant: CustomTestStringConvertible {
     /// Where the bug shows.
-    enum Place {
+    enum Place: Equatable {
         /// A rule is broken in the turmoil or after it.
         case turmoil
         /// A dead owner is not replaced in time.
@@ -19,6 +19,8 @@ struct Mutant: CustomTestStringConvertible {
         case handOver
         /// An address changes its owner when a node returns.
         case homecoming
+        /// A fault that passes does harm.
+        case outage(ShortOutage)
     }
 
     /// The seeds to try.
@@ -122,6 +124,21 @@ struct Mutant: CustomTestStringConvertible {
             $0.useRollouts(.fair)
             $0.mutations.losesHandovers = true
         },
+        Mutant(name: "a new owner lets the pods reset unknown connections at once", place: .outage(.cable)) {
+            $0.mutations.balancer = .hasNoGrace
+        },
+        Mutant(name: "an address leaves the node of its only pod", place: .outage(.restartOfK3s)) {
+            $0.mutations.balancer = .ignoresOnlyPods
+        },
+        Mutant(name: "a node that reaches nobody resets connections", place: .outage(.wholeSwitch)) {
+            $0.mutations.balancer = .trustsItself
+        },
+        Mutant(name: "a node that reaches nobody takes addresses", place: .outage(.longCable)) {
+            $0.mutations.balancer = .trustsItself
+        },
+        Mutant(name: "an address follows its pod despite session affinity", place: .outage(.lostPodWithAffinity)) {
+            $0.mutations.balancer = .ignoresAffinity
+        },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
             scenario.mutations.beatTiming.inquiryCount = 1
@@ -160,6 +177,8 @@ struct Mutant: CustomTestStringConvertible {
             return gap > .zero ? "not answered for \(gap)" : nil
         case .homecoming:
             return Trial.changeAtReturn(seed: seed, .fair, scenario.mutations)
+        case .outage(let outage):
+            return outage.harm(seed: seed, scenario.mutations)
         case .calm:
             return Trial.firstFalseAlarm(seed: seed, within: .seconds(60), .drizzle, scenario.mutations)
         }

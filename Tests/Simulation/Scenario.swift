@@ -23,7 +23,7 @@ struct Scenario {
     var hasKubeProxies = false
     /// Whether there are Services with pods and requests for them, and the daemons run the bypass.
     var hasPods = false
-    /// Whether these Services are load balancers to which the client keeps connections open, and have session affinity.
+    /// Whether the client keeps connections open to these Services, and whether those have session affinity.
     var hasOpenConnections = false
     var hasAffinity = false
     /// Whether the hosts of these pods lose power and reboot.

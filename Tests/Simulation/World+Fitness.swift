@@ -136,20 +136,22 @@ extension World {
         let settledSince = max(unchangedSince, tenure.since.advanced(by: Self.newsPeriod))
         // No other node may announce an address that is configured on the owner's interface.
         guard !owner.interfaceAddresses.contains(where: { $0.address == address }) else { return nil }
+        // Nor would another node do better than the one with all the pods.
+        guard daemons.contains(where: { $0 !== owner && isReady(key, on: $0) }) else { return nil }
         for other in daemons where other.index != owner.index && !other.isWithdrawn {
             guard let currentSince = currentSince(other), isOver(.zero, since: settledSince, currentSince) else {
                 continue
             }
             let hasPod = isReady(key, on: other)
             if let outage = apiOutages[owner.index], let orderlySince,
-                hasPod || !service.isTrafficLocal && daemons.contains(where: { isReady(key, on: $0) })
+                hasPod || !service.isTrafficLocal
             {
                 let time = Freshness.patience + (outage.isSilent ? Freshness.silenceLimit : .zero)
                 if isOver(time, since: outage.since, currentSince, orderlySince) {
                     return "has a stale view and does not give way to \(other.name)"
                 }
             }
-            guard hasPod, !isReady(key, on: owner) else { continue }
+            guard hasPod, !isReady(key, on: owner), !scenario.hasAffinity else { continue }
             if service.isTrafficLocal { return "has no ready endpoint for local traffic, and \(other.name) has" }
             // The address stays on a wired node. It waits for the first node with a pod, which may be stale, or have
             // given it up because its replies were lost.

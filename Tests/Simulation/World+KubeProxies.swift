@@ -45,6 +45,7 @@ extension World {
         for daemon in daemons where !kubeProxies[daemon.index] {
             for address in Set(daemon.claims.keys.map(\.address)).sorted() {
                 let holders = daemon.balancer?.holders(of: address) ?? []
+                guard holders.onlyPodNode != daemon.name else { continue }
                 let nodes = TrafficNodes.shared(by: holders.map(\.nodes))
                 let better = daemons.first { kubeProxies[$0.index] && nodes?.includes($0.name) ?? false }
                 checker.require(

@@ -11,8 +11,8 @@ final class OpenConnection: CustomStringConvertible {
     let pod: Replica
     /// The node through which it was opened.
     let gateway: Int
-    /// When a segment or its reply would last have been lost.
-    var blockedAt: Instant?
+    /// When a segment or its reply would have been lost.
+    var losses: [Instant] = []
     var resetAt: Instant?
 
     init(_ entry: TrackedConnection, to pod: Replica, through gateway: Int) {
@@ -51,7 +51,7 @@ extension World {
         for connection in connections where connection.resetAt == nil {
             switch fate(of: connection) {
             case .answered: break
-            case .lost: connection.blockedAt = now
+            case .lost: connection.losses.append(now)
             case .reset:
                 Log.line("\(connection) is reset", at: now)
                 connection.resetAt = now

@@ -32,7 +32,7 @@ extension World {
             replicas += daemons.indices.shuffled(using: &rng).prefix(count).map { Replica(service: number, node: $0) }
             let (frontend, port) = (Replica.frontend(of: number), Service.Port(.tcp, 80))
             var service = Service(
-                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: scenario.hasOpenConnections,
+                metadata: ObjectMeta(key: Self.key(of: number)), isLoadBalancer: false,
                 clusterIP: frontend.address.description, ports: [port])
             service.proxying.ports = [Proxying.Port(name: "", port: port)]
             service.proxying.hasAffinity = scenario.hasAffinity
