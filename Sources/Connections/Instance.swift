@@ -12,7 +12,9 @@ struct Instance {
         case listed(Listing, for: String)
         /// The end of a `Directive.redirect` or `expire`.
         case changed(for: String)
-        /// The end of a `Directive.install`.
+        /// The end of a `Directive.check`.
+        case checked(areKnown: Bool, for: String)
+        /// The end of a `Directive.examine` or `install`.
         case installed(Installation)
         /// See `Takeovers.surroundings(in:)`.
         case surroundings(Takeovers.Surroundings)
@@ -29,10 +31,13 @@ struct Instance {
         case send(Message, to: String)
         /// Read the connections to these addresses, which that node has asked for.
         case list(ClosedRange<IPAddress>, for: String)
+        /// Find out what stands against installing these connections, and change nothing.
+        case examine([TrackedConnection], participants: Set<String>, donor: String)
         /// Make these connections lead through this node. If it `isOptional`, move none unless all can move.
         case install([TrackedConnection], participants: Set<String>, isOptional: Bool)
         /// Carry out the message of this name.
         case redirect([TrackedConnection], for: String), expire([TrackedConnection], for: String)
+        case check([TrackedConnection], for: String)
         /// Add the rules of `Ruleset.hold`, as `install` and `redirect` do too.
         case hold
         /// Remove them.
@@ -77,16 +82,18 @@ struct Instance {
         case .probed(let node, let isReachable): takeovers.note(node, isReachable: isReachable)
         case .received(let message):
             switch message.body {
-            case .page, .done, .busy: receiver.receive(message, at: now, &directives)
-            case .list, .next, .redirect, .expire, .end: responder.receive(message, at: now, &directives)
+            case .page, .done, .busy, .unknown: receiver.receive(message, at: now, &directives)
+            case .list, .next, .redirect, .expire, .check, .end: responder.receive(message, at: now, &directives)
             case .hold:
                 responder.keep(message.sender, at: now)
                 hold(at: now, &directives)
             }
         case .listed(let listing, for: let name):
             responder.finish(for: name, listing: listing, &directives)
+        case .checked(let areKnown, for: let name):
+            responder.finish(for: name, with: areKnown ? .done : .unknown, &directives)
         case .changed(for: let name):
-            responder.finish(for: name, listing: nil, &directives)
+            responder.finish(for: name, with: .done, &directives)
             releaseAt = now.advanced(by: Self.holdTime)
         case .installed(let installation):
             receiver.finish(installation, at: now, &directives)

@@ -3,11 +3,28 @@ import Wire
 
 /// The connections that an owner hands over.
 struct Listing: Hashable, Sendable {
+    /// Where a client is, judging by the route to it.
+    enum Origin {
+        /// Behind an interface that lbd uses.
+        case outside
+        /// A pod or a program of this node, whose connections do not depend on who announces the address.
+        case local
+        /// Its packets may or may not follow the announcement.
+        case unknown
+
+        /// `kind` is that of the hop's interface.
+        init(_ hop: NextHop, kind: String?, uplinks: Set<UInt32>) {
+            // The loopback interface always has the index 1.
+            let isLocal = hop.interfaceIndex == 1 || hop.gateway == nil && (kind == "veth" || kind == "bridge")
+            self = uplinks.contains(hop.interfaceIndex) ? .outside : isLocal ? .local : .unknown
+        }
+    }
+
     /// The most connections in one handover.
     static let limit = 4_096
 
     var connections: [TrackedConnection] = []
-    /// Whether open connections are missing, because they are too many or of another protocol than TCP and UDP.
+    /// Whether open connections are missing: they are too many, not TCP or UDP, or of an unknown `Origin`.
     var isCut = false
 
     /// Whether `flow` leads from one of these `addresses` to a pod, and may carry further packets.
@@ -19,13 +36,16 @@ struct Listing: Hashable, Sendable {
 
 extension Listing {
     /// As many of these `connections` as can be handed over, the open ones first.
-    init(_ connections: [TrackedConnection]) {
+    init(_ all: [TrackedConnection], origin: (IPAddress) -> Origin = { _ in .outside }) {
+        let connections = all.filter { origin($0.client.address) == .outside }
         let movable = connections.filter {
             $0.transport == TrackedConnection.tcp || $0.transport == TrackedConnection.udp
         }
         let open = movable.filter(\.isOpen)
         self.connections = Array((open + movable.filter { !$0.isOpen && !$0.isFinishedQuery }).prefix(Self.limit))
-        isCut = open.count > Self.limit || movable.count < connections.count
+        isCut =
+            open.count > Self.limit || movable.count < connections.count
+            || all.contains { $0.isOpen && origin($0.client.address) == .unknown }
     }
 }
 

@@ -16,6 +16,8 @@ import Wire
 /// 7 end
 /// 8 busy
 /// 9 hold
+/// 10 check    connections                         0.4 ignores it
+/// 11 unknown
 ///
 /// a connection: protocol 1 | state 1 | assured 1 | timeout 4 | client, destination, server, peer: address | port 2
 /// ```
@@ -31,7 +33,7 @@ public struct Message: Hashable, Sendable {
         case redirect([TrackedConnection])
         /// To the old owner: these entries are about to be obsolete.
         case expire([TrackedConnection])
-        /// The reply to `redirect` and `expire`.
+        /// The reply to `redirect`, `expire` and `check`.
         case done
         /// The sender needs no further list. It has no reply.
         case end
@@ -39,6 +41,10 @@ public struct Message: Hashable, Sendable {
         case busy
         /// Entries are on their way, so the rules of `Ruleset.hold` are needed for a moment. It has no reply.
         case hold
+        /// To the pods' node, before an optional move: does conntrack have these entries? It changes nothing.
+        case check([TrackedConnection])
+        /// The reply to `check` if one is missing.
+        case unknown
     }
 
     static let kind: UInt8 = 12
@@ -78,6 +84,8 @@ public struct Message: Hashable, Sendable {
         case 7: body = .end
         case 8: body = .busy
         case 9: body = .hold
+        case 10: body = .check(try reader.readConnections())
+        case 11: body = .unknown
         case let type: throw .invalid(field: "type", value: UInt64(type))
         }
         guard reader.remaining == 0 else { throw .invalid(field: "length", value: UInt64(bytes.count)) }
@@ -110,6 +118,10 @@ public struct Message: Hashable, Sendable {
         case .end: writer.write(7 as UInt8)
         case .busy: writer.write(8 as UInt8)
         case .hold: writer.write(9 as UInt8)
+        case .check(let connections):
+            writer.write(10 as UInt8)
+            writer.write(connections)
+        case .unknown: writer.write(11 as UInt8)
         }
         return writer.bytes
     }

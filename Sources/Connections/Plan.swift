@@ -51,13 +51,24 @@ struct Installation: Hashable, Sendable {
         var source: SocketAddress?
     }
 
+    /// Entries that another node must have, as many as fit into a message.
+    struct Check: Hashable, Sendable {
+        var node: String
+        var entries: [TrackedConnection]
+    }
+
+    /// What is left to ask after a `Directive.examine`.
+    var checks: [Check] = []
     var moved: [Moved] = []
     /// Those whose client port has a live TCP connection here: a newer one, or the same from an earlier handover.
     var superseded: [TrackedConnection] = []
     /// How many open connections cannot move.
     var strandedCount = 0
-    /// What the kernel has refused.
+    /// What the kernel has refused, or lacks.
     var problem: String?
+
+    /// The problem of a `node` on which packets reach the pods without passing conntrack, as with Cilium.
+    static func untracked(on node: String) -> String { "conntrack on \"\(node)\" does not see some of them" }
 
     /// What the `donor` and the pods' nodes have to do, in order.
     func requests(donor: String) -> [(node: String, body: Message.Body)] {

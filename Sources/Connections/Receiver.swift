@@ -6,6 +6,7 @@ import Wire
 ///
 /// A round lists the owner's connections, installs them here, and has the pods' nodes redirect them. The addresses move
 /// after the first round. Later rounds fetch the connections that were opened before each client had noticed the move.
+/// Before an optional move changes anything, the pods' nodes confirm that they track the connections.
 /// A necessary move does not wait for a slow round, so all nodes drop unknown segments until the last round has ended.
 struct Receiver {
     /// The pauses before the later rounds. Most clients switch at once, and all are notified within 0.2 s.
@@ -36,6 +37,8 @@ struct Receiver {
 
     private enum Step {
         case listing(Listing, page: UInt16)
+        /// First this node's kernel is asked, and then other nodes, for the entries that `Listing` needs.
+        case checking(Listing, ArraySlice<Installation.Check>)
         case installing
         case telling([(node: String, body: Message.Body)])
     }
@@ -91,26 +94,38 @@ struct Receiver {
             listing.connections += connections
             listing.isCut = isCut
             if isCut, round.mayCancel {
-                postpone("there are more than \(Listing.limit), or some are not TCP or UDP", &directives)
+                postpone(
+                    "there are more than \(Listing.limit), some are not TCP or UDP, or \"\(reply.sender)\" reaches a "
+                        + "client by an interface that lbd does not use", &directives)
             } else if hasMore, !connections.isEmpty, listing.connections.count < Listing.limit {
                 current?.step = .listing(listing, page: page + 1)
                 ask(reply.sender, .next(page: page + 1), at: now)
+            } else if round.mayCancel {
+                (current, call) = ((round, .checking(listing, [])), nil)
+                let wanted = listing.connections.filter { round.request.addresses.contains($0.destination.address) }
+                directives.append(
+                    .examine(wanted, participants: round.request.participants.union([nodeName]), donor: reply.sender))
             } else {
                 install(listing, &directives)
             }
+        case (.checking(let listing, let rest), .done): check(listing, rest, at: now, &directives)
+        case (.checking, .unknown): postpone(Installation.untracked(on: reply.sender), &directives)
         case (.telling(let rest), .done): tell(rest, at: now, &directives)
         case (_, .busy): if !round.isOverdue(at: now) { call?.attemptCount = 0 }
         default: break
         }
     }
 
-    /// Handles the end of a `Directive.install`.
+    /// Handles the end of a `Directive.examine` or `install`.
     mutating func finish(_ installation: Installation, at now: Instant, _ directives: inout [Instance.Directive]) {
-        guard case (let round, .installing)? = current else { return }
+        guard let (round, step) = current, call == nil else { return }
         if round.mayCancel, installation.moved.isEmpty, installation.strandedCount > 0 || installation.problem != nil {
             let reason =
                 "\(installation.strandedCount) lead to endpoints that are not on a node that can hand them over"
             return postpone(installation.problem ?? reason, &directives)
+        }
+        if case .checking(let listing, _) = step {
+            return check(listing, installation.checks[...], at: now, &directives)
         }
         current?.round.movedCount += installation.moved.count
         current?.round.strandedCount += installation.strandedCount
@@ -153,6 +168,15 @@ struct Receiver {
         call = Call(message: Message(sender: nodeName, number: number, body), node: node, dueAt: now)
     }
 
+    private mutating func check(
+        _ listing: Listing, _ checks: ArraySlice<Installation.Check>, at now: Instant,
+        _ directives: inout [Instance.Directive]
+    ) {
+        guard let next = checks.first else { return install(listing, &directives) }
+        current?.step = .checking(listing, checks.dropFirst())
+        ask(next.node, .check(next.entries), at: now)
+    }
+
     private mutating func install(_ listing: Listing, _ directives: inout [Instance.Directive]) {
         guard var round = current?.round else { return }
         let addresses = Set(round.request.addresses)
@@ -181,7 +205,9 @@ struct Receiver {
             let again = isLate ? [] : [(call.node, call.message.body)] + rest.filter { $0.node == call.node }
             return tell(rest.filter { $0.node != call.node } + again, at: now, &directives)
         }
-        guard !round.mayCancel else { return postpone("\"\(call.node)\" does not reply", &directives) }
+        guard !round.mayCancel else {
+            return postpone("\"\(call.node)\" does not reply, or its lbd is too old", &directives)
+        }
         endRound(hasFailed: true, at: now, &directives)
     }
 

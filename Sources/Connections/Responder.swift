@@ -52,7 +52,8 @@ struct Responder {
             caller.reply = pages[Int(page)]
         case .redirect(let connections): directives.append(.redirect(connections, for: name))
         case .expire(let connections): directives.append(.expire(connections, for: name))
-        case .page, .done, .end, .busy, .hold: return
+        case .check(let connections): directives.append(.check(connections, for: name))
+        case .page, .done, .end, .busy, .hold, .unknown: return
         }
         callers[name] = caller
         if caller.reply != nil { reply(to: name, &directives) }
@@ -61,18 +62,19 @@ struct Responder {
     /// The node `name` is still at work.
     mutating func keep(_ name: String, at now: Instant) { callers[name]?.endsAt = now.advanced(by: Self.idleTime) }
 
-    /// The kernel has done the job for the node `name`. `listing` is the result of a `Directive.list`.
-    mutating func finish(for name: String, listing: Listing?, _ directives: inout [Instance.Directive]) {
-        if let listing {
-            let parts = listing.connections.isEmpty ? [[]] : Message.pages(of: listing.connections)
-            let pages = parts.indices.map {
-                Message.Body.page(parts[$0], hasMore: $0 < parts.count - 1, isCut: listing.isCut)
-            }
-            callers[name]?.pages = pages
-            callers[name]?.reply = pages.first
-        } else {
-            callers[name]?.reply = .done
+    /// The kernel has made the list for the node `name`.
+    mutating func finish(for name: String, listing: Listing, _ directives: inout [Instance.Directive]) {
+        let parts = listing.connections.isEmpty ? [[]] : Message.pages(of: listing.connections)
+        let pages = parts.indices.map {
+            Message.Body.page(parts[$0], hasMore: $0 < parts.count - 1, isCut: listing.isCut)
         }
+        callers[name]?.pages = pages
+        finish(for: name, with: pages[0], &directives)
+    }
+
+    /// The kernel has done the job for the node `name`.
+    mutating func finish(for name: String, with body: Message.Body, _ directives: inout [Instance.Directive]) {
+        callers[name]?.reply = body
         reply(to: name, &directives)
     }
 

@@ -13,7 +13,7 @@ from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.pod_cluster import pod_cluster
 from lab.traffic import ask
-from test_connections import Home, Site
+from test_connections import SETTLE_SECONDS, Home, Site
 
 FIRST, SECOND, THIRD = NODES
 
@@ -80,3 +80,66 @@ def test_a_handover_keeps_newer_connections_and_restores_udp_flows(home: Home) -
     site.assert_alive()
     _move(home, site, FIRST)
     site.assert_alive()
+
+
+def _strand(home: Home, name: str, holder: str) -> Site:
+    """A Service whose address is to follow a pod to SECOND, with a connection to a pod on `holder`. The owner's pod is
+    terminating, and so is one on THIRD."""
+    ending = {node: home.cluster.add_pod(f"{name}-{node}", node) for node in {FIRST, holder} - {SECOND}}
+    pods = ending | {SECOND: home.pods[1]}
+    site = home.site(name, list(pods.values()))
+    site.keep(site.tcp[0].connect_to(pods[holder].name))
+    for pod in ending.values():
+        home.cluster.terminate(pod)
+    return site
+
+
+def _assert_waits(home: Home, site: Site, reason: str) -> None:
+    def entries() -> list[str]:
+        listings = (node.host.namespace.run("conntrack", "-L", "-o", "id") for node in home.cluster.nodes.values())
+        return [line.split()[-1] for each in listings for line in each.stdout.splitlines() if port in line]
+
+    (connection,) = site.open
+    port = f"sport={connection.getsockname()[1]} dport=80 "
+    before = entries()
+    line = f"({site.addresses[0]} follows its pod to this node once|announcing {site.addresses[0]} )"
+    home.cluster.nodes[SECOND].wait_for_line(line, timeout=3 * SETTLE_SECONDS)
+    site.assert_alive()
+    assert site.owner().name == FIRST and entries() == before
+    home.cluster.nodes[SECOND].wait_for_line(f"{site.addresses[0]} follows its pod .*{reason}")
+
+
+@pytest.mark.parametrize("holder", NODES, ids=["old", "new", "third"])
+def test_an_address_waits_for_a_connection_that_the_node_of_its_pod_does_not_track(home: Home, holder: str) -> None:
+    """Cilium passes packets between its tunnel and the pods without netfilter."""
+    node = home.cluster.lan.nodes[holder].namespace
+    rules = "iifname flannel.1 tcp dport 8080 notrack; ip daddr & 255.255.0.255 == 10.244.0.0 iifname cni0 notrack"
+    chain = f"chain raw {{ type filter hook prerouting priority raw; {rules}; }}"
+    node.run("nft", "-f", "-", stdin=f"table ip blind {{\n{chain}\n}}\n")
+    try:
+        _assert_waits(home, _strand(home, f"blind-{holder}", holder), f'conntrack on "{holder}"')
+    finally:
+        node.run("nft", "delete table ip blind")
+
+
+def test_an_address_follows_its_pod_with_a_connection_to_the_old_owners_pod(home: Home) -> None:
+    """Those of the owner's own pods and programs do not hold it back either."""
+    site = _strand(home, "seen", FIRST)
+    for client in (home.pods[0].namespace, home.pods[0].host.namespace):
+        for address in site.addresses:
+            site.keep(Flow(client, address).connect_to(home.pods[1].name))
+    site.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)
+    site.assert_alive()
+
+
+def test_an_address_waits_for_a_client_whose_replies_take_another_interface(home: Home) -> None:
+    lan = home.cluster.lan
+    owner, router = lan.nodes[FIRST].namespace, lan.nodes[THIRD]
+    rule = ["FORWARD", "-d", lan.client.address, "-j", "ACCEPT"]
+    router.namespace.run("iptables-nft", "-I", *rule)
+    owner.ip("route", "add", lan.client.address, "via", f"{router.pod_network}.0", "dev", "flannel.1", "onlink")
+    try:
+        _assert_waits(home, _strand(home, "detour", SECOND), "an interface that lbd does not use")
+    finally:
+        owner.ip("route", "delete", lan.client.address)
+        router.namespace.run("iptables-nft", "-D", *rule)

@@ -74,6 +74,10 @@ extension World {
         case .list(let addresses, for: let node):
             let found = machine(of: daemon)?.conntrack.live.filter { addresses.contains($0.destination.address) }
             finish(.listed(Connections.Listing(found ?? connections(to: addresses)), for: node), of: daemon)
+        case .examine(let connections, _, let donor):
+            let checks = Connections.Message.pages(of: connections).map { Installation.Check(node: donor, entries: $0) }
+            finish(.installed(Installation(checks: checks)), of: daemon)
+        case .check(_, for: let node): finish(.checked(areKnown: true, for: node), of: daemon)
         case .install(let connections, let participants, let isOptional):
             guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(

@@ -70,6 +70,13 @@ package final class ConnectionMover: Feature {
         case .list(let addresses, for: let node):
             let uplinks = Set(host.view.interfaces.keys)
             run { .listed($0.list(addresses, uplinks: uplinks), for: node) }
+        case .examine(let connections, let participants, let donor):
+            let view = host.view
+            run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in
+                let plan = Plan(connections, slices: slices, participants: participants, signals: signals)
+                return .installed(kernel.examine(plan, on: name, donor: donor))
+            }
+        case .check(let entries, for: let node): run { .checked(areKnown: $0.knows(entries), for: node) }
         case .install(let connections, let participants, let isOptional):
             let view = host.view
             run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in

@@ -35,13 +35,50 @@ final class Kernel: Sendable {
         do throws(Errno) {
             let flows = try Conntrack.flows { Listing.isWanted($0, to: addresses) }
             let hops = try Routes.nextHops(to: Set(flows.lazy.map(\.client.address)))
-            return Listing(
-                flows.map(\.connection).filter {
-                    hops[$0.client.address].map { uplinks.contains($0.interfaceIndex) } ?? false
+            let origins = try Dictionary(
+                uniqueKeysWithValues: Set(hops.values).map { (hop) throws(Errno) in
+                    let kind = try Routes.kind(ofInterface: hop.interfaceIndex)
+                    return (hop, Listing.Origin(hop, kind: kind, uplinks: uplinks))
                 })
+            return Listing(flows.map(\.connection)) { hops[$0].flatMap { origins[$0] } ?? .unknown }
         } catch {
             return Listing(isCut: true)
         }
+    }
+
+    /// Looks for what would break an open connection of the `plan`. It changes no entry.
+    func examine(_ plan: Plan, on nodeName: String, donor: String) -> Installation {
+        var result = Installation(strandedCount: plan.strandedCount)
+        guard plan.strandedCount == 0 else { return result }
+        do throws(Errno) {
+            let socket = try ConntrackSocket()
+            for (node, connections) in plan.connections {
+                let open = connections.filter(\.isOpen)
+                for connection in open where try socket.find(connection)?.isLiveTCP == true {
+                    return Installation(problem: "this node has another connection from \(connection.client)")
+                }
+                var entries = open.map(\.forwarded)
+                if node == donor {
+                    // Its entries are those of the clients, and do not show that it tracks what other nodes send.
+                    entries = try Set(open.map(\.server)).map { (pod) throws(Errno) in try Self.probe(pod, socket) }
+                }
+                if node != nodeName {
+                    result.checks += Message.pages(of: entries).map { .init(node: node, entries: $0) }
+                } else if !knows(entries) {
+                    return Installation(problem: Installation.untracked(on: node))
+                }
+            }
+        } catch {
+            result.problem = "\(error)"
+        }
+        return result
+    }
+
+    /// Carries out `Message.Body.check`.
+    func knows(_ entries: [TrackedConnection]) -> Bool {
+        guard let socket = try? ConntrackSocket() else { return false }
+        for entry in entries where (try? Self.known(entry, socket)) == nil { return false }
+        return true
     }
 
     /// Makes the connections of the `plan` lead through this node, `nodeName`.
@@ -62,6 +99,8 @@ final class Kernel: Sendable {
                             result.moved.append(.init(connection: connection, node: node, source: source))
                         } else if try Self.replace(connection.forwarded, by: connection, socket) {
                             result.moved.append(.init(connection: connection, node: node, source: nil))
+                        } else if connection.isOpen, own?.server != connection.server {
+                            result.strandedCount += 1
                         }
                     } catch {
                         result.strandedCount += 1
@@ -93,6 +132,19 @@ final class Kernel: Sendable {
 
     /// Adds that table, unless it exists.
     func hold() throws(Errno) { if !table.isInstalled { try table.replace(by: Ruleset.hold) } }
+
+    /// Sends a SYN to a pod, and returns the entry that its node should have then.
+    private static func probe(_ pod: SocketAddress, _ socket: borrowing ConntrackSocket) throws(Errno)
+        -> TrackedConnection
+    {
+        let attempt = try TCPSocket(connectingTo: pod)
+        let source = try attempt.localAddress()
+        let sent = TrackedConnection(
+            transport: TrackedConnection.tcp, client: source, destination: pod, server: pod, peer: source, state: 0,
+            isAssured: false, timeoutSeconds: 0)
+        // The pod network may masquerade it.
+        return (try socket.find(sent)?.connection ?? sent).forwarded
+    }
 
     /// Creates the entry for a pod on another node, masqueraded as kube-proxy would. Returns the new source.
     private static func forward(

@@ -59,6 +59,28 @@ public enum Routes {
         return hops
     }
 
+    /// The kind of a virtual interface, such as `veth` or `bridge`; nil for a physical one.
+    ///
+    /// - Throws: `Errno` if the kernel gives no socket.
+    public static func kind(ofInterface index: UInt32) throws(Errno) -> String? {
+        let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
+        var request = Message.linkDump(sequence: 0)
+        request.flags = .request
+        // ifi_index.
+        request.payload.replaceSubrange(4..<8, with: withUnsafeBytes(of: index) { Array($0) })
+        guard let answer = try socket.ask([request], answerBytes: 4 * bufferBytes).first,
+            answer.type == Message.Kind.newLink
+        else { return nil }
+        func first(_ type: UInt16, in bytes: ArraySlice<UInt8>) -> Attribute? {
+            var reader = ByteReader(bytes)
+            while let next = try? Attribute.next(in: &reader) { if next.type == type { return next } }
+            return nil
+        }
+        // IFLA_INFO_KIND.
+        return first(LinkMessage.AttributeType.linkInfo, in: answer.payload.dropFirst(LinkMessage.headerLength))
+            .flatMap { first(1, in: $0.value) }?.text
+    }
+
     private static func name(of index: UInt32) -> String? {
         var name = [CChar](repeating: 0, count: Int(IF_NAMESIZE))
         guard if_indextoname(index, &name) != nil else { return nil }

@@ -19,6 +19,8 @@ private struct Group {
     var isLost: (Connections.Message, _ to: String) -> Bool = { _, _ in false }
     /// Whether the old owner's kernel takes until `finishListing` to list them.
     var isSlow = false
+    /// The node whose conntrack has no entries.
+    var blind: String?
     private(set) var done: [(node: String, directive: Connections.Instance.Directive)] = []
     private var instances = Dictionary(
         uniqueKeysWithValues: pods.keys.map { ($0, Connections.Instance(nodeName: $0, number: .max - 1)) })
@@ -59,6 +61,11 @@ private struct Group {
                     if !isSlow { queue.append((node, .listed(Listing(connections), for: other))) }
                 case .redirect(_, for: let other), .expire(_, for: let other):
                     queue.append((node, .changed(for: other)))
+                case .examine(let all, _, _):
+                    let checks = ["old", "third"].map { Installation.Check(node: $0, entries: Array(all.prefix(1))) }
+                    let problem = node == blind ? Installation.untracked(on: node) : nil
+                    queue.append((node, .installed(Installation(checks: checks, problem: problem))))
+                case .check(_, for: let other): queue.append((node, .checked(areKnown: node != blind, for: other)))
                 case .install(let all, let participants, let isOptional):
                     queue.append((node, .installed(Self.install(all, participants, isOptional: isOptional))))
                 case .wake(at: let instant): wakes[node] = instant
@@ -239,6 +246,40 @@ private struct Group {
         group.connections[2].state = 5
         group.fetch(isOptional: true, participants: ["old"])
         #expect(group.isFetched)
+    }
+
+    @Test(arguments: ["old", "new", "third"])
+    func aNodeWithoutEntriesBlocksOnlyAnOptionalMove(node: String) {
+        var group = Group(Self.everywhere)
+        group.blind = node
+        group.fetch(isOptional: true)
+        group.pass(.seconds(10))
+        #expect(group.reports(of: "new").isEmpty && group.installed.isEmpty && group.expired.isEmpty)
+        #expect(group.journal.count == 1 && group.journal[0].hasSuffix(Installation.untracked(on: node)))
+        #expect(!group.done.contains { $0.directive == .hold })
+        group.fetch()
+        #expect(group.isFetched)
+    }
+
+    @Test func aNodeThatIgnoresTheCheckBlocksAnOptionalMove() {
+        var group = Group(Self.everywhere)
+        group.isLost = { message, node in if case .check = message.body { node == "third" } else { false } }
+        group.fetch(isOptional: true)
+        group.pass(.seconds(10))
+        #expect(group.reports(of: "new").isEmpty && group.installed.isEmpty)
+        #expect(group.reports(of: "old").last == .donating(false))
+    }
+
+    @Test func anOpenConnectionOfAClientBehindAnotherInterfaceCutsTheList() {
+        func origin(_ index: UInt32, _ kind: String?, via gateway: IPAddress? = nil) -> Listing.Origin {
+            Listing.Origin(NextHop(interfaceIndex: index, gateway: gateway), kind: kind, uplinks: [2])
+        }
+        #expect(origin(2, "bridge") == .outside)
+        #expect([origin(1, nil), origin(3, "veth"), origin(3, "bridge")].allSatisfy { $0 == .local })
+        let others = [origin(3, nil), origin(3, "wireguard"), origin(3, "bridge", via: Group.address)]
+        #expect(others.allSatisfy { $0 == .unknown })
+        #expect(Listing([connection()]) { _ in .unknown } == Listing(isCut: true))
+        #expect(Listing([connection()]) { _ in .local } == Listing(isCut: false))
     }
 
     @Test func aNecessaryMoveTakesWhatItCanAndReportsTheRest() {

@@ -34,6 +34,8 @@ func connection(_ port: UInt16 = 40_000, to pod: String = "10.244.2.5", transpor
         (.end, [7]),
         (.busy, [8]),
         (.hold, [9]),
+        (.check([connection()]), [10] + record),
+        (.unknown, [11]),
     ]
 
     @Test func eachMessageHasTheseBytes() throws {
@@ -47,7 +49,7 @@ func connection(_ port: UInt16 = 40_000, to pod: String = "10.244.2.5", transpor
     @Test func malformedMessagesAreRefused() {
         let mixed = Array(Self.record.dropLast(7)) + [6] + [UInt8](repeating: 1, count: 18)
         let bodies: [[UInt8]] = [
-            [], [10], [6, 0], [1, 4, 10, 0, 0, 9, 4, 10, 0, 0, 1], [4] + Self.record.dropLast(), [4] + mixed,
+            [], [12], [6, 0], [1, 4, 10, 0, 0, 9, 4, 10, 0, 0, 1], [4] + Self.record.dropLast(), [4] + mixed,
         ]
         for bytes in bodies.map({ Self.header + $0 }) + [[12, 2] + Self.header.dropFirst(2) + [6]] {
             #expect(throws: WireError.self) { try Connections.Message(bytes) }

@@ -242,7 +242,7 @@ import Wire
             #expect(Set(paths) == ["192.168.2.50 192.168.2.130:80 10.77.0.11"])
         case .redirect(let connections):
             #expect(Set(connections.map { "\($0.client.address) \($0.server.port)" }) == ["10.77.0.11 8080"])
-        case .done, .end, .busy, .hold: break
+        case .done, .end, .busy, .hold, .check, .unknown: break
         }
     }
 
