@@ -67,6 +67,7 @@ struct Instance {
     /// Why nothing is bypassed, whatever happens; nil if all is set.
     func problem(at now: Instant) -> String? {
         guard surroundings.hasKubeProxy else { return "no kube-proxy has answered at 127.0.0.1:10256" }
+        guard surroundings.hasKubeProxyRules else { return "netfilter on this node has no rules of kube-proxy" }
         return staleAt.flatMap { $0 <= now ? "the API server refuses to tell lbd the endpoints" : nil }
     }
 

@@ -18,6 +18,8 @@ struct Surroundings: Hashable {
     var isRefused = false
     /// Without kube-proxy, Services are resolved before netfilter sees a packet.
     var hasKubeProxy = true
+    /// The same holds if another program replies to its health check.
+    var hasKubeProxyRules = true
     /// Whether this node reaches nobody.
     var isCutOff = false
 }

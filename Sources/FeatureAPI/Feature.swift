@@ -41,6 +41,8 @@ package protocol FeatureHost: AnyObject {
     var report: Reporter { get }
     /// The cluster as the Balancer sees it now.
     var view: any ClusterView { get }
+    /// Whether Services are known to be rules in this node's netfilter. It changes with `ViewPart.kubeProxy`.
+    var hasKubeProxyRules: Bool { get }
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()

@@ -105,7 +105,12 @@ package final class Daemon: FeatureHost {
                 // Without encryption, any host could make this node rewrite connections.
                 if configuration.gossip.isEncrypted { features.append(try ConnectionMover(host: self)) }
                 features.append(try ForwardingWatch(host: self))
-                proxyHealth = try ProxyHealth(loop: loop) { [unowned self] in handle(.kubeProxy(isHealthy: $0)) }
+                let rules = ProxyRules(loop: loop) { [unowned self] in
+                    for feature in features { feature.update([.kubeProxy]) }
+                }
+                proxyHealth = try ProxyHealth(loop: loop, rules: rules) { [unowned self] in
+                    handle(.kubeProxy(isHealthy: $0))
+                }
             }
             try network.start { [unowned self] links in
                 if let links { gossip.linksChanged(links) }
@@ -372,6 +377,8 @@ package final class Daemon: FeatureHost {
     }
 
     package var view: any ClusterView { balancer.view }
+
+    package var hasKubeProxyRules: Bool { proxyHealth?.rules?.areFound == true }
 
     package func watchIngresses() { cluster?.watchIngresses() }
 

@@ -19,6 +19,7 @@ final class ProxyHealth {
     private static let request =
         "GET /healthz HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
 
+    let rules: ProxyRules?
     private let loop: Loop
     private let port: UInt16
     private let onChange: (Bool) -> Void
@@ -27,10 +28,14 @@ final class ProxyHealth {
     private var askedAt = Instant.zero
     private var isHealthy: Bool?
 
-    /// Starts to ask; `onChange` gets the first answer, and each one that differs from the one before.
+    /// Starts to ask; `onChange` gets the first answer, and each one that differs from the one before. The `rules`
+    /// are looked for with the first answer and with each healthy one, since kube-proxy is healthy before it has any.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
-    init(loop: Loop, port: UInt16 = 10_256, onChange: @escaping (Bool) -> Void) throws(Errno) {
+    init(loop: Loop, port: UInt16 = 10_256, rules: ProxyRules? = nil, onChange: @escaping (Bool) -> Void)
+        throws(Errno)
+    {
+        self.rules = rules
         self.loop = loop
         self.port = port
         self.onChange = onChange
@@ -62,6 +67,7 @@ final class ProxyHealth {
     }
 
     private func conclude(_ isHealthy: Bool) {
+        if isHealthy || self.isHealthy == nil { rules?.look() }
         guard isHealthy != self.isHealthy else { return }
         if self.isHealthy == true { timer?.arm(at: loop.now.advanced(by: Self.firstRetry)) }
         self.isHealthy = isHealthy

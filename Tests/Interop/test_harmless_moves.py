@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import select
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -13,6 +14,8 @@ from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.pod_cluster import pod_cluster
 from lab.traffic import ask
+from lab.waiting import eventually
+from lab.web import Web
 from test_connections import SETTLE_SECONDS, Home, Site
 
 FIRST, SECOND, THIRD = NODES
@@ -143,3 +146,25 @@ def test_an_address_waits_for_a_client_whose_replies_take_another_interface(home
     finally:
         owner.ip("route", "delete", lan.client.address)
         router.namespace.run("iptables-nft", "-D", *rule)
+
+
+def test_a_program_that_only_answers_for_kube_proxy_gets_no_optional_move_and_no_bypass(home: Home) -> None:
+    """Cilium and Calico's eBPF mode do. Then a real kube-proxy takes its place."""
+    cluster = home.cluster
+    owner = cluster.nodes[FIRST]
+    ending = cluster.add_pod("imitated", FIRST)
+    site = home.site("imitated", [ending, home.pods[1]])
+    cluster.data_path.remove(FIRST)
+    for option in ("-F", "-X"):
+        owner.host.namespace.run("ip6tables-nft", "-w", "-t", "nat", option)
+    try:
+        with contextlib.closing(Web("imitation", owner.host.namespace, 10256).start()):
+            assert owner.restart() == 0
+            cluster.terminate(ending)
+            time.sleep(SETTLE_SECONDS + 4)
+            problem = owner.status().get("bypassProblem")
+            assert (site.owners(), problem) == ({FIRST}, "netfilter on this node has no rules of kube-proxy")
+    finally:
+        cluster.data_path.start(FIRST)
+    eventually("the bypass is ready", lambda: "bypassProblem" not in owner.status())
+    site.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)

@@ -48,8 +48,9 @@ package final class Bypasser: Feature {
         if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
         let isNewlyListed = !isListed && !changes.isDisjoint(with: [.phase, .ingresses]) && noticeLists()
         guard isListed || handover != nil && !host.view.interfaces.isEmpty else { return }
-        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
-            let surroundings = Surroundings(host.view, inherited: handover?.nodes)
+        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks, .kubeProxy]) {
+            var surroundings = Surroundings(host.view, inherited: handover?.nodes)
+            surroundings.hasKubeProxyRules = handover != nil || host.hasKubeProxyRules
             if surroundings != instance.surroundings { handle(.surroundings(surroundings)) }
             checkKernel()
         }

@@ -36,7 +36,9 @@ package final class ConnectionMover: Feature {
             handle(.surroundings(surroundings))
         }
         // Without kube-proxy, as with Cilium, the connections are not in conntrack.
-        guard !isStarted, changes.contains(.kubeProxy), host.view.isKubeProxyHealthy else { return }
+        guard !isStarted, changes.contains(.kubeProxy), host.view.isKubeProxyHealthy, host.hasKubeProxyRules else {
+            return
+        }
         isStarted = true
         worker.run { [kernel] in
             kernel.check()

@@ -14,8 +14,8 @@ enum BypassCheck {
         guard let status else { return [] }
         if let problem = status.bypassProblem {
             let advice =
-                "The bypass needs access to the API server, kube-proxy (Cilium may replace it), and Linux 5.13 or "
-                + "newer with nftables. Failover works without it."
+                "The bypass needs access to the API server, kube-proxy (Cilium or Calico may replace it), and Linux "
+                + "5.13 or newer with nftables. Failover works without it."
             return [.hint(.bypass, "\(problem); \(consequence)", advice: advice)]
         }
         guard let bypasses = status.bypasses else { return [.fine(.bypass, "no Service has pods on a failed node")] }

@@ -10,6 +10,12 @@ extension NFTables {
     /// How many of them are read: more than the largest set fills.
     private static let datagramLimit = 1_024
 
+    /// Whether kube-proxy has rules for Services, in its mode nftables or with iptables-nft.
+    package func hasKubeProxyRules(_ family: AddressFamily) throws(Errno) -> Bool {
+        if try isInUse(chain: "services", table: "kube-proxy", family) { return true }
+        return try isInUse(chain: "KUBE-SERVICES", table: "nat", family)
+    }
+
     /// Whether the chain exists, and has a rule or is the target of one.
     package func isInUse(chain name: String, table: String, _ family: AddressFamily) throws(Errno) -> Bool {
         guard let chain = nftnl_chain_alloc() else { throw Errno(ENOMEM, "read nftables rules") }

@@ -253,9 +253,9 @@ private struct Rig: Clocked {
         #expect(rig.failure == nil)
     }
 
-    @Test func withoutKubeProxyNothingIsAsked() {
+    @Test(arguments: [false, true]) func withoutKubeProxyNothingIsAsked(isImitated: Bool) {
         var rig = Rig()
-        rig.surroundings.hasKubeProxy = false
+        (rig.surroundings.hasKubeProxy, rig.surroundings.hasKubeProxyRules) = (isImitated, false)
         rig.cutPower()
         rig.pass(.seconds(10))
         #expect(rig.directives.isEmpty)

@@ -85,6 +85,23 @@ import Wire
         withExtendedLifetime(health) {}
     }
 
+    @Test func theRulesAreLookedForUntilTheyAreFound() throws {
+        let loop = try Loop()
+        let (server, metrics) = (try Server(Self.answer("200 OK")), try Server(Self.answer("404 Not Found")))
+        for each in [server, metrics] { try each.open(on: loop) }
+        var count = 0
+        let rules = ProxyRules(loop: loop, port: metrics.listener.address.port) { count += 1 }
+        let health = try ProxyHealth(loop: loop, port: server.listener.address.port, rules: rules) { _ in }
+        try wait(loop) { !metrics.requests.isEmpty || rules.areFound }
+        metrics.answer = Self.answer("200 OK")
+        try wait(loop) { rules.areFound }
+        rules.look()
+        let asked = metrics.requests.count
+        try wait(loop) { server.requests.count >= 3 }
+        #expect(count == 1 && metrics.requests.count == asked)
+        withExtendedLifetime(health) {}
+    }
+
     @Test func whereNobodyListensItIsNotHealthy() throws {
         let loop = try Loop()
         // A port that was free just now.

@@ -1,4 +1,4 @@
-"""kube-proxy's /healthz where no kube-proxy runs. lbd bypasses a failed node only in a cluster where it answers."""
+"""kube-proxy's /healthz and /proxyMode where no kube-proxy runs. lbd bypasses a failed node only where they answer."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from ..lan import Lan
 from ..web import Web
 
-_PORT = 10256
+_PORTS = (10256, 10249)
 
 
 @contextlib.contextmanager
@@ -16,5 +16,6 @@ def healthy_proxies(lan: Lan) -> Iterator[None]:
     """Inside, every node answers with 200."""
     with contextlib.ExitStack() as servers:
         for host in lan.nodes.values():
-            servers.callback(Web("kube-proxy", host.namespace, _PORT).start().close)
+            for port in _PORTS:
+                servers.callback(Web("kube-proxy", host.namespace, port).start().close)
         yield

@@ -1,0 +1,45 @@
+import EventLoop
+import Netfilter
+import Wire
+
+/// Finds out whether Services are rules of kube-proxy in this host's netfilter. Its health check does not show that:
+/// Cilium and Calico's eBPF mode reply in its place.
+final class ProxyRules {
+    private static let request =
+        "GET /proxyMode HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
+
+    /// It stays true, since the rules outlast kube-proxy.
+    private(set) var areFound = false
+    private let loop: Loop
+    private let port: UInt16
+    private let onFound: () -> Void
+    private var question: TCPProbe?
+
+    /// `port` is that of kube-proxy's metrics.
+    init(loop: Loop, port: UInt16 = 10_249, onFound: @escaping () -> Void) {
+        (self.loop, self.port, self.onFound) = (loop, port, onFound)
+    }
+
+    /// Looks for them, unless they have been found.
+    func look() {
+        guard !areFound else { return }
+        if let tables = try? NFTables.open(),
+            [AddressFamily.ipv4, .ipv6].contains(where: { (try? tables.hasKubeProxyRules($0)) == true })
+        {
+            return conclude()
+        }
+        // Asking iptables-legacy for its table would create one. But only kube-proxy itself has this page.
+        guard question == nil else { return }
+        let probe = TCPProbe(SocketAddress(.v4(IPv4Address(rawValue: 0x7F00_0001)), port: port), request: Self.request)
+        question = probe
+        probe.wait(on: loop, timeout: .seconds(20)) { [unowned self] answer in
+            question = nil
+            if (try? answer.get())?.hasSuffix(" 200") == true { conclude() }
+        }
+    }
+
+    private func conclude() {
+        areFound = true
+        onFound()
+    }
+}
