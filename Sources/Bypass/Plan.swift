@@ -100,7 +100,7 @@ struct Plan: Sendable {
         }
         // An earlier bypass may have sent a connection for any of the pods to one that is dead now.
         for endpoint in port.endpoints
-        where port.isIngressBackend && transport == .tcp && endpoint.headlessService == nil {
+        where port.isIngressBackend && transport == .tcp && endpoint.distinction == nil {
             table.dead[Destination(transport: .tcp, address: endpoint.address), default: []].formUnion(addresses)
         }
         for endpoint in dead {
@@ -112,14 +112,14 @@ struct Plan: Sendable {
 
     /// Redirects the connections that ingress controllers make to a dead pod's own address.
     private mutating func replace(_ endpoint: ServicePort.Endpoint, of port: ServicePort, by living: [SocketAddress]) {
-        if let headless = endpoint.headlessService {
+        let destination = Destination(transport: .tcp, address: endpoint.address)
+        if let distinction = endpoint.distinction {
+            // Another Service of the pod may not show its hostname.
+            table.routes[destination] = .nowhere
             return note(port, at: endpoint) {
-                $0.exception =
-                    "connections through an Ingress are not redirected, because the headless Service \(headless) "
-                    + "lists the pod too"
+                $0.exception = "connections through an Ingress are not redirected, because \(distinction)"
             }
         }
-        let destination = Destination(transport: .tcp, address: endpoint.address)
         // For a pod of several Services, only a pod of all of them will do.
         let common = table.routes[destination].map { living.filter($0.living.contains) } ?? living
         table.routes[destination] = Route(scope: .node, choice: .sticky, living: common)

@@ -22,6 +22,14 @@ struct ServicePort: Hashable, Codable, Sendable {
         var isOnHostNetwork = false
         /// A headless Service that lists it. Its clients may need this very pod.
         var headlessService: String?
+        /// True for the pod of a StatefulSet, for which the same holds. Optional, because a `Handover` of 0.4 lacks it.
+        var hasIdentity: Bool?
+
+        /// Why no other pod may answer at its address; nil if one may.
+        var distinction: String? {
+            headlessService.map { "the headless Service \($0) lists the pod too" }
+                ?? (hasIdentity == true ? "the pod has a hostname or an ordinal, as in a StatefulSet" : nil)
+        }
     }
 
     var namespace: String
@@ -114,7 +122,8 @@ private struct Reader {
                 found[address] = ServicePort.Endpoint(
                     address: address, node: node(of: endpoint),
                     condition: endpoint.isDraining ? .draining : endpoint.isServing ? .ready : .notReady,
-                    isOnHostNetwork: nodes[text] != nil, headlessService: headless[text])
+                    isOnHostNetwork: nodes[text] != nil, headlessService: headless[text],
+                    hasIdentity: endpoint.hasIdentity ? true : nil)
             }
         }
         return found.values.sorted { $0.address < $1.address }

@@ -13,7 +13,7 @@ import pytest
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.pod_cluster import pod_cluster
-from lab.traffic import ask
+from lab.traffic import Flow, ask, connected
 from lab.waiting import eventually
 from lab.web import Web
 from test_connections import SETTLE_SECONDS, Home, Site
@@ -168,3 +168,23 @@ def test_a_program_that_only_answers_for_kube_proxy_gets_no_optional_move_and_no
         cluster.data_path.start(FIRST)
     eventually("the bypass is ready", lambda: "bypassProblem" not in owner.status())
     site.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)
+
+
+def test_no_sibling_answers_for_the_pod_of_a_stateful_set(home: Home) -> None:
+    """Kubernetes lists a pod's hostname only in the Service that is its subdomain, so `app-0` just has its name."""
+    cluster = home.cluster
+    services = {
+        "app": [cluster.add_pod("app-0", THIRD), cluster.add_pod("app-1", SECOND)],
+        "named": [cluster.add_pod("named", THIRD, hostname="one", subdomain="named"), home.pods[1]],
+        "plain": home.pods[:0:-1],
+    }
+    for name, pods in services.items():
+        cluster.add_ingress(name)
+        cluster.add_service(name, pods)
+    cluster.power_off(THIRD)
+    cluster.wait_for_bypass([FIRST], THIRD, *services)
+    proxy = cluster.lan.nodes[FIRST].namespace
+    flows = {name: Flow(proxy, pods[0].addresses[0], 8080) for name, pods in services.items()}
+    assert connected(list(flows.values())) == {str(flows["plain"])}
+    reasons = {each["service"]: each.get("reason") for each in cluster.nodes[FIRST].status()["bypasses"]}
+    assert "StatefulSet" in reasons["default/app"] and "StatefulSet" in reasons["default/named"]

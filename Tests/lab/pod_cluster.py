@@ -144,7 +144,7 @@ class PodCluster(Cluster):
 
     # What the tests make
 
-    def add_pod(self, name: str, node: str) -> EchoPod:
+    def add_pod(self, name: str, node: str, **spec: Any) -> EchoPod:
         """A ready pod that listens on 8080, 8081 and its port `own`."""
         host, place = self.lan.nodes[node], self.lan.add_pod(node, name)
         addresses = _pod_addresses(host, place.address.rpartition(".")[2])
@@ -159,6 +159,7 @@ class PodCluster(Cluster):
         pod.start()
         manifest = objects.pod(name, "default", name, node)
         manifest["spec"]["containers"][0]["ports"].append({"name": "own", "containerPort": own})
+        manifest["spec"] |= spec
         self.control.apply(manifest)
         self.set_ready(pod, True)
         return pod

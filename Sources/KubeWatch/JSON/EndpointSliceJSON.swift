@@ -13,6 +13,8 @@ extension EndpointSlice {
         let nodeName: String?
         let conditions: Conditions?
         let topology: Topology?
+        let hostname: String?
+        let targetRef: Target?
 
         var endpoint: Endpoint {
             var endpoint = Endpoint(
@@ -20,7 +22,20 @@ extension EndpointSlice {
                 isServing: conditions?.isServing ?? true,
                 address: addresses?.first)
             endpoint.isDraining = endpoint.isServing && conditions?.ready == false
+            // Kubernetes sets the hostname only in the Service that the StatefulSet's serviceName names.
+            endpoint.hasIdentity = hostname != nil || targetRef?.hasOrdinal == true
             return endpoint
+        }
+    }
+
+    private struct Target: Decodable {
+        let name: String?
+
+        /// Whether it ends like `app-0`. A generated name ends in five characters, which may all be digits.
+        var hasOrdinal: Bool {
+            let bytes = (name ?? "").utf8.reversed()
+            let count = bytes.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }.count
+            return (1...4).contains(count) && bytes.dropFirst(count).first == UInt8(ascii: "-")
         }
     }
 

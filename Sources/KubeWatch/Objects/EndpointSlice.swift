@@ -11,6 +11,8 @@ public struct EndpointSlice: Hashable, Sendable {
         public var isServing: Bool
         /// Whether it serves but is terminating. kube-proxy uses it only if no endpoint is ready.
         public var isDraining = false
+        /// Whether its pod is an individual, as a StatefulSet's is: it has a hostname, or a name with an ordinal.
+        public var hasIdentity = false
         /// endpoints[].addresses[0], which kube-proxy sends to. It identifies a backend that is in two slices.
         public var address: String?
 

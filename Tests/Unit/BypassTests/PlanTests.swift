@@ -141,6 +141,16 @@ import Wire
         #expect(objects.plan.outcome.impacts["pi2"]?.first?.exception?.contains("default/peers") == true)
     }
 
+    /// Also if another Ingress backend lists it without its hostname.
+    @Test(arguments: ["canary", "zone"]) func aPodOfAStatefulSetIsNotReplaced(other: String) {
+        var objects = Objects()
+        for service in ["web", other] { objects.addIngress(to: service) }
+        objects.add(other, on: [2, 3])
+        objects.webSlice.endpoints[1].hasIdentity = true
+        #expect(objects.living("10.42.2.5:8080") == nil && objects.living() != nil)
+        #expect(objects.plan.outcome.impacts["pi2"]?.contains { $0.exception?.contains("StatefulSet") == true } == true)
+    }
+
     /// Whichever of the two Services comes first.
     @Test(arguments: ["canary", "zone"]) func aPodOfTwoBackendsIsReplacedOnlyByAPodOfBoth(other: String) {
         var objects = Objects()

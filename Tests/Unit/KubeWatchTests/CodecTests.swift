@@ -131,6 +131,19 @@ import Wire
         #expect(slice.serviceKey == ObjectKey(namespace: "default", name: "web"))
     }
 
+    @Test func anEndpointWithAHostnameOrAnOrdinalHasAnIdentity() throws {
+        let json = #"""
+            {"metadata":{"name":"web","namespace":"default","uid":"1","resourceVersion":"2"},"endpoints":[
+            {"hostname":"one"},{"targetRef":{"name":"app-0"}},{"targetRef":{"name":"app-12"}},
+            {"targetRef":{"name":"app-5d9c-24567"}},{"targetRef":{"name":"app-5d9c-x7k22"}},{"targetRef":{}}]}
+            """#
+        guard case .endpointSlice(let slice) = try decode(.endpointSlice, json) else {
+            Issue.record("not a slice")
+            return
+        }
+        #expect(slice.endpoints.map(\.hasIdentity) == [true, true, true, false, false, false])
+    }
+
     /// publishNotReadyAddresses: the endpoint is ready though its pod is not, and kube-proxy leads there.
     @Test func anEndpointThatIsPublishedBeforeItsPodIsReadyServes() throws {
         let json = #"""
