@@ -85,6 +85,27 @@ def test_a_handover_keeps_newer_connections_and_restores_udp_flows(home: Home) -
     site.assert_alive()
 
 
+def test_flows_can_be_fetched_twice_from_the_same_node(home: Home) -> None:
+    """The old owner lists its obsolete UDP entries again. The client stays with the new one, whose daemon crashes."""
+    site = home.site("twice", home.pods)
+    client, address, second = home.cluster.lan.client.namespace, site.addresses[0], home.cluster.nodes[SECOND]
+    for flow in (site.tcp[0], site.udp[0]):
+        for pod in home.pods:
+            site.keep(flow.connect_to(pod.name))
+    _move(home, site, SECOND)
+    client.ip("neighbour", "replace", address, "lladdr", second.host.mac, "dev", "eth0")
+    home.cluster.nodes[FIRST].exclude(False)
+    second.kill()
+    site.wait_for_owner(lambda found: found == FIRST)
+    # Too late for the new owner to fetch them, and the old path has closed.
+    time.sleep(7)
+    second.start()
+    eventually("the group", lambda: set(second.group().values()) == {"alive"})
+    _move(home, site, SECOND)
+    client.ip("neighbour", "delete", address, "dev", "eth0")
+    site.assert_alive()
+
+
 def _strand(home: Home, name: str, holder: str) -> Site:
     """A Service whose address is to follow a pod to SECOND, with a connection to a pod on `holder`. The owner's pod is
     terminating, and so is one on THIRD."""
