@@ -10,8 +10,6 @@ enum Kernel {
     private static let nowhere: [AddressFamily: IPAddress] = [
         .ipv4: .v4(IPv4Address(rawValue: 0xF000_0001)), .ipv6: .v6(IPv6Address(high: 0x2001_0DB8_0000_0000, low: 1)),
     ]
-    /// The chain with the Services in kube-proxy's modes nftables and iptables.
-    private static let proxyChains = [(table: "kube-proxy", name: "services"), (table: "nat", name: "KUBE-SERVICES")]
 
     /// Whether kube-proxy is in IPVS mode, which translates packets where the `Observer` does not see it.
     static var usesIPVS: Bool { File.exists("/proc/sys/net/ipv4/conf/kube-ipvs0") }
@@ -44,9 +42,7 @@ enum Kernel {
         func addresses(_ record: Observer.Record) -> [IPAddress]? {
             try? tables.addresses(inSet: record.rawValue, table: Observer.tableName, family)
         }
-        reading.hasRules[family] = try? proxyChains.contains {
-            try tables.isInUse(chain: $0.name, table: $0.table, family)
-        }
+        reading.hasRules[family] = try? tables.hasKubeProxyRules(family)
         reading.stuck.formUnion(addresses(.stuck) ?? [])
         guard let asked = addresses(.asked), !asked.isEmpty, let passed = addresses(.passed),
             let answered = addresses(.answered)
