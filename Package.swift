@@ -38,6 +38,7 @@ let package = Package(
         .library(name: "Wire", targets: ["Wire"]),
         .library(name: "ARP", targets: ["ARP"]),
         .library(name: "BGP", targets: ["BGP"]),
+        .library(name: "Forwarding", targets: ["Forwarding"]),
         .library(name: "DHCP", targets: ["DHCP"]),
         .library(name: "Balancer", targets: ["Balancer"]),
         .library(name: "Connections", targets: ["Connections"]),

@@ -32,6 +32,9 @@ public final class TCPProbe {
         source = nil
     }
 
+    /// This host's end of the connection; nil if the attempt could not begin.
+    public var localAddress: SocketAddress? { try? socket?.localAddress() }
+
     /// How it stands now, for a caller that does not want to be woken. One that is still under way has failed.
     public var outcome: ConnectOutcome { advance().map(ConnectOutcome.init) ?? .failed }
 

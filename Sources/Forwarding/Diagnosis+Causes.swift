@@ -1,28 +1,24 @@
 import Model
 
-/// The causes and their cures, in words.
+/// The causes and their cures, in words. The defect is `noRoute` if this node still reaches its own pods.
 extension Diagnosis {
-    private static let restartProxy =
+    static let restartProxy =
         "restart kube-proxy (delete its pod, or `sudo systemctl restart k3s` or `k3s-agent`), and remove "
         + "`flush ruleset` from /etc/nftables.conf"
+    static let allowForwarding =
+        "allow forwarding in the firewall (`sudo iptables -P FORWARD ACCEPT`, or `sudo ufw default allow routed`)"
+    static let allowOverlay = "allow its traffic in both nodes' firewalls (for flannel, `sudo ufw allow 8472/udp`)"
 
     static let noRules = Diagnosis(
         .noRules, "kube-proxy's rules are missing on this node, so lbd prefers other nodes: \(restartProxy)")
 
     static let untranslated = Diagnosis(
         .noRules,
-        "kube-proxy's rules on this node do not lead clients to the pods, so lbd prefers other nodes for a while: "
-            + restartProxy)
-
-    static let dropped = Diagnosis(
-        .noReplies,
-        "this node drops clients' packets on their way to the pods, so lbd prefers other nodes for a while: check the "
-            + "NetworkPolicies, and allow forwarding in the firewall (`sudo iptables -P FORWARD ACCEPT`, or "
-            + "`sudo ufw default allow routed`)")
+        "kube-proxy's rules on this node do not lead clients to the pods, so lbd prefers other nodes: \(restartProxy)")
 
     static func forwardingOff(_ setting: Reading.Switch) -> Diagnosis {
         Diagnosis(
-            .forwardingOff,
+            setting.sparesOwnPods ? .noRoute : .forwardingOff,
             "IP forwarding is off on \(setting.interface ?? "this node"), so lbd prefers other nodes: run "
                 + "`sudo sysctl -w \(setting.key)=1`, and check /etc/sysctl.d and the network manager's settings")
     }
@@ -36,8 +32,8 @@ extension Diagnosis {
 
     static func unreachable(_ path: Targets.Path) -> Diagnosis {
         Diagnosis(
-            .noReplies,
-            "this node cannot reach the pod network on \"\(path.node)\", so lbd prefers other nodes for a while: "
-                + "allow its traffic in both nodes' firewalls (for flannel, `sudo ufw allow 8472/udp`)")
+            .noRoute,
+            "this node cannot reach the pod network on \"\(path.node)\" while another can, so lbd prefers other nodes: "
+                + allowOverlay)
     }
 }

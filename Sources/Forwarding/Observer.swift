@@ -8,7 +8,7 @@ import Wire
 /// load: so the table has no owner, and uses the interfaces' names, which need not exist.
 struct Observer: Hashable, Sendable {
     /// The sets that the rules fill: see `Reading`.
-    enum Record: String, CaseIterable { case asked, passed, answered, stuck }
+    enum Record: String, CaseIterable { case asked, opened, passed, answered, stuck }
 
     static let tableName = "lbd-watch"
     /// RFC 1918 and RFC 4193.
@@ -40,11 +40,12 @@ struct Observer: Hashable, Sendable {
         let isTranslated = Self.status(Self.translated, of: Self.translated)
         let isReply = [Self.status(0, of: Self.assured), .match(.direction, [1]), isTranslated]
         let isStuck = Self.status(Self.confirmed, of: Self.confirmed | Self.translated)
-        // Firewalls ban clients from the internet every day, so only local ones count against the node.
+        // Firewalls ban clients from the internet every day, so only local ones count.
         let clients = networks.union(Self.privateNetworks).filter { $0.address.family == family }.sorted()
         let records = Record.allCases.map {
             // Longer than the time between readings. What became of a packet is kept longer than the packet.
-            Container(name: $0.rawValue, kind: .expiringSet(.seconds($0 == .asked ? 3 : 4)), key: [.replySource])
+            let seconds = $0 == .asked || $0 == .opened ? 3 : 4
+            return Container(name: $0.rawValue, kind: .expiringSet(.seconds(seconds)), key: [.replySource])
         }
         return Ruleset(
             family: family, containers: records + [Container(name: "ports", key: key, elements: ports)],
@@ -61,7 +62,8 @@ struct Observer: Hashable, Sendable {
                     }),
                 .init(
                     name: "served",
-                    rules: [[isStuck, Self.note(.stuck)]] + clients.map { [Self.source(in: $0), Self.note(.asked)] }),
+                    rules: [[isStuck, Self.note(.stuck)]] + clients.map { [Self.source(in: $0), .goto("client")] }),
+                .init(name: "client", rules: [[Self.note(.asked)], [.match(.transport, [6]), Self.note(.opened)]]),
                 // After all firewalls.
                 .init(
                     name: "forward", base: .init(hook: .forward, priority: 1_000),

@@ -9,6 +9,8 @@ struct Reading {
         var key: String
         /// nil if it is for all interfaces.
         var interface: String?
+        /// Whether only the way to other nodes' pods needs it.
+        var sparesOwnPods = false
     }
 
     var isProxyHealthy = true
@@ -21,6 +23,8 @@ struct Reading {
     /// The endpoints for which clients' unanswered packets have lately come in. A packet that was not translated has
     /// the Service's address here.
     var asked: Set<IPAddress> = []
+    /// Those of them for which the packets were TCP, which unlike UDP always calls for a reply.
+    var opened: Set<IPAddress> = []
     /// The endpoints for which packets from outside have passed this node's firewall.
     var passed: Set<IPAddress> = []
     /// Those whose first replies have passed it. A reset or an ICMP error is a reply too.
@@ -29,4 +33,6 @@ struct Reading {
     var stuck: Set<IPAddress> = []
     /// The attempts that began after the previous reading.
     var outcomes: [SocketAddress: ConnectOutcome] = [:]
+    /// For those that were traced, whether they were translated. One that conntrack has not seen has no entry.
+    var translations: [SocketAddress: Bool] = [:]
 }

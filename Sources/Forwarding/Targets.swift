@@ -21,6 +21,13 @@ struct Targets: Sendable {
         var transport: UInt8
     }
 
+    /// An endpoint in the pod network.
+    struct Pod: Hashable, Sendable {
+        var path: Path
+        /// The first of its Services.
+        var service: ObjectKey
+    }
+
     /// The nodes whose daemons are alive, this one too.
     var liveNodes: Set<String> = []
     /// The Services' addresses whose traffic this node must forward.
@@ -29,14 +36,17 @@ struct Targets: Sendable {
     var restricted: Set<IPAddress> = []
     /// The ports of `addresses` that lead to a pod.
     var frontends: Set<Frontend> = []
-    /// The pods for whose clients another node might do better than this one.
-    var pods: [IPAddress: Path] = [:]
-    /// One pod of each path, to look its route up.
+    /// The pods behind them.
+    var pods: [IPAddress: Pod] = [:]
+    /// One pod of each path, to look its route up and to try it.
     var samples: [Path: IPAddress] = [:]
-    /// A ClusterIP and TCP port, to try kube-proxy's rules.
-    var clusterIPs: [AddressFamily: SocketAddress] = [:]
+    /// ClusterIPs with a TCP port, to try kube-proxy's rules.
+    var clusterIPs: [SocketAddress] = []
     /// A port that firewalls between the nodes allow, to try a path.
     var gossipPort: UInt16 = 0
+
+    /// The paths to those of the `addresses` that are pods.
+    func paths(to addresses: Set<IPAddress>) -> Set<Path> { Set(addresses.compactMap { pods[$0]?.path }) }
 }
 
 extension Targets {
@@ -55,7 +65,6 @@ extension Targets {
                 guard let address = IPAddress(text) else { continue }
                 if service.proxying.sourceRanges != nil { restricted.insert(address) }
                 let own = slices[service.metadata.key].filter { $0.addressFamily == address.family }
-                let isElsewhere = own.contains { $0.endpoints.contains { $0.isServing && $0.nodeName != nodeName } }
                 for slice in own {
                     var hasPod = false
                     for endpoint in slice.endpoints where endpoint.isServing && !endpoint.isDraining {
@@ -67,7 +76,7 @@ extension Targets {
                         guard let node = endpoint.nodeName, liveNodes.contains(node) else { continue }
                         hasPod = true
                         guard !hostAddresses.contains(pod) else { continue }
-                        add(pod, on: Path(node: node, family: pod.family), hasAlternative: isElsewhere)
+                        add(pod, on: Path(node: node, family: pod.family), for: service.metadata.key)
                     }
                     if hasPod { addPorts(of: service, at: address, in: slice) }
                 }
@@ -75,8 +84,8 @@ extension Targets {
         }
     }
 
-    private mutating func add(_ pod: IPAddress, on path: Path, hasAlternative: Bool) {
-        if hasAlternative { pods[pod] = path }
+    private mutating func add(_ pod: IPAddress, on path: Path, for service: ObjectKey) {
+        pods[pod] = Pod(path: path, service: min(pods[pod]?.service ?? service, service))
         if samples[path] != nil || samples.count < Self.pathLimit { samples[path] = min(samples[path] ?? pod, pod) }
     }
 
@@ -88,7 +97,7 @@ extension Targets {
             let (number, isTCP) = (port.port.number, port.port.transportProtocol == .tcp)
             guard isTCP || port.port.transportProtocol == .udp else { continue }
             frontends.insert(Frontend(address: SocketAddress(address, port: number), transport: isTCP ? 6 : 17))
-            if isTCP, case let host?? = clusterIP { clusterIPs[address.family] = SocketAddress(host, port: number) }
+            if isTCP, case let host?? = clusterIP { clusterIPs.append(SocketAddress(host, port: number)) }
         }
     }
 }

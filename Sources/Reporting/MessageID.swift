@@ -57,6 +57,8 @@ package enum MessageID: String, CaseIterable {
     case connectionsMoved = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca8"
     /// Open connections cannot go along with an address.
     case cannotMoveConnections = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca9"
+    /// Clients' packets get no replies through this node, for a reason that moves no address.
+    case clientsUnanswered = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4cd8"
     /// The kernel refuses the rules that make addresses answer ping.
     case cannotAnswerPing = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4cb0"
     /// The router forwards a port from the Internet.

@@ -19,6 +19,7 @@ let package = Package(
         fuzzer("FuzzClients", over: "ARP"),
         fuzzer("FuzzConnections", over: "Connections"),
         fuzzer("FuzzDHCP", over: "DHCP"),
+        fuzzer("FuzzForwarding", over: "Forwarding"),
         fuzzer("FuzzHeartbeat", over: "Heartbeat"),
         fuzzer("FuzzJSON", over: "KubeWatch"),
         fuzzer("FuzzMDNS", over: "MDNS"),

@@ -1,4 +1,5 @@
-"""A node that cannot pass traffic on to the pods gives way to one that can, and says why.
+"""A node that cannot pass traffic on to the pods gives way to one that can, and says why. Clients that get no
+replies for another reason cause a warning, and move nothing.
 
 All tests share one cluster, in which each node's kube-proxy has another mode.
 """
@@ -27,6 +28,7 @@ from lab.waiting import eventually
 
 NFTABLES, IPTABLES, LEGACY = NODES
 GIVES_WAY = "so lbd prefers other nodes"
+OWN_PODS_ONLY = "it cannot reach pods on other nodes"
 
 
 def _proxy(cluster: PodCluster, node: str) -> Process:
@@ -47,6 +49,15 @@ def _complaints(cluster: PodCluster, marks: dict[str, int]) -> list[str]:
     """The journals' lines about giving way."""
     lines = [line for name, node in cluster.nodes.items() for line in node.process.lines(marks[name])]
     return [line for line in lines if GIVES_WAY in line]
+
+
+def _warnings(cluster: PodCluster, node: str, text: str) -> list[str]:
+    return [each for each in cluster.nodes[node].status().get("trafficWarnings", []) if text in each]
+
+
+def _findings(node: LbdNode) -> list[dict[str, str]]:
+    doctor = (str(lbd_binary()), "doctor", "--config", str(node.config), "--json")
+    return json.loads(node.host.namespace.run(*doctor, check=False).stdout)["findings"]
 
 
 def _others(cluster: PodCluster, node: str) -> list[EchoPod]:
@@ -217,10 +228,10 @@ def test_forwarding_is_switched_off(site: PodCluster, key: str, family: int, whe
     with _served_by(site, NFTABLES, family) as flow:
         node.host.namespace.run("sysctl", "-w", f"{key}=0")
         problem = f"IP forwarding is off on {where}, {GIVES_WAY}: run `sudo sysctl -w {key}=1`"
-        _assert_gives_way(site, NFTABLES, flow, "IP forwarding is off", problem)
+        reason = OWN_PODS_ONLY if where == "flannel.1" else "IP forwarding is off"
+        _assert_gives_way(site, NFTABLES, flow, reason, problem)
         if where == "eth0":
-            doctor = (str(lbd_binary()), "doctor", "--config", str(node.config), "--json")
-            findings = json.loads(node.host.namespace.run(*doctor, check=False).stdout)["findings"]
+            findings = _findings(node)
             assert any(problem in str(finding) for finding in findings), findings
         node.host.namespace.run("sysctl", "-w", f"{key}=1")
 
@@ -246,18 +257,83 @@ def test_the_route_to_a_nodes_pods_is_deleted(site: PodCluster) -> None:
     namespace, network = site.lan.nodes[IPTABLES].namespace, f"{site.lan.nodes[LEGACY].pod_network}.0"
     with _served_by(site, IPTABLES) as flow:
         namespace.ip("route", "del", f"{network}/24")
-        _assert_gives_way(site, IPTABLES, flow, "it has no route to the pods", f'no route to the pods on "{LEGACY}"')
+        _assert_gives_way(site, IPTABLES, flow, OWN_PODS_ONLY, f'no route to the pods on "{LEGACY}"')
         namespace.ip("route", "add", f"{network}/24", "via", network, "dev", "flannel.1", "onlink")
 
 
 def test_a_firewall_drops_what_is_forwarded(site: PodCluster) -> None:
+    """No connection of the node's own passes that hook, so nothing tells this from a ban of one client."""
+    marks = site.marks()
     with _served_by(site, NFTABLES, family=1) as flow, _firewall(site, NFTABLES, "forward", "drop"):
-        _assert_gives_way(site, NFTABLES, flow, "clients get no replies through it", "drops clients' packets")
+        eventually("the warning", lambda: not connected([flow]) and _warnings(site, NFTABLES, "dropped clients'"))
+        assert _owner(site, flow).name == NFTABLES
+    assert not _complaints(site, marks)
+    eventually("its end", lambda: flow.ask() and not _warnings(site, NFTABLES, "dropped clients'"))
 
 
 def test_a_firewall_blocks_the_overlay(site: PodCluster) -> None:
     with _served_by(site, IPTABLES) as flow, _firewall(site, IPTABLES, "input", "udp dport 8472 drop"):
-        _assert_gives_way(site, IPTABLES, flow, "clients get no replies through it", "cannot reach the pod network")
+        _assert_gives_way(site, IPTABLES, flow, OWN_PODS_ONLY, "cannot reach the pod network")
+
+
+def _served(cluster: PodCluster, name: str, pods: list[EchoPod], node: str) -> Flow:
+    """A flow to a new Service that `node` announces and observes."""
+    address = load_balancer_addresses(cluster.add_service(name, pods, node))[0]
+    flow = Flow(cluster.lan.client.namespace, address)
+    wait_for_pods(flow, pods)
+    _wait_for_table(cluster, node, address)
+    assert _owner(cluster, flow).name == node
+    return flow
+
+
+@pytest.mark.parametrize("blocked", [[LEGACY], NODES], ids=["far", "all"])
+def test_another_nodes_firewall_moves_nothing(site: PodCluster, blocked: list[str]) -> None:
+    """The owner gets no replies from the pods behind it, but neither would any other node."""
+    marks, pods = site.marks(), [site.echo_pods[f"web-{node}"] for node in NODES]
+    everywhere = _served(site, "everywhere", pods, NFTABLES)
+    own = _served(site, "own", pods[:1], NFTABLES)
+    with contextlib.ExitStack() as walls:
+        for node in blocked:
+            walls.enter_context(_firewall(site, node, "input", "udp dport 8472 drop"))
+        eventually(
+            "a verdict",
+            lambda: len(connected([everywhere, own])) == 2
+            and (_complaints(site, marks) or _warnings(site, NFTABLES, f'the pod network on "{LEGACY}"')),
+        )
+        assert not _complaints(site, marks)
+    assert _owner(site, everywhere).name == _owner(site, own).name == NFTABLES
+    eventually("its end", lambda: everywhere.pods() and not _warnings(site, NFTABLES, "the pod network on"))
+
+
+def test_a_policy_that_denies_one_device_moves_nothing(site: PodCluster) -> None:
+    """In a quiet house, its packets are the only ones for that node's pods."""
+    marks, pod = site.marks(), site.echo_pods[f"web-{NFTABLES}"]
+    flow = _served(site, "guarded", [pod, site.echo_pods[f"web-{IPTABLES}"]], NFTABLES)
+    with _firewall(site, NFTABLES, "forward", f"ip saddr {site.lan.client.address} ip daddr {pod.addresses[0]} drop"):
+        for _ in range(8):
+            connected([flow], 2)
+        assert not _complaints(site, marks)
+        assert _owner(site, flow).name == NFTABLES
+
+
+@pytest.mark.parametrize("hook", ["forward", "postrouting"])
+def test_the_doctor_names_a_policy_that_admits_only_the_pod_network(site: PodCluster, hook: str) -> None:
+    """Other nodes masquerade the client, but the pod's own applies the policy first. Some pod networks enforce it
+    in the node's firewall, and others behind it."""
+    marks, pod = site.marks(), site.add_pod(f"strict-{hook}", NFTABLES)
+    flow, node = _served(site, pod.name, [pod], NFTABLES), site.nodes[NFTABLES]
+    rule = f"ip daddr {pod.addresses[0]} ip saddr != 10.244.0.0/16 drop"
+    with _firewall(site, NFTABLES, hook, rule):
+        _wait_for_delivery(site, IPTABLES, flow, [pod])
+        for _ in range(6):
+            assert not connected([flow], 2)
+        found = [each for each in _findings(node) if f"default/{pod.name}" in each["what"]]
+        assert [each["level"] for each in found if "NetworkPolicy" in each["what"]] == ["warning"], found
+        assert sum("ipBlock" in line for line in node.process.lines(marks[NFTABLES])) == 1
+        events = "/api/v1/namespaces/default/events?fieldSelector=reason%3DNoReplies"
+        eventually("the Event", lambda: pod.name in str(site.control.get(events)["items"]))
+    eventually("its end", lambda: flow.ask() and not _warnings(site, NFTABLES, pod.name))
+    assert not _complaints(site, marks)
 
 
 def test_a_udp_client_that_comes_before_the_rules_is_answered(site: PodCluster) -> None:

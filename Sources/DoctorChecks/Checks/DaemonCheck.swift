@@ -54,5 +54,11 @@ enum DaemonCheck {
                 .warning(
                     .daemon, $0, advice: "The journal has details and explanations:", command: "journalctl -x -u lbd")
             }
+            + (status.trafficWarnings ?? []).map {
+                .warning(
+                    .services, $0,
+                    advice: "lbd moves no address for this. The warning ends with the next reply, or 5 minutes after "
+                        + "the last attempt.")
+            }
     }
 }

@@ -28,6 +28,8 @@ package final class ForwardingWatch: Feature {
     /// What the kernel has; nil if that is unknown.
     private var observer: Observer?
     private var attempts: [SocketAddress: TCPProbe] = [:]
+    private var translations: [SocketAddress: Bool] = [:]
+    private var tracing: Set<SocketAddress> = []
     private var isDeleting = false
     private var hasComplained = false
 
@@ -46,6 +48,20 @@ package final class ForwardingWatch: Feature {
         guard isProxyHealthy, instance == nil else { return }
         instance = Instance(nodeName: host.view.nodeName)
         timer?.arm(at: host.loop.now)
+    }
+
+    /// Takes the questions and replies about paths.
+    package func receive(_ bytes: [UInt8]) -> Bool {
+        guard bytes.first == Message.kind else { return false }
+        if let message = try? Message(bytes) { handle(.received(message)) }
+        return true
+    }
+
+    /// Adds the warnings from the clients' traffic.
+    package var statusPart: @Sendable (inout NodeStatus) -> Void {
+        { [symptoms = instance?.warnings.current ?? []] status in
+            status.trafficWarnings = symptoms.isEmpty ? nil : symptoms.map(\.warning)
+        }
     }
 
     /// Removes the tables, because the process is about to end.
@@ -93,21 +109,44 @@ package final class ForwardingWatch: Feature {
 
     private func read() {
         timer?.arm(at: host.loop.now.advanced(by: Instance.period))
-        guard let targets = instance?.targets, var reading = try? Kernel.read(targets, uplinks: uplinks, tables) else {
-            return
-        }
+        guard let targets = instance?.targets,
+            var reading = try? Kernel.read(targets, nodeName: host.view.nodeName, uplinks: uplinks, tables)
+        else { return }
         (reading.isProxyHealthy, reading.outcomes) = (isProxyHealthy, attempts.mapValues(\.outcome))
-        attempts = [:]
+        (reading.translations, translations, attempts) = (translations, [:], [:])
         // kube-proxy's change to IPVS can be too quick for its health check.
         if !reading.asked.isEmpty, Kernel.usesIPVS { isOutdated = true }
         handle(.read(reading))
     }
 
+    private func trace(_ address: SocketAddress) {
+        attempts[address] = TCPProbe(address)
+        guard let source = attempts[address]?.localAddress, tracing.insert(address).inserted else { return }
+        worker.run {
+            Kernel.isTranslated(from: source, to: address)
+        } completion: { [unowned self] in
+            tracing.remove(address)
+            translations[address] = $0
+        }
+    }
+
     private func handle(_ event: Instance.Event) {
-        for directive in instance?.handle(event, at: host.loop.now) ?? [] {
+        let before = instance?.warnings.current ?? []
+        let directives = instance?.handle(event, at: host.loop.now) ?? []
+        for symptom in before where instance?.warnings.current.contains(symptom) != true {
+            host.report.dismiss(symptom.warning)
+        }
+        for directive in directives {
             switch directive {
             case .report(let diagnosis): host.tell(.diagnosis(diagnosis))
             case .connect(let address): attempts[address] = TCPProbe(address)
+            case .trace(let address): trace(address)
+            case .post(let message, let node): host.post(message.bytes, to: node)
+            case .warn(let symptom):
+                host.report.warn(symptom.warning, .clientsUnanswered)
+                guard let service = symptom.service else { continue }
+                let text = "on node \"\(host.view.nodeName)\": \(symptom.warning)"
+                host.tell(.warning(about: service, reason: "NoReplies", message: text))
             case .deleteUntranslated(let addresses):
                 guard !isDeleting else { continue }
                 isDeleting = true

@@ -16,25 +16,35 @@ enum Kernel {
 
     /// Takes a reading, which waits for nothing. `uplinks` are the interfaces on which the clients of each family come
     /// in; nil stands for that of the default route.
-    static func read(_ targets: Targets, uplinks: [AddressFamily: Set<UInt32?>], _ tables: NFTables?) throws(Errno)
-        -> Reading
-    {
+    static func read(
+        _ targets: Targets, nodeName: String, uplinks: [AddressFamily: Set<UInt32?>], _ tables: NFTables?
+    ) throws(Errno) -> Reading {
         var reading = Reading()
         guard !uplinks.isEmpty else { return reading }
         let hops = try Routes.nextHops(to: Set(targets.samples.values).union(uplinks.keys.compactMap { nowhere[$0] }))
+        var own: Reading.Switch?
+        var far: Reading.Switch?
         for family in [AddressFamily.ipv4, .ipv6] {
             guard let near = uplinks[family] else { continue }
             let defaultHop = nowhere[family].flatMap { hops[$0] }
             var interfaces = Set(near.compactMap { $0 ?? defaultHop?.interfaceIndex })
+            var toOtherNodes: Set<UInt32> = []
             for (path, pod) in targets.samples where path.family == family {
                 guard let hop = hops[pod], hop != defaultHop else { continue }
                 reading.routes[path] = hop
                 // The replies come in there.
-                interfaces.insert(hop.interfaceIndex)
+                if path.node == nodeName {
+                    interfaces.insert(hop.interfaceIndex)
+                } else {
+                    toOtherNodes.insert(hop.interfaceIndex)
+                }
             }
-            reading.switchedOff = reading.switchedOff ?? switchedOff(family, on: interfaces.sorted())
+            own = own ?? switchedOff(family, on: interfaces.sorted())
+            far = far ?? switchedOff(family, on: toOtherNodes.subtracting(interfaces).sorted())
             if let tables { read(tables, family, into: &reading) }
         }
+        far?.sparesOwnPods = true
+        reading.switchedOff = own ?? far
         return reading
     }
 
@@ -44,10 +54,11 @@ enum Kernel {
         }
         reading.hasRules[family] = try? tables.hasKubeProxyRules(family)
         reading.stuck.formUnion(addresses(.stuck) ?? [])
-        guard let asked = addresses(.asked), !asked.isEmpty, let passed = addresses(.passed),
-            let answered = addresses(.answered)
+        guard let asked = addresses(.asked), !asked.isEmpty, let opened = addresses(.opened),
+            let passed = addresses(.passed), let answered = addresses(.answered)
         else { return }
         reading.asked.formUnion(asked)
+        reading.opened.formUnion(opened)
         reading.passed.formUnion(passed)
         reading.answered.formUnion(answered)
     }
@@ -82,6 +93,13 @@ enum Kernel {
         var name = [CChar](repeating: 0, count: Int(IF_NAMESIZE))
         guard if_indextoname(index, &name) != nil else { return nil }
         return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
+    }
+
+    /// Whether this host's TCP connection from `source` has been translated to another address than `clusterIP`; nil if
+    /// conntrack does not know it. This may take long.
+    static func isTranslated(from source: SocketAddress, to clusterIP: SocketAddress) -> Bool? {
+        let flows = try? Conntrack.flows { $0.transport == 6 && $0.client == source && $0.destination == clusterIP }
+        return flows?.first.map { $0.server != clusterIP }
     }
 
     /// Carries out `Directive.deleteUntranslated`, which may take long.

@@ -9,9 +9,9 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     case forwardingOff = "forwarding"
     /// kube-proxy's rules are gone.
     case noRules = "rules"
-    /// It has no route to the pods.
+    /// It cannot reach pods on other nodes. Its own pods are not affected.
     case noRoute = "route"
-    /// Clients get no replies through it.
+    /// Clients get no replies through it. Only daemons of 0.4 report this.
     case noReplies = "replies"
     /// A newer daemon has named a reason that this one does not know.
     case other
@@ -26,7 +26,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
         case .kubelet: "its kubelet does not report to the API server"
         case .forwardingOff: "IP forwarding is off"
         case .noRules: "kube-proxy's rules are missing"
-        case .noRoute: "it has no route to the pods"
+        case .noRoute: "it cannot reach pods on other nodes"
         case .noReplies: "clients get no replies through it"
         case .other: "it cannot forward traffic"
         }

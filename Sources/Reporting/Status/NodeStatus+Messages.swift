@@ -8,6 +8,7 @@ extension NodeStatus {
         var status = self
         status.problems.update { $0.shorten() }
         status.notes?.update { $0.shorten() }
+        status.trafficWarnings?.update { $0.shorten() }
         status.lastError?.message.shorten()
         status.bypassProblem?.shorten()
         status.bypasses?.update { $0.reason?.shorten() }

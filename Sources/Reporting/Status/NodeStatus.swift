@@ -82,6 +82,9 @@ package struct NodeStatus: Codable, Hashable {
     package var problems: [String]
     /// What is worth knowing, and does no harm; nil if there is nothing, or from an older daemon.
     package var notes: [String]?
+    /// Where clients have lately got no replies through this node, which may be intended; nil if nowhere, or from an
+    /// older daemon.
+    package var trafficWarnings: [String]?
     /// nil if there has been none.
     var lastError: LastError?
     /// nil if this node places no addresses on its interfaces.

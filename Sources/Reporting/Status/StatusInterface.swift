@@ -229,12 +229,14 @@ package enum StatusInterface {
         # cluster: false if lbd.yaml says that there is none. hostAddresses: unset where lbd.yaml has none.
         # others: unset where there are none. gossipTraffic: unset while this node does not gossip.
         # servicesCurrent: false while this node cannot reach the API server or its network.
+        # trafficWarnings: where clients have lately got no replies through this node, which may be intended.
         method GetStatus() -> (
           node: string,
           version: string,
           leader: ?string,
           problems: []string,
           notes: ?[]string,
+          trafficWarnings: ?[]string,
           lastError: ?LastError,
           placement: ?Placement,
           cluster: ?bool,

@@ -37,6 +37,7 @@ package enum StatusTable {
 
     private static func problems(_ status: NodeStatus) -> [String] {
         status.problems.flatMap { TextTable.wrapped("Problem: \($0)") }
+            + (status.trafficWarnings ?? []).flatMap { TextTable.wrapped("Warning: \($0)") }
     }
 
     private static func hostAddresses(_ status: NodeStatus) -> [String] {
@@ -230,7 +231,8 @@ package enum StatusTable {
 
     private static func lastError(_ status: NodeStatus) -> [String] {
         // An error that is still a problem is in the list above.
-        guard let error = status.lastError, !status.problems.contains(error.message) else { return [] }
+        let shown = status.problems + (status.trafficWarnings ?? [])
+        guard let error = status.lastError, !shown.contains(error.message) else { return [] }
         let text = "Last error, \(age(error.secondsAgo)) ago: \(error.message)"
         return TextTable.wrapped(text)
     }

@@ -236,6 +236,10 @@ import Testing
         var status = try NodeStatus(json: json)
         let findings = DaemonCheck.findings(.status(status))
         #expect(findings.map(\.level) == [.fine, .hint, .warning] && findings[2].what == "no pools")
+        var warned = status
+        warned.trafficWarnings = ["no reply"]
+        let last = DaemonCheck.findings(.status(warned)).last
+        #expect(last?.topic == .services && last?.level == .warning && last?.what == "no reply")
         status.leader = nil
         #expect(DaemonCheck.findings(.status(status)).map(\.level) == [.fine, .hint, .hint, .warning])
         #expect(DaemonCheck.findings(.absent(socket: "x")).map(\.level) == [.warning])

@@ -3,6 +3,8 @@ import Wire
 @testable import Forwarding
 @testable import KubeWatch
 
+typealias Message = Forwarding.Message
+
 func ip(_ text: String) -> IPAddress { IPAddress(text) ?? .v4(IPv4Address(rawValue: 0)) }
 
 /// One Service, as the node "a" sees it.
@@ -16,7 +18,7 @@ struct Cluster {
     var endpoints = [
         EndpointSlice.Endpoint(nodeName: "a", address: "\(ownPod)"), .init(nodeName: "b", address: "\(farPod)"),
     ]
-    var liveNodes: Set = ["a", "b"]
+    var liveNodes: Set = ["a", "b", "c"]
 
     init() {
         service.proxying.ports = [

@@ -9,7 +9,7 @@ import Wire
 
     @Test func onlyPortsWithAnEndpointAreObserved() {
         #expect(cluster.targets.frontends == [.init(address: SocketAddress(Cluster.address, port: 80), transport: 6)])
-        #expect(cluster.targets.clusterIPs == [.ipv4: SocketAddress(Cluster.clusterIP, port: 80)])
+        #expect(cluster.targets.clusterIPs == [SocketAddress(Cluster.clusterIP, port: 80)])
         #expect(Set(cluster.targets.pods.keys) == [Cluster.ownPod, Cluster.farPod])
     }
 
@@ -24,7 +24,7 @@ import Wire
     }
 
     @Test mutating func externalEndpointsAndDeadNodesAreNotJudged() {
-        cluster.endpoints = [.init(nodeName: nil, address: "10.0.0.1"), .init(nodeName: "c", address: "10.244.3.2")]
+        cluster.endpoints = [.init(nodeName: nil, address: "10.0.0.1"), .init(nodeName: "d", address: "10.244.3.2")]
         let targets = cluster.targets
         #expect(targets.addresses == [Cluster.address])
         #expect(targets.frontends.isEmpty && targets.pods.isEmpty && targets.samples.isEmpty)
@@ -37,9 +37,10 @@ import Wire
         #expect(cluster.targets.frontends.isEmpty)
     }
 
-    @Test mutating func noOtherNodeDoesBetterForTheOnlyPodOnThisOne() {
+    @Test mutating func theOnlyPodIsObservedToo() {
         cluster.endpoints.removeLast()
-        #expect(cluster.targets.pods.isEmpty)
+        let pod = Targets.Pod(path: .init(node: "a", family: .ipv4), service: cluster.service.metadata.key)
+        #expect(cluster.targets.pods == [Cluster.ownPod: pod])
     }
 
     @Test mutating func anotherProxysServiceIsLeftOut() {

@@ -15,6 +15,7 @@ import Wire
     private func status(with text: String) throws -> NodeStatus {
         var status = try NodeStatus(json: NodeStatus.busyJSON)
         (status.leader, status.problems, status.notes, status.bypassProblem) = (odd, [text], [text], text)
+        status.trafficWarnings = [text]
         status.lastError?.message = "last " + text
         status.hostAddresses?[0].checks[0].reason = text
         status.services[1].problem = text

@@ -135,7 +135,7 @@ import Varlink
         status.bypasses = [
             .init(service: "default/db", node: "pi2", cause: .unreachable, state: .down, reason: "why", seconds: 3)
         ]
-        status.bypassProblem = "what"
+        (status.bypassProblem, status.trafficWarnings) = ("what", ["what"])
         var forward = NodeStatus.Forward(service: "default/web", state: .open, reason: "why")
         (forward.port, forward.target, forward.externalAddress, forward.via) = ("80/tcp", "[::1]:80", "::1", "PCP")
         status.forwards = [forward]
