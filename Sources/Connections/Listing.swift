@@ -55,15 +55,8 @@ extension Flow {
 }
 
 extension TrackedConnection {
-    /// The ports of DNS and NTP.
-    private static let queryPorts: Set<UInt16> = [53, 123]
-
     /// Whether a client would notice its loss. A DNS query or a connection that is being closed does not count.
     var isOpen: Bool { transport == Self.tcp ? state <= Self.established : isAssured }
-
-    /// Whether this answered flow was one request. conntrack alone cannot tell: it assures no UDP flow in its first
-    /// 2 s, be it a call or a QUIC connection.
-    var isFinishedQuery: Bool { transport == Self.udp && !isAssured && Self.queryPorts.contains(destination.port) }
 
     /// What stays the same while a connection lives.
     var identity: TrackedConnection {

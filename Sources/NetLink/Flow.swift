@@ -37,6 +37,9 @@ public struct Flow: Hashable, Sendable {
     /// middle has such a state before the server has seen it.
     public var isEstablished: Bool { isAnswered && Self.openStates.contains(connection.state) }
 
+    /// Whether it is a UDP flow that has had a reply, and is more than a query.
+    public var isStream: Bool { transport == TrackedConnection.udp && isAnswered && !connection.isFinishedQuery }
+
     /// The request for all entries, of both families.
     public static let dump = Message(type: get, flags: [.request, .dump], payload: [0, 0, 0, 0])
 

@@ -6,6 +6,8 @@ public struct TrackedConnection: Hashable, Sendable {
     public static let (tcp, udp): (UInt8, UInt8) = (6, 17)
     /// TCP_CONNTRACK_ESTABLISHED and TCP_CONNTRACK_TIME_WAIT.
     public static let (established, timeWait): (UInt8, UInt8) = (3, 7)
+    /// The ports of DNS and NTP.
+    private static let queryPorts: Set<UInt16> = [53, 123]
     /// Long enough for a client that has missed an announcement to ask for the MAC address again.
     private static let retiredSeconds: UInt32 = 60
 
@@ -34,6 +36,12 @@ public struct TrackedConnection: Hashable, Sendable {
         (self.transport, self.client, self.destination) = (transport, client, destination)
         (self.server, self.peer, self.state) = (server, peer, state)
         (self.isAssured, self.timeoutSeconds) = (isAssured, timeoutSeconds)
+    }
+
+    /// Whether this answered flow was one request. conntrack alone cannot tell: it assures no UDP flow in its first
+    /// 2 s, be it a call or a QUIC connection.
+    public var isFinishedQuery: Bool {
+        transport == Self.udp && !isAssured && Self.queryPorts.contains(destination.port)
     }
 
     /// The same as an entry that is to end in a minute. In TIME_WAIT it still translates packets, but gives way to a

@@ -17,7 +17,7 @@ from lab import objects
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.node import LbdNode
-from lab.pod_cluster import PORTS, EchoPod, PodCluster, load_balancer_addresses, pod_cluster, wait_for_pods
+from lab.pod_cluster import STREAM_PORTS, EchoPod, PodCluster, load_balancer_addresses, pod_cluster, wait_for_pods
 from lab.process import Process
 from lab.scope import in_background
 from lab.traffic import Flow, Reply, ask
@@ -27,8 +27,6 @@ FIRST, SECOND, THIRD = NODES
 CASES = {"iptables,vxlan": ("iptables-nft", True), "nftables,routed": ("nftables", False)}
 SETTLE_SECONDS = 10
 """How long the owner has to be without a pod before the address follows it."""
-QUIC = {"name": "quic", "protocol": "UDP", "port": 443, "targetPort": 8080}
-"""A short flow to port 53 would count as a finished query."""
 
 
 class Site:
@@ -38,7 +36,7 @@ class Site:
         self.cluster, self.name = cluster, name
         # The owner has the only pod at first, so that it gets the addresses.
         first = [pod for pod in pods if pod.host.name == owner]
-        self.addresses = load_balancer_addresses(cluster.add_service(name, first, owner, ports=[*PORTS, QUIC], **spec))
+        self.addresses = load_balancer_addresses(cluster.add_service(name, first, owner, ports=STREAM_PORTS, **spec))
         client = cluster.lan.client.namespace
         self.tcp = [Flow(client, address) for address in self.addresses]
         self.udp = [Flow(client, address, 443, socket.SOCK_DGRAM) for address in self.addresses]

@@ -38,6 +38,8 @@ PORTS = [
     {"name": "named", "protocol": "TCP", "port": 81, "targetPort": "own"},
 ]
 """The default ports of a Service. The port `own` has a different number on each node."""
+STREAM_PORTS = [*PORTS, {"name": "quic", "protocol": "UDP", "port": 443, "targetPort": 8080}]
+"""With a port for UDP streams, since a young flow to port 53 counts as a finished query."""
 
 
 def lan_addresses(host: Host) -> tuple[str, str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from .outages import Target, announcers, assert_calm
-from .pod_cluster import EchoPod, PodCluster, load_balancer_addresses, wait_for_pods
+from .pod_cluster import STREAM_PORTS, EchoPod, PodCluster, load_balancer_addresses, wait_for_pods
 from .traffic import Flow
 from .waiting import eventually
 
@@ -30,7 +30,7 @@ class PodService(Target):
 
     def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], addresses: list[str]) -> None:
         flows = [Flow(cluster.lan.client.namespace, address) for address in addresses]
-        super().__init__(cluster.lan, flows, 53, {pod.name: pod.host.name for pod in pods})
+        super().__init__(cluster.lan, flows, 443, {pod.name: pod.host.name for pod in pods})
         self.addresses = addresses
         self._cluster, self._name, self._echo_pods = cluster, name, pods
 
@@ -51,7 +51,8 @@ class PodTarget(PodService):
     def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], owner: str) -> None:
         """The addresses begin at `owner`."""
         wait_until_calm(cluster)
-        super().__init__(cluster, name, pods, load_balancer_addresses(cluster.add_service(name, pods, owner)))
+        service = cluster.add_service(name, pods, owner, ports=STREAM_PORTS)
+        super().__init__(cluster, name, pods, load_balancer_addresses(service))
         self._owner = owner
 
     def owners(self) -> set[str]:

@@ -77,7 +77,7 @@ final class DataPlane: Sendable {
             Destination.Transport(rawValue: flow.transport).map { transport in
                 plan.treatment(
                     of: Destination(transport: transport, address: flow.destination), server: flow.server.address,
-                    isEstablished: transport == .udp ? flow.connection.isAssured : flow.isEstablished)
+                    isEstablished: transport == .udp ? flow.isStream : flow.isEstablished)
             } ?? .keep
         }
         let flows = try Conntrack.flows { treatment($0) != .keep }

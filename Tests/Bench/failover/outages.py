@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.lan import NODES
 from lab.node import lbd_binary
 from lab.outages import Outage, Part, Target
-from lab.pod_cluster import EchoPod, PodCluster, pod_cluster
+from lab.pod_cluster import STREAM_PORTS, EchoPod, PodCluster, pod_cluster
 from lab.pod_target import PodService, PodTarget, restart
 from lab.streams import Use
 from lab.waiting import eventually
@@ -61,7 +61,7 @@ class _KeepalivedTarget(PodService):
     def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], keepalived: Keepalived) -> None:
         super().__init__(cluster, name, pods, [keepalived.address, keepalived.address6])
         self._keepalived = keepalived
-        cluster.add_service(name, pods, externalIPs=self.addresses)
+        cluster.add_service(name, pods, externalIPs=self.addresses, ports=STREAM_PORTS)
 
     def settle(self) -> str:
         """The first node takes the addresses back."""
