@@ -14,6 +14,7 @@ from dataclasses import replace
 
 from .scope import in_background
 from .traffic import Flow, ask, retransmissions
+from .waiting import eventually
 
 _INTERVAL_SECONDS = 0.1
 
@@ -142,5 +143,7 @@ def streams(
         opened = []
         for flow, pod, use in itertools.product(tcp, pods, uses):
             own = replace(flow, port=udp_port, kind=socket.SOCK_DGRAM) if use is Use.UDP else flow
-            opened.append(Stream(use, pod, ends.enter_context(own.connect_to(pod))))
+            # A packet that is lost before the fault is not the subject.
+            connection = eventually(f"{own} leads to {pod}", lambda: own.connect_to(pod))
+            opened.append(Stream(use, pod, ends.enter_context(connection)))
         yield [ends.enter_context(stream.running()) for stream in opened]
