@@ -58,7 +58,8 @@ struct Sample {
     static let silence = Sample(few: 10, many: 30)
     static let coldStarts = Sample(few: 5, many: 30)
     static let coldStartsBesideAHost = Sample(few: 5, many: 20)
-    static let squatters = Sample(few: 5, many: 30)
+    /// With fewer, the rate that is allowed for lost probes would be less than one run.
+    static let squatters = Sample(few: 20, many: 30)
     static let races = Sample(few: 10, many: 30)
     /// 25 of them are one series of thirty rounds.
     static let rounds = Sample(few: 25, many: 50)
