@@ -13,6 +13,8 @@ final class ProxyRules {
     private let loop: Loop
     private let port: UInt16
     private let onFound: () -> Void
+    /// It stays open, because closing it would wait for a transaction of kube-proxy.
+    private let tables = try? NFTables.open()
     private var question: TCPProbe?
 
     /// `port` is that of kube-proxy's metrics.
@@ -23,9 +25,7 @@ final class ProxyRules {
     /// Looks for them, unless they have been found.
     func look() {
         guard !areFound else { return }
-        if let tables = try? NFTables.open(),
-            [AddressFamily.ipv4, .ipv6].contains(where: { (try? tables.hasKubeProxyRules($0)) == true })
-        {
+        if [AddressFamily.ipv4, .ipv6].contains(where: { (try? tables?.hasKubeProxyRules($0)) == true }) {
             return conclude()
         }
         // Asking iptables-legacy for its table would create one. But only kube-proxy itself has this page.
