@@ -219,6 +219,7 @@ def test_every_command(reader: Reader) -> None:
     reader.open("1. Save the configuration")
     reader.follow("kubectl get ipaddresspools")
     assert "ok: 1 pool, 128 addresses" in reader.follow("lbd check")
+    reader.follow("kubectl get networkpolicy")
     reader.enroll()
     try_one_node(reader)
     start_beside_metallb(reader)
