@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from lab import objects
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.pod_cluster import pod_cluster
@@ -19,6 +20,7 @@ from lab.web import Web
 from test_connections import SETTLE_SECONDS, Home, Site
 
 FIRST, SECOND, THIRD = NODES
+_DROP_VXLAN = ("-p", "udp", "--dport", "8472", "-j", "DROP")
 
 
 @pytest.fixture(scope="module")
@@ -209,3 +211,45 @@ def test_no_sibling_answers_for_the_pod_of_a_stateful_set(home: Home) -> None:
     assert connected(list(flows.values())) == {str(flows["plain"])}
     reasons = {each["service"]: each.get("reason") for each in cluster.nodes[FIRST].status()["bypasses"]}
     assert "StatefulSet" in reasons["default/app"] and "StatefulSet" in reasons["default/named"]
+
+
+def test_the_node_of_the_only_pod_keeps_the_address_while_k3s_restarts(home: Home) -> None:
+    """With WireGuard, flannel's device goes with k3s. An address that has a pod elsewhere does move."""
+    cluster, first = home.cluster, home.cluster.nodes[FIRST]
+    single, spread = home.site("single", home.pods[:1]), home.site("spread", home.pods)
+    single.connect(home.pods[:1])
+    with contextlib.ExitStack() as ends, single.in_use():
+        ends.callback(cluster.data_path.start, FIRST)
+        cluster.data_path.kill(FIRST)
+        ends.callback(first.host.namespace.run, "iptables", "-D", "INPUT", *_DROP_VXLAN)
+        first.host.namespace.run("iptables", "-I", "INPUT", *_DROP_VXLAN)
+        spread.wait_for_owner(lambda found: found != FIRST)
+        # Longer than an owner announces what it has lost.
+        time.sleep(3)
+        assert single.owners() == {FIRST}
+
+
+def test_session_affinity_keeps_the_address_from_following_the_pods(home: Home) -> None:
+    """`plain` shows when it would have followed."""
+    sticky, plain = home.site("sticky", home.pods), home.site("plain", home.pods)
+    control = home.cluster.control
+    control.api("PATCH", f"{objects.SERVICES}/sticky", {"spec": {"sessionAffinity": "ClientIP"}})
+    unselect = {"metadata": {"labels": {"sticky": None, "plain": None}}}
+    control.api("PATCH", f"/api/v1/namespaces/default/pods/{home.pods[0].name}", unselect)
+    plain.wait_for_owner(lambda found: found != FIRST, 3 * SETTLE_SECONDS)
+    time.sleep(2)
+    assert sticky.owners() == {FIRST}
+
+
+def test_one_node_announces_although_all_have_an_unavailable_network(home: Home) -> None:
+    def report(status: str) -> None:
+        conditions = [{"type": "NetworkUnavailable", "status": status}, {"type": "Ready", "status": "True"}]
+        for name in NODES:
+            home.cluster.control.api("PATCH", f"/api/v1/nodes/{name}/status", {"status": {"conditions": conditions}})
+
+    with contextlib.ExitStack() as ends:
+        ends.callback(report, "False")
+        report("True")
+        node = home.cluster.nodes[FIRST]
+        eventually("lbd sees the condition", lambda: all("problem" in each for each in node.status()["members"]))
+        home.site("unavailable", home.pods)

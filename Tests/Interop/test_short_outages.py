@@ -15,6 +15,7 @@ from lab.outages import GRACE_SECONDS, Outage, Part, matrix, passing_tables
 from lab.pod_cluster import PodCluster, pod_cluster, wait_for_pods
 from lab.pod_target import PodTarget, restart, wait_until_calm
 from lab.streams import Use, streams
+from lab.traffic import Flow
 from lab.waiting import eventually
 
 OWNER, SECOND, THIRD = NODES
@@ -140,3 +141,23 @@ def test_two_nodes_without_a_gateway_still_fail_over(home: Home) -> None:
         eventually(f"{SECOND} takes over", lambda: target.owners() == {SECOND}, GRACE_SECONDS)
         for flow in target.flows:
             wait_for_pods(flow, [home.pods[1]])
+
+
+def test_a_new_client_shows_a_survivor_without_a_gateway_that_it_is_connected(home: Home) -> None:
+    """The only known client is switched off, so at first the survivor cannot tell that it is one."""
+    lan = home.cluster.lan
+    with home.target(2, has_gateway=False) as target, contextlib.ExitStack() as ends:
+        assert home.cluster.nodes[THIRD].stop() == 0
+        home.cluster.power_off(THIRD)
+        target.settle()
+        # The owner tells the other nodes of its clients within 0.2 s.
+        time.sleep(1)
+        newcomer = Flow(lan.add_client("newcomer", 51).namespace, target.addresses[0])
+        ends.callback(lan.client.namespace.ip, "link", "set", "eth0", "arp", "on")
+        lan.client.namespace.ip("link", "set", "eth0", "arp", "off")
+        mark = home.cluster.nodes[SECOND].process.mark()
+        home.cluster.power_off(OWNER)
+        home.cluster.nodes[SECOND].wait_for_line("takes over no address", 20, since=mark)
+        time.sleep(2)
+        assert not [line for line in home.cluster.nodes[SECOND].process.lines(mark) if line.startswith("announcing")]
+        wait_for_pods(newcomer, [home.pods[1]])
