@@ -60,6 +60,8 @@ struct Instance {
     private var receiver: Receiver
     private var responder: Responder
     private var releaseAt: Instant?
+    /// When the rules were last asked for.
+    private var heldAt = Instant.zero
     private var wakeAt: Instant?
 
     /// `number` is random, so that no reply to the previous daemon fits a request of this one.
@@ -73,6 +75,10 @@ struct Instance {
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
         let wasDonating = responder.isDonating
+        // A link that flaps in the middle of a handover also loses the messages that renew the rules.
+        if takeovers.isCutOff, releaseAt != nil, now < heldAt.advanced(by: NodeSignal.graceTime) {
+            releaseAt = now.advanced(by: Self.holdTime)
+        }
         switch event {
         case .fetch(let request):
             if request.absent.isEmpty { receiver.add(request, at: now) } else { takeovers.add(request, at: now) }
@@ -127,6 +133,7 @@ struct Instance {
 
     private mutating func hold(at now: Instant, _ directives: inout [Directive]) {
         directives.append(.hold)
+        heldAt = now
         releaseAt = now.advanced(by: Self.holdTime)
     }
 }

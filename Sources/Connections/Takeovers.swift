@@ -59,6 +59,8 @@ struct Takeovers {
 
     init(mutations: Mutation = []) { self.mutations = mutations }
 
+    var isCutOff: Bool { surroundings.isCutOff }
+
     /// The `Surroundings` in this `view`; nil if they do not matter.
     func surroundings(in view: any ClusterView) -> Surroundings? {
         guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }

@@ -40,7 +40,7 @@ struct Sample {
     static let reboots = Sample(first: 140_000, few: 8, many: 25)
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25)
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
-    static let shortOutages = Sample(first: 190_000, few: 10, many: 50)
+    static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
     static let carriers = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
