@@ -107,8 +107,10 @@ struct Instance {
         case .timer:
             wakeAt = nil
         }
-        for case .report(.fetched(let addresses, let donor)) in directives {
-            takeovers.finishFetching(addresses, from: donor)
+        // The Balancer does not wait for a late handover. Its end would make it take an address that it has lost since.
+        directives = directives.filter { directive in
+            guard case .report(.fetched(let addresses, let donor)) = directive else { return true }
+            return !takeovers.finishFetching(addresses, from: donor)
         }
         var changes: [Directive] = []
         for request in takeovers.act(at: now, &changes) { receiver.add(request, at: now) }

@@ -91,9 +91,11 @@ struct Takeovers {
     /// The end of a `Directive.holdUnknown`.
     mutating func finishApplying() { isApplying = false }
 
-    /// The `donor` has handed over the connections of these addresses.
-    mutating func finishFetching(_ addresses: [IPAddress], from donor: String) {
-        for address in addresses { byAddress[address]?.fetched.insert(donor) }
+    /// The `donor` has handed over the connections of these addresses. Returns whether all were waiting for that.
+    mutating func finishFetching(_ addresses: [IPAddress], from donor: String) -> Bool {
+        let awaited = addresses.filter { byAddress[$0]?.returned.contains(donor) == true }
+        for address in awaited { byAddress[address]?.fetched.insert(donor) }
+        return awaited.count == addresses.count
     }
 
     /// The end of a `Directive.probe`.

@@ -64,6 +64,8 @@ struct Nodes {
             signals: gossip.signals, port: gossip.port, hasKubeProxy: dataPath.isExpected,
             participants: participants, isCutOff: isolation.reachesNobody)
         if fresh != reported { turn.changes.insert(.signals) }
+        // An address may have been waiting for that node to hand its connections over.
+        if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }
         reported = fresh
     }
 
