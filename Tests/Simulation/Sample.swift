@@ -17,17 +17,17 @@ struct Sample {
     var count: UInt64 { Seeds.number("SIM_SEEDS") ?? (Self.isLarge ? many : few) }
 
     // Whatever may go wrong, all at a time.
-    static let writesInTime = Sample(few: 120, many: 500, onceFailed: [363, 636, 11_709])
+    static let writesInTime = Sample(few: 120, many: 500, onceFailed: [283, 363, 636, 11_709])
     static let lateWrites = Sample(first: 10_000, few: 30, many: 100, onceFailed: [15_959])
     static let besideMetalLB = Sample(first: 20_000, few: 30, many: 100, onceFailed: [27_770, 28_403])
     static let routed = Sample(first: 30_000, few: 30, many: 100)
     static let resources = Sample(first: 50_000, few: 20, many: 100, onceFailed: [50_067, 50_472, 50_682])
     static let leased = Sample(
         first: 90_000, few: 10, many: 100, onceFailed: [90_003, 90_019, 90_058, 90_098, 90_125])
-    static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_034])
+    static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
     static let leftovers = Sample(first: 41_000, few: 10, many: 50, onceFailed: [41_035, 41_048])
     static let kubeProxies = Sample(first: 42_000, few: 15, many: 100)
-    static let hostAddresses = Sample(first: 60_000, few: 20, many: 100)
+    static let hostAddresses = Sample(first: 60_000, few: 20, many: 100, onceFailed: [60_025, 60_054])
     static let withoutCluster = Sample(first: 61_000, few: 20, many: 100)
     static let shares = Sample(first: 80_000, few: 15, many: 75)
     static let pods = Sample(first: 110_000, few: 8, many: 50, onceFailed: [110_012, 110_017, 110_019, 110_028])

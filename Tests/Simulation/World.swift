@@ -180,7 +180,10 @@ struct World {
     mutating func run() {
         pass(scenario.turmoil)
         makePeace()
-        pass(scenario.peace)
+        pass(scenario.peace - .seconds(10))
+        // After slow writes a new leader waits 35 s, and then it still has to probe addresses.
+        let isLeaderLate = scenario.hasCluster && !daemons.contains { $0.isLeader }
+        pass(.seconds(isLeaderLate ? 25 : 10))
         checkRestart()
         if scenario.hasCluster { checker.checkConvergence(of: daemons, server, isRouted: scenario.hasRouter, at: now) }
         checkHostAddress()
