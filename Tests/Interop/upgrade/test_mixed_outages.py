@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,7 @@ from lab.outages import Outage, Part
 from lab.pod_cluster import PodCluster, pod_cluster, wait_for_pods
 from lab.pod_target import PodTarget, restart
 from lab.released import released_binary, released_version
+from lab.streams import Use
 from lab.waiting import eventually
 
 OWNER = NODES[0]
@@ -42,4 +44,5 @@ def test_a_short_outage_in_a_mixed_group(
         for flow in target.flows:
             wait_for_pods(flow, serving)
     if is_owner_released and released_version() >= (0, 4):
-        result.assert_harmless()
+        # The bypass of 0.4 has deleted the entries of UDP streams to other nodes by then.
+        replace(result, streams=[each for each in result.streams if each.use is not Use.UDP]).assert_harmless()
