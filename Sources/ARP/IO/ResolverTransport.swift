@@ -14,8 +14,10 @@ public final class ResolverTransport {
     private var timer: Timer?
     private var closer: Timer?
     private var ports: [PortID: Port] = [:]
+    /// Only after a miss, since each overheard request wakes the process.
+    private var isOverhearing = false
 
-    /// The addresses for which sockets that are opened from now on overhear requests.
+    /// The addresses for which requests are overheard while questions go unanswered.
     public var overheard: [AddressRange] = []
 
     /// The last sender of such a request.
@@ -50,7 +52,13 @@ public final class ResolverTransport {
             switch directive {
             case .send(let frame, for: let question): send(frame, for: question)
             case .wake(at: let instant): timer?.arm(at: instant)
-            case .report(let report): onReport(report)
+            case .report(let report):
+                if case .ended(_, answers: []) = report, !isOverhearing, !overheard.isEmpty {
+                    // The next question opens a socket with the wider filter.
+                    closeUnused()
+                    isOverhearing = ports.isEmpty
+                }
+                onReport(report)
             }
         }
     }
@@ -69,7 +77,7 @@ public final class ResolverTransport {
             loop, index: id.interfaceIndex,
             socket: try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
-                filter: Filter.answers(of: id.family, andRequestsFor: overheard).instructions),
+                filter: Filter.answers(of: id.family, andRequestsFor: isOverhearing ? overheard : []).instructions),
             handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
             // A frame that cannot be received is no answer.
             onError: { _ in })
@@ -79,5 +87,6 @@ public final class ResolverTransport {
 
     private func closeUnused() {
         for id in ports.keys where !resolver.isAsking(on: id.interfaceIndex) { ports[id] = nil }
+        if ports.isEmpty { isOverhearing = false }
     }
 }
