@@ -171,48 +171,6 @@ def test_an_address_waits_for_a_client_whose_replies_take_another_interface(home
         router.namespace.run("iptables-nft", "-D", *rule)
 
 
-def test_a_program_that_only_answers_for_kube_proxy_gets_no_optional_move_and_no_bypass(home: Home) -> None:
-    """Cilium and Calico's eBPF mode do. Then a real kube-proxy takes its place."""
-    cluster = home.cluster
-    owner = cluster.nodes[FIRST]
-    ending = cluster.add_pod("imitated", FIRST)
-    site = home.site("imitated", [ending, home.pods[1]])
-    cluster.data_path.remove(FIRST)
-    for option in ("-F", "-X"):
-        owner.host.namespace.run("ip6tables-nft", "-w", "-t", "nat", option)
-    try:
-        with contextlib.closing(Web("imitation", owner.host.namespace, 10256).start()):
-            assert owner.restart() == 0
-            cluster.terminate(ending)
-            time.sleep(SETTLE_SECONDS + 4)
-            problem = owner.status().get("bypassProblem")
-            assert (site.owners(), problem) == ({FIRST}, "netfilter on this node has no rules of kube-proxy")
-    finally:
-        cluster.data_path.start(FIRST)
-    eventually("the bypass is ready", lambda: "bypassProblem" not in owner.status())
-    site.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)
-
-
-def test_no_sibling_answers_for_the_pod_of_a_stateful_set(home: Home) -> None:
-    """Kubernetes lists a pod's hostname only in the Service that is its subdomain, so `app-0` just has its name."""
-    cluster = home.cluster
-    services = {
-        "app": [cluster.add_pod("app-0", THIRD), cluster.add_pod("app-1", SECOND)],
-        "named": [cluster.add_pod("named", THIRD, hostname="one", subdomain="named"), home.pods[1]],
-        "plain": home.pods[:0:-1],
-    }
-    for name, pods in services.items():
-        cluster.add_ingress(name)
-        cluster.add_service(name, pods)
-    cluster.power_off(THIRD)
-    cluster.wait_for_bypass([FIRST], THIRD, *services)
-    proxy = cluster.lan.nodes[FIRST].namespace
-    flows = {name: Flow(proxy, pods[0].addresses[0], 8080) for name, pods in services.items()}
-    assert connected(list(flows.values())) == {str(flows["plain"])}
-    reasons = {each["service"]: each.get("reason") for each in cluster.nodes[FIRST].status()["bypasses"]}
-    assert "StatefulSet" in reasons["default/app"] and "StatefulSet" in reasons["default/named"]
-
-
 def test_the_node_of_the_only_pod_keeps_the_address_while_k3s_restarts(home: Home) -> None:
     """With WireGuard, flannel's device goes with k3s. An address that has a pod elsewhere does move."""
     cluster, first = home.cluster, home.cluster.nodes[FIRST]
@@ -253,3 +211,45 @@ def test_one_node_announces_although_all_have_an_unavailable_network(home: Home)
         node = home.cluster.nodes[FIRST]
         eventually("lbd sees the condition", lambda: all("problem" in each for each in node.status()["members"]))
         home.site("unavailable", home.pods)
+
+
+def test_a_program_that_only_answers_for_kube_proxy_gets_no_optional_move_and_no_bypass(home: Home) -> None:
+    """Cilium and Calico's eBPF mode do. Then a real kube-proxy takes its place."""
+    cluster = home.cluster
+    owner = cluster.nodes[FIRST]
+    ending = cluster.add_pod("imitated", FIRST)
+    site = home.site("imitated", [ending, home.pods[1]])
+    cluster.data_path.remove(FIRST)
+    for option in ("-F", "-X"):
+        owner.host.namespace.run("ip6tables-nft", "-w", "-t", "nat", option)
+    try:
+        with contextlib.closing(Web("imitation", owner.host.namespace, 10256).start()):
+            assert owner.restart() == 0
+            cluster.terminate(ending)
+            time.sleep(SETTLE_SECONDS + 4)
+            problem = owner.status().get("bypassProblem")
+            assert (site.owners(), problem) == ({FIRST}, "netfilter on this node has no rules of kube-proxy")
+    finally:
+        cluster.data_path.start(FIRST)
+    eventually("the bypass is ready", lambda: "bypassProblem" not in owner.status())
+    site.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)
+
+
+def test_no_sibling_answers_for_the_pod_of_a_stateful_set(home: Home) -> None:
+    """Kubernetes lists a pod's hostname only in the Service that is its subdomain, so `app-0` just has its name."""
+    cluster = home.cluster
+    services = {
+        "app": [cluster.add_pod("app-0", THIRD), cluster.add_pod("app-1", SECOND)],
+        "named": [cluster.add_pod("named", THIRD, hostname="one", subdomain="named"), home.pods[1]],
+        "plain": home.pods[:0:-1],
+    }
+    for name, pods in services.items():
+        cluster.add_ingress(name)
+        cluster.add_service(name, pods)
+    cluster.power_off(THIRD)
+    cluster.wait_for_bypass([FIRST], THIRD, *services)
+    proxy = cluster.lan.nodes[FIRST].namespace
+    flows = {name: Flow(proxy, pods[0].addresses[0], 8080) for name, pods in services.items()}
+    assert connected(list(flows.values())) == {str(flows["plain"])}
+    reasons = {each["service"]: each.get("reason") for each in cluster.nodes[FIRST].status()["bypasses"]}
+    assert "StatefulSet" in reasons["default/app"] and "StatefulSet" in reasons["default/named"]
