@@ -35,14 +35,14 @@ struct Paths {
     /// The paths that have had a route, and those of them that have none now.
     private var routed: Set<Targets.Path> = []
     private var lost: Set<Targets.Path> = []
-    /// Who has asked about a path since the last reading.
+    /// The nodes that have requested a check of a path since the last reading.
     private var askers: [Targets.Path: Set<String>] = [:]
     /// The connections that are under way, and who waits for the result.
     private var attempts: [Targets.Path: (ends: [SocketAddress], hasRoute: Bool, askers: Set<String>)] = [:]
 
     init(nodeName: String) { self.nodeName = nodeName }
 
-    /// The paths that fail, whoever's fault it is.
+    /// The paths whose check fails, on either end.
     var failing: [Targets.Path] { checks.filter(\.value.isOverdue).map(\.key) }
 
     /// A lost route is this node's own fault unless others have lost it too, so it also counts if nobody replies.
