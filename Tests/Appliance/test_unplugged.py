@@ -2,14 +2,23 @@
 
 from __future__ import annotations
 
+import socket
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 from lab.waiting import eventually
 from rig.pi import Pi
+from rig.probe import ECHO_PORT
 from rig.shelf import Served
 from rig.visitor import Visitor, bypassed, has_table
+
+_K3S = """[Service]
+ExecStart=/bin/sleep infinity
+ExecStop=/bin/sh -c 'systemctl show lbd --property=MainPID >/root/lbd-at-k3s-stop; ip link set mgmt0 down; sleep 1'
+"""
+"""Like k3s with wireguard-native, it takes along the link to other nodes' pods, and so the masqueraded connections."""
 
 
 @pytest.fixture
@@ -71,6 +80,54 @@ def test_a_reboot_without_a_drain_loses_no_new_connection(served: Served, visito
         shelf.lan.set_link(node.name, True, "cni0")
         _wait_for_all_pods(served, visitor)
     assert visitor.failed(since) == []
+
+
+def test_a_reboot_hands_over_before_k3s_ends_the_pod_network(served: Served, visitor: Visitor) -> None:
+    shelf, owner = served.shelf, served.owner
+    owner.machine.write("/run/systemd/system/k3s.service", _K3S)
+    owner.systemctl("daemon-reload")
+    owner.systemctl("start", "k3s")
+    cursor = owner.machine.cursor()
+    with ExitStack() as ends, shelf.sniffer.move():
+        connections = [ends.enter_context(_connect_to_another_node(served)) for _ in range(8)]
+        since = time.monotonic()
+        owner.machine.halt("reboot")
+        shelf.lan.leave_switch(owner.name)
+        visitor.next_pages()
+        failed, survivors = visitor.failed(since), sum(map(_echoes, connections))
+        shelf.lan.set_link(owner.name, True, "mgmt0")
+        shelf.lan.join_switch(owner.name)
+        owner.machine.boot()
+        _wait_for_all_pods(served, visitor)
+    daemon = owner.machine.path("/root/lbd-at-k3s-stop").read_text().strip()
+    assert (daemon, survivors, len(failed)) == ("MainPID=0", len(connections), 0)
+    assert owner.machine.journal("--boot=-1", "--unit=lbd*", "--priority=warning", f"--after-cursor={cursor}") == []
+    assert owner.machine.show("lbd-shutdown.service", "ActiveState") == "active"
+
+
+def _connect_to_another_node(served: Served) -> socket.socket:
+    """A connection to a pod that is not on the owner."""
+    owner = served.owner.host
+
+    def attempt() -> socket.socket | None:
+        with served.shelf.lan.client.namespace.entered():
+            connection = socket.create_connection((served.address, ECHO_PORT), 5)
+        ports = (f"--sport={connection.getsockname()[1]}", f"--dport={ECHO_PORT}")
+        entry = owner.namespace.run("conntrack", "--dump", "--proto=tcp", *ports).stdout
+        if _echoes(connection) and f"src={owner.pod_network}." not in entry:
+            return connection
+        connection.close()
+        return None
+
+    return eventually("a connection to another node's pod", attempt, pause=0)
+
+
+def _echoes(connection: socket.socket) -> bool:
+    try:
+        connection.sendall(b"word")
+        return connection.recv(16) == b"word"
+    except OSError:
+        return False
 
 
 def _bystander(served: Served) -> Pi:

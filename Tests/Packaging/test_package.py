@@ -20,6 +20,7 @@ _FILES = {
     "/usr/lib/systemd/system/lbd-join@.service": "-rw-r--r--",
     "/usr/lib/systemd/system/lbd-mirror.socket": "-rw-r--r--",
     "/usr/lib/systemd/system/lbd-mirror@.service": "-rw-r--r--",
+    "/usr/lib/systemd/system/lbd-shutdown.service": "-rw-r--r--",
     "/usr/lib/systemd/system/lbd.service": "-rw-r--r--",
     "/usr/lib/sysusers.d/lbd.conf": "-rw-r--r--",
     "/usr/lib/tmpfiles.d/lbd.conf": "-rw-r--r--",

@@ -17,7 +17,7 @@ _MOST_EXPOSURE = 2.0
 def test_systemd_likes_it(booted: Booted, package: Package, tmp_path: Path) -> None:
     shutil.copy(package.path, tmp_path)
     booted.run("dpkg", "--install", f"/mnt/{package.path.name}")
-    assert booted.run("systemd-analyze", "verify", "lbd.service") == ""
+    assert booted.run("systemd-analyze", "verify", "lbd.service", "lbd-shutdown.service") == ""
 
     said = booted.run("systemd-analyze", "security", "--no-pager", "lbd.service")
     found = re.search(r"Overall exposure level for lbd.service: ([0-9.]+)", said)
@@ -27,6 +27,9 @@ def test_systemd_likes_it(booted: Booted, package: Package, tmp_path: Path) -> N
     # On shutdown, when all orders are reversed, it goes while the network is still up; at boot, before the kubelet.
     assert "network.target" in booted.property("After").split()
     assert {"kubelet.service", "k3s.service", "k3s-agent.service"} <= set(booted.property("Before").split())
+    # But the handover comes before Kubernetes stops.
+    later = {"lbd", "kubelet", "k3s", "k3s-agent", "k0scontroller", "k0sworker", "rke2-server", "rke2-agent"}
+    assert {f"{name}.service" for name in later} <= set(booted.property("After", "lbd-shutdown").split())
 
 
 def test_a_host_address_needs_no_more_than_its_lines(booted: Booted, package: Package, tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from pathlib import Path
 from booted import Booted
 from debian import SCRIPTS, Package
 from lab.released import released_binary, released_version
+from lab.waiting import eventually
 
 _INSTALL = ("dpkg", "--install")
 """Without a terminal dpkg fails if it has a question about a configuration file."""
@@ -76,6 +77,7 @@ def test_an_upgrade_and_a_downgrade_keep_everything(booted: Booted, package: Pac
     _is_whole(booted, instance)
     now_roots = {"/etc/lbd": "root:root 755", "/etc/lbd/pools.yaml": "root:root 644"}
     assert _owners(booted) == before | now_roots
+    eventually("the handover at a shutdown is set up", lambda: booted.property("SubState", "lbd-shutdown") == "exited")
 
     booted.run(*_INSTALL, f"/mnt/{old.path.name}")
     _is_whole(booted, instance)
