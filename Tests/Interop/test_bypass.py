@@ -41,8 +41,9 @@ class Case(NamedTuple):
 
 CASES = {
     "iptables-nft,vxlan,owner": Case("iptables-nft", True, True, False),
-    "iptables-legacy,routed,non-owner": Case("iptables-legacy", False, False, False),
-    "nftables,vxlan,owner-and-api-server": Case("nftables", True, True, True),
+    "iptables-legacy,vxlan,non-owner": Case("iptables-legacy", True, False, False),
+    # Only in a routed network does nothing else masquerade what lbd fails to mark.
+    "nftables,routed,owner-and-api-server": Case("nftables", False, True, True),
 }
 
 

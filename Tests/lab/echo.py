@@ -1,5 +1,6 @@
 """A pod's process: `echo.py NAME PORT...` replies to all data on these TCP and UDP ports with its name and the
-sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end."""
+sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end. An HTTP GET
+gets the reply as its page."""
 
 from __future__ import annotations
 
@@ -17,12 +18,15 @@ def _reply(request: bytes, peer: tuple[str, int]) -> bytes:
 
 def _talk(connection: socket.socket, peer: tuple[str, int]) -> None:
     with connection, contextlib.suppress(OSError):
-        while request := connection.recv(100):
+        while request := connection.recv(4096):
             # The client ends a download by closing the connection.
             while request == b">":
                 connection.sendall(b"." * 1000)
                 time.sleep(0.1)
-            connection.sendall(_reply(request, peer))
+            reply = _reply(request, peer)
+            if request.startswith(b"GET "):
+                reply = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(reply), reply)
+            connection.sendall(reply)
 
 
 def _serve_tcp(listener: socket.socket) -> None:

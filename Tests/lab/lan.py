@@ -37,6 +37,8 @@ class Pod:
     node: str
     address: str
     namespace: Namespace
+    link: str
+    """The node's end of its veth."""
 
 
 @dataclass(eq=False)
@@ -121,19 +123,18 @@ class Lan(Scope):
         self.clients[name] = host
         return host
 
-    def add_pod(self, node: str, name: str) -> Pod:
-        """A pod on a node, with an address of its own."""
+    def add_pod(self, node: str, name: str, number: int | None = None) -> Pod:
+        """A pod on a node, with an address that no pod has had, or with the one that ends in `number`."""
         host = self.nodes[node]
         host.pods_made += 1
         label = f"pod{host.pods_made}"
-        pod = Pod(name, node, f"{host.pod_network}.{host.pods_made + 1}", self._namespace(f"{node}-{label}"))
-        pod.namespace.ip(
-            "link", "add", "eth0", "type", "veth", "peer", "name", f"veth{label}", "netns", host.namespace.name
-        )
+        address = f"{host.pod_network}.{number or host.pods_made + 1}"
+        pod = Pod(name, node, address, self._namespace(f"{node}-{label}"), f"veth{label}")
+        pod.namespace.ip("link", "add", "eth0", "type", "veth", "peer", "name", pod.link, "netns", host.namespace.name)
         pod.namespace.ip("address", "add", f"{pod.address}/24", "dev", "eth0")
         pod.namespace.ip("link", "set", "eth0", "up")
         pod.namespace.ip("route", "add", "default", "via", f"{host.pod_network}.1")
-        host.namespace.ip("link", "set", f"veth{label}", "master", "cni0", "up")
+        host.namespace.ip("link", "set", pod.link, "master", "cni0", "up")
         host.pods[name] = pod
         return pod
 
@@ -141,6 +142,35 @@ class Lan(Scope):
         """Ends a pod."""
         del self.nodes[pod.node].pods[pod.name]
         pod.namespace.delete()
+
+    @contextlib.contextmanager
+    def radio(self, node: str) -> Iterator[None]:
+        """Inside, the node has a second link to the LAN, like a Pi's Wi-Fi: `wlan0`, with its own MAC and addresses.
+        As Linux does by default, it also replies to ARP for the address of `eth0`. Its routes are used while `eth0`
+        has no carrier."""
+        host = self.nodes[node]
+        number, namespace = host.number + 20, host.namespace
+        port = f"port{number}"
+        for family in ("ipv4", "ipv6"):
+            namespace.sysctl(f"net.{family}.conf.eth0.ignore_routes_with_linkdown", 1)
+        commands = [
+            f"link add wlan0 address 02:00:c0:a8:02:{number:02x} up type veth peer name {port} netns {self.switch}",
+            f"address add 192.168.2.{number}/24 dev wlan0 metric 600",
+            f"address add fd00:2::{number}/64 dev wlan0 metric 600 nodad",
+            "route add default via 192.168.2.1 dev wlan0 metric 600",
+        ]
+        namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
+        try:
+            self.switch.ip("link", "set", port, "master", "lan", "up")
+            self._wait_for_link(host, "wlan0", time.monotonic() + HANG_SECONDS)
+            yield
+        finally:
+            namespace.ip("link", "delete", "wlan0")
+            for family in ("ipv4", "ipv6"):
+                namespace.sysctl(f"net.{family}.conf.eth0.ignore_routes_with_linkdown", 0)
+            # Nobody is to keep sending to the MAC that has gone.
+            for other in (*self.nodes.values(), *self.clients.values()):
+                other.namespace.ip("neighbour", "flush", "dev", "eth0")
 
     def set_link(self, node: str, up: bool, interface: str = "eth0") -> None:
         """`ip link set` up or down on the node itself; its static routes come back too."""
@@ -246,6 +276,13 @@ class Lan(Scope):
     def set_management(self, node: str, plugged: bool) -> None:
         """Cuts the node off the control plane, or joins it again; its LAN is not touched."""
         self.control.ip("link", "set", f"port{self.nodes[node].number}", "up" if plugged else "down")
+
+    def set_control_power(self, is_on: bool) -> None:
+        """Without power, the control plane's host neither replies to the nodes nor closes their connections."""
+        rules = "add table ip power\ndelete table ip power\n"
+        if not is_on:
+            rules += "table ip power {\nchain out {\ntype filter hook output priority 0\noif mgmt0 drop\n}\n}\n"
+        self.control.run("nft", "-f", "-", stdin=rules)
 
     def _namespace(self, label: str) -> Namespace:
         namespace = Namespace(label)

@@ -1,4 +1,4 @@
-"""A dual-stack cluster whose pods die with their node: they are processes, and their traffic crosses the LAN.
+"""A dual-stack cluster like k3s, whose pods die with their node: they are processes, and their traffic crosses the LAN.
 
 No controller marks a Node as not ready, so Kubernetes lists a dead pod until a test says otherwise.
 """
@@ -16,9 +16,11 @@ from typing import Any
 from . import kubelet, objects
 from .cluster import Cluster
 from .fixtures import running
+from .flannel import POD_NETWORKS, PROGRAMS, Flannel, lan_addresses, pod_addresses
 from .kube import KubeControlPlane
 from .lan import Host
 from .namespace import Namespace
+from .network_policies import NetworkPolicies, Policy
 from .node import UNPROBED
 from .order import ranked
 from .pools import POOL6
@@ -27,7 +29,6 @@ from .proxies import KubeProxies
 from .traffic import Flow
 from .waiting import eventually
 
-_POD_NETWORKS = ("10.244.0.0/16", "fd00:244::/32")
 _PODS = "/api/v1/namespaces/default/pods"
 _SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
 _POOLS = POOL6 + "- {name: routed, protocol: bgp, auto-assign: false, addresses: [10.9.0.0/24]}\n"
@@ -42,13 +43,8 @@ STREAM_PORTS = [*PORTS, {"name": "quic", "protocol": "UDP", "port": 443, "target
 """With a port for UDP streams, since a young flow to port 53 counts as a finished query."""
 
 
-def lan_addresses(host: Host) -> tuple[str, str]:
-    """A host's IPv4 and IPv6 address on the LAN."""
-    return host.address, f"fd00:2::{host.number}"
-
-
-def _pod_addresses(host: Host, number: int | str) -> tuple[str, str]:
-    return f"{host.pod_network}.{number}", f"fd00:244:{host.number}::{number}"
+def _own_port(host: Host) -> int:
+    return 9000 + host.number
 
 
 @dataclass(eq=False)
@@ -70,9 +66,11 @@ class EchoPod:
 
 
 class PodCluster(Cluster):
-    """All its pods and Services are in the namespace `default`. Each node's FORWARD policy is DROP."""
+    """All its pods and Services are in the namespace `default`."""
 
     control: KubeControlPlane
+    data_path: KubeProxies
+    flannel: Flannel
 
     def __init__(
         self, control: KubeControlPlane, folder: Path, proxy: str, has_overlay: bool, **settings: Any
@@ -87,7 +85,10 @@ class PodCluster(Cluster):
             [f"192.168.2.{number}" for number in range(129, 250)],
             [f"fd00:2::{number:x}" for number in range(0x1000, 0x1100)],
         ]
+        self._policies = NetworkPolicies(self._backend)
         self.echo_pods: dict[str, EchoPod] = {}
+        self.server: str | None = None
+        """The node that is the only server, if a test names one: the control plane loses power with it."""
 
     def start_kubernetes(self) -> None:
         """The pod network and kube-proxy. There is no kubelet, which would end a terminating pod at once."""
@@ -95,83 +96,65 @@ class PodCluster(Cluster):
         for host in (self.lan.client, *self.lan.nodes.values()):
             host.namespace.ip("address", "add", f"{lan_addresses(host)[1]}/64", "dev", "eth0", "nodad")
             host.namespace.ip("-6", "route", "add", "default", "via", "fd00:2::1")
+        assert Path("/proc/sys/net/bridge").exists(), "the pod network needs br_netfilter: run `modprobe br_netfilter`"
+        self.flannel = Flannel(self.lan, self._backend, self._has_overlay)
         for host in self.lan.nodes.values():
-            self._add_pod_network(host)
+            # A stale UDP entry must not expire by itself during a test.
+            host.namespace.sysctl("net.netfilter.nf_conntrack_udp_timeout", 600)
+            self.flannel.start(host)
             addresses = [{"type": "InternalIP", "address": address} for address in lan_addresses(host)]
             self.control.api("PATCH", f"/api/v1/nodes/{host.name}/status", {"status": {"addresses": addresses}})
         tools = self.folder / "tools"
         tools.mkdir()
-        for name in ("iptables", "ip6tables"):
+        for name in PROGRAMS:
             for suffix in ("", "-save", "-restore"):
                 (tools / f"{name}{suffix}").symlink_to(str(shutil.which(f"xtables-{self._backend}-multi")))
-        options = [f"--proxy-mode={self._proxy.partition('-')[0]}", f"--cluster-cidr={','.join(_POD_NETWORKS)}"]
-        self.data_path = self._open.enter_context(KubeProxies(self.control, self.lan, self.folder, options, tools))
-
-    def _add_pod_network(self, host: Host) -> None:
-        """What flannel sets up with its backend `vxlan` or `host-gw`, but without its masquerading, which would hide
-        a missing mark."""
-        namespace = host.namespace
-        namespace.sysctl("net.ipv6.conf.all.forwarding", 1)
-        # A stale UDP entry must not expire by itself during a test.
-        namespace.sysctl("net.netfilter.nf_conntrack_udp_timeout", 600)
-        namespace.ip("address", "add", f"{_pod_addresses(host, 1)[1]}/64", "dev", "cni0", "nodad")
-        for family, (program, device, length) in enumerate(
-            [("iptables", "flannel.1", 24), ("ip6tables", "flannel-v6.1", 64)]
-        ):
-            rules = "".join(f"-A FORWARD {side} {_POD_NETWORKS[family]} -j ACCEPT\n" for side in ("-s", "-d"))
-            restore = f"{program}-{self._backend}-restore"
-            namespace.run(restore, "--wait", stdin=f"*filter\n:FORWARD DROP\n{rules}COMMIT\n")
-            commands = []
-            if self._has_overlay:
-                commands += [
-                    f"link add {device} address 02:02:00:00:00:{host.number} up type vxlan id 1 dev eth0 "
-                    f"local {lan_addresses(host)[family]} dstport 8472 nolearning",
-                    f"address add {_pod_addresses(host, 0)[family]} dev {device}",
-                ]
-            others = [other for other in self.lan.nodes.values() if other is not host]
-            entries = ""
-            for other in others:
-                network, address = _pod_addresses(other, 0)[family], lan_addresses(other)[family]
-                if self._has_overlay:
-                    mac = f"02:02:00:00:00:{other.number}"
-                    commands += [
-                        f"neighbour add {network} lladdr {mac} dev {device}",
-                        f"route replace {network}/{length} via {network} dev {device} onlink",
-                    ]
-                    entries += f"fdb add {mac} dev {device} dst {address}\n"
-                else:
-                    commands.append(f"route replace {network}/{length} via {address}")
-            namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
-            namespace.run("bridge", "-batch", "-", stdin=entries)
+        options = [f"--proxy-mode={self._proxy.partition('-')[0]}", f"--cluster-cidr={','.join(POD_NETWORKS)}"]
+        proxies = KubeProxies(self.control, self.lan, self.folder, options, tools, can_lag=True)
+        self.data_path = self._open.enter_context(proxies)
 
     # What the tests make
 
     def add_pod(self, name: str, node: str, **spec: Any) -> EchoPod:
         """A ready pod that listens on 8080, 8081 and its port `own`."""
-        host, place = self.lan.nodes[node], self.lan.add_pod(node, name)
-        addresses = _pod_addresses(host, place.address.rpartition(".")[2])
-        place.namespace.ip("address", "add", f"{addresses[1]}/64", "dev", "eth0", "nodad")
-        place.namespace.ip("-6", "route", "add", "default", "via", _pod_addresses(host, 1)[1])
-        host.namespace.ip("link", "set", f"vethpod{host.pods_made}", "type", "bridge_slave", "hairpin", "on")
-        own = 9000 + host.number
-        argv = [sys.executable, "-IS", str(Path(__file__).with_name("echo.py")), name, "8080", "8081", str(own)]
-        process = Process(name, place.namespace, argv, self.folder / f"{name}.log")
-        self._open.callback(process.kill)
-        pod = self.echo_pods[name] = EchoPod(name, host, place.namespace, addresses, process)
+        host = self.lan.nodes[node]
+        pod = self.echo_pods[name] = EchoPod(name, host, *self._sandbox(name, host, None))
         pod.start()
         manifest = objects.pod(name, "default", name, node)
-        manifest["spec"]["containers"][0]["ports"].append({"name": "own", "containerPort": own})
+        manifest["spec"]["containers"][0]["ports"].append({"name": "own", "containerPort": _own_port(host)})
         manifest["spec"] |= spec
         self.control.apply(manifest)
         self.set_ready(pod, True)
         return pod
 
+    def _sandbox(self, name: str, host: Host, number: int | None) -> tuple[Namespace, tuple[str, str], Process]:
+        """A pod's namespace, addresses and process, which is not started yet."""
+        place, mtu = self.lan.add_pod(host.name, name, number), self.flannel.mtu
+        addresses = pod_addresses(host, int(place.address.rpartition(".")[2]))
+        commands = [
+            f"link set eth0 mtu {mtu}",
+            f"address add {addresses[1]}/64 dev eth0 nodad",
+            f"route add ::/0 via {pod_addresses(host, 1)[1]}",
+        ]
+        place.namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
+        host.namespace.ip("link", "set", place.link, "mtu", str(mtu), "type", "bridge_slave", "hairpin", "on")
+        echo = str(Path(__file__).with_name("echo.py"))
+        argv = [sys.executable, "-IS", echo, name, "8080", "8081", str(_own_port(host))]
+        process = Process(name, place.namespace, argv, self.folder / f"{name}.log")
+        self._open.callback(process.kill)
+        return place.namespace, addresses, process
+
     def set_ready(self, pod: EchoPod, is_ready: bool) -> None:
-        """Writes the pod's status."""
+        """Writes the pod's status, with its present addresses."""
         path = f"{_PODS}/{pod.name}"
         status = kubelet.status(self.control.get(path), pod.host, pod.addresses[0], is_ready)
         status["status"]["podIPs"] = [{"ip": address} for address in pod.addresses]
         self.control.api("PATCH", f"{path}/status", status)
+        self._policies.note(pod.name, pod.host, pod.addresses)
+
+    def set_policy(self, policy: Policy | None, pods: Iterable[EchoPod]) -> None:
+        """Replaces the NetworkPolicy of these pods, or removes it."""
+        self._policies.apply(policy, [pod.name for pod in pods])
 
     def terminate(self, pod: EchoPod) -> None:
         """Deletes the pod with a long grace period, in which it still serves."""
@@ -237,17 +220,80 @@ class PodCluster(Cluster):
 
     def power_off(self, node: str) -> None:
         """The node leaves both networks, and then lbd and the pods end."""
+        if node == self.server:
+            self.lan.set_control_power(False)
         self.lan.isolate(node)
         self.nodes[node].kill()
         self.stop_pods(node)
+        if node == self.server:
+            self.control.stop()
 
     def power_on(self, node: str) -> None:
-        """The host and lbd are back, but not yet the pods."""
+        """The host and lbd are back, but not yet the pods. Unlike after `boot`, the kernel has kept its state."""
+        if node == self.server:
+            self.lan.set_control_power(True)
         self.lan.rejoin(node)
         if not self.nodes[node].is_running:
             self.nodes[node].start()
 
+    def boot(self, node: str) -> None:
+        """After `power_off`: the host and lbd are back, with nothing of what was in memory, and without forwarding.
+        The steps that follow on a real node are `start_k3s`, `flannel.publish`, `recreate` and `set_ready`."""
+        host = self.lan.nodes[node]
+        self.data_path.kill(node)
+        for place in list(host.pods.values()):
+            self.lan.remove_pod(place)
+        self.flannel.forget(host)
+        host.namespace.run("nft", "flush", "ruleset")
+        if self._backend == "legacy":
+            for program in PROGRAMS:
+                host.namespace.run(f"{program}-legacy-restore", "--wait", stdin="*filter\nCOMMIT\n*nat\nCOMMIT\n")
+        host.namespace.run("conntrack", "--flush")
+        host.namespace.ip("neighbour", "flush", "all")
+        runtime = Path(self.nodes[node].settings["runtime"])
+        shutil.rmtree(runtime)
+        runtime.mkdir()
+        self.power_on(node)
+
+    def start_k3s(self, node: str) -> None:
+        """After `boot`: the API server if this is the server, then flannel, kube-proxy and the policies. They all
+        work with the pods that the API still lists."""
+        host = self.lan.nodes[node]
+        if node == self.server:
+            self.control.start()
+        self.flannel.start(host)
+        self.data_path.start(node)
+        eventually(f"kube-proxy's rules on {node}", lambda: self._has_proxy_rules(node))
+        self._policies.write(host)
+
+    def _has_proxy_rules(self, node: str) -> bool:
+        rules = self.proxy_rules(node)
+        if self._proxy == "nftables":
+            return rules.count(" kube-proxy {") == len(PROGRAMS)
+        return rules.count("-A KUBE-POSTROUTING -j MARK") == len(PROGRAMS)
+
+    def recreate(self, pod: EchoPod, addresses: tuple[str, str] | None = None) -> None:
+        """After `boot`: the pod runs again, with new addresses or with these, which a pod of its node has had. The API
+        lists the old ones until `set_ready`."""
+        number = int(addresses[0].rpartition(".")[2]) if addresses else None
+        pod.namespace, pod.addresses, pod.process = self._sandbox(pod.name, pod.host, number)
+        pod.start()
+
+    @contextlib.contextmanager
+    def radio(self, node: str) -> Iterator[None]:
+        """Inside, the node also has Wi-Fi: see `Lan.radio`."""
+        with self.lan.radio(node):
+            self.flannel.add_radio_routes(self.lan.nodes[node])
+            yield
+
     # What the tests see
+
+    def proxy_rules(self, node: str) -> str:
+        """The node's NAT rules of both families, among which are kube-proxy's."""
+        run = self.lan.nodes[node].namespace.run
+        if self._proxy == "nftables":
+            return "".join(run("nft", f"list table {each} kube-proxy", check=False).stdout for each in ("ip", "ip6"))
+        return "".join(run(f"{program}-{self._backend}-save", "-t", "nat").stdout for program in PROGRAMS)
 
     def tables(self, node: str) -> set[str]:
         """The families in which the node has an nftables table of lbd."""

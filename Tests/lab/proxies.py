@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from .control import DataPath
 from .lan import Host, Lan
 from .process import Process
+from .relay import Relay
 from .waiting import eventually
 
 if TYPE_CHECKING:
@@ -20,9 +21,13 @@ class KubeProxies(DataPath):
     """A kube-proxy in the namespace of each node of `lan`; what it has set up stays in the kernel after its end."""
 
     def __init__(
-        self, control: KubeControlPlane, lan: Lan, folder: Path, options: Sequence[str] = (), tools: Path | None = None
+        self, control: KubeControlPlane, lan: Lan, folder: Path, options: Sequence[str] = (), tools: Path | None = None,
+        can_lag: bool = False,
     ) -> None:
-        """`options` override the lab's own. Programs in the folder `tools` come before those on the PATH."""
+        """`options` override the lab's own. Programs in the folder `tools` come before those on the PATH. With
+        `can_lag`, each reaches the API server through a `Relay`."""
+        self._can_lag = can_lag
+        self._relays: list[Relay] = []
         self._options = options
         self._prefix = ["env", f"PATH={tools}:{os.environ['PATH']}"] if tools else []
         self._control = control
@@ -31,10 +36,18 @@ class KubeProxies(DataPath):
 
     def _begin(self) -> None:
         self._server = self._control.server.pid
+        for relay in self._relays:
+            self._open.enter_context(relay)
         for proxy in self._proxies.values():
             self._open.callback(proxy.kill)
             proxy.start()
         self._wait_healthy()
+
+    def set_lag(self, seconds: float) -> None:
+        """From now on, each kube-proxy sees changes so much later, and stays healthy. One that starts is up to date."""
+        assert self._can_lag
+        for relay in self._relays:
+            relay.lag = seconds
 
     def kill(self, node: str) -> None:
         """SIGKILL to a node's kube-proxy: its rules stay."""
@@ -77,10 +90,14 @@ class KubeProxies(DataPath):
 
     def _process(self, host: Host, folder: Path) -> Process:
         folder.mkdir(parents=True, exist_ok=True)
+        kubeconfig = self._control.kubeconfig_for("kube-proxy")
+        if self._can_lag:
+            self._relays.append(Relay(host.namespace, kubeconfig, folder / "kube-proxy.kubeconfig"))
+            kubeconfig = folder / "kube-proxy.kubeconfig"
         argv = [
             *self._prefix,
             str(self._control.programs / "kube-proxy"),
-            f"--kubeconfig={self._control.kubeconfig_for('kube-proxy')}",
+            f"--kubeconfig={kubeconfig}",
             f"--hostname-override={host.name}",
             "--proxy-mode=iptables",
             "--cluster-cidr=10.244.0.0/16",
