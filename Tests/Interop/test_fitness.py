@@ -9,7 +9,7 @@ from __future__ import annotations
 import contextlib
 import itertools
 import json
-import re
+import math
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -173,9 +173,9 @@ def test_an_owner_whose_kubelet_and_kube_proxy_are_locked_out_gives_way(home: Ho
     flow = home.serve("locked", [old])
     began = time.monotonic()
     cluster.owner(flow.address)
-    connections = namespace.run("ss", "-Htnp", "dport = :6443").stdout
-    ports = ", ".join(re.findall(r':(\d+) +\S+:6443 +users:\(\("kube-proxy"', connections))
-    with rules(owner, "filter hook input priority 0", f"tcp dport {{ {ports} }} drop"):
+    with contextlib.ExitStack() as ends:
+        ends.callback(cluster.data_path.set_lag, 0)
+        cluster.data_path.set_lag(math.inf, OWNER)
         home.set_ready(OWNER, "Unknown")
         cluster.select("locked", [home.pods[CONTROL]])
         home.remove(old)
@@ -230,7 +230,7 @@ def test_an_owner_that_alone_loses_the_api_server_gives_way_once(home: Home) -> 
 
 
 def test_nothing_moves_when_all_nodes_lose_the_api_server(home: Home) -> None:
-    """Not even from the node that loses it first. This test is last, since kube-proxy is slow to reconnect."""
+    """Not even from the node that loses it first."""
     cluster = home.cluster
     cluster.nodes[CONTROL].exclude(False)
     pods = list(home.pods.values())

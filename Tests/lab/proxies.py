@@ -27,7 +27,7 @@ class KubeProxies(DataPath):
         """`options` override the lab's own. Programs in the folder `tools` come before those on the PATH. With
         `can_lag`, each reaches the API server through a `Relay`."""
         self._can_lag = can_lag
-        self._relays: list[Relay] = []
+        self._relays: dict[str, Relay] = {}
         self._options = options
         self._prefix = ["env", f"PATH={tools}:{os.environ['PATH']}"] if tools else []
         self._control = control
@@ -36,18 +36,19 @@ class KubeProxies(DataPath):
 
     def _begin(self) -> None:
         self._server = self._control.server.pid
-        for relay in self._relays:
+        for relay in self._relays.values():
             self._open.enter_context(relay)
         for proxy in self._proxies.values():
             self._open.callback(proxy.kill)
             proxy.start()
         self._wait_healthy()
 
-    def set_lag(self, seconds: float) -> None:
-        """From now on, each kube-proxy sees changes so much later, and stays healthy. One that starts is up to date."""
+    def set_lag(self, seconds: float, *nodes: str) -> None:
+        """From now on, kube-proxy on these nodes, or on all, sees changes so much later, and stays healthy. One that
+        starts is up to date at first."""
         assert self._can_lag
-        for relay in self._relays:
-            relay.lag = seconds
+        for node in nodes or self._relays:
+            self._relays[node].lag = seconds
 
     def kill(self, node: str) -> None:
         """SIGKILL to a node's kube-proxy: its rules stay."""
@@ -92,7 +93,7 @@ class KubeProxies(DataPath):
         folder.mkdir(parents=True, exist_ok=True)
         kubeconfig = self._control.kubeconfig_for("kube-proxy")
         if self._can_lag:
-            self._relays.append(Relay(host.namespace, kubeconfig, folder / "kube-proxy.kubeconfig"))
+            self._relays[host.name] = Relay(host.namespace, kubeconfig, folder / "kube-proxy.kubeconfig")
             kubeconfig = folder / "kube-proxy.kubeconfig"
         argv = [
             *self._prefix,
