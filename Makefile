@@ -186,6 +186,7 @@ INTEROP = cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) $(SELECT
 
 interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces (ONLY=name; VARIANTS=1)
 	Tests/lab/kube_build.sh
+	Tests/lab/kube_build.sh oldest
 	Tests/lab/helm_build.sh
 ifdef ONLY
 	$(INTEROP) --numprocesses=2

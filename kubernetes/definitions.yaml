@@ -267,6 +267,7 @@ spec:
               description: A router to which nodes announce addresses.
               type: object
               required: [myASN]
+              # `lbd enroll` leaves these out for a server that refuses them.
               x-kubernetes-validations:
                 - rule: (has(self.peerASN) && self.peerASN != 0) != has(self.dynamicASN)
                   message: give either peerASN or dynamicASN

@@ -43,9 +43,9 @@ _USERS = {"admin": "system:masters", "kube-proxy": "", "kubelet": "system:nodes"
 
 
 @functools.cache
-def programs() -> Path:
-    """The folder of etcd, kubectl, kube-apiserver and the rest, made first if it must be."""
-    return cached(Path(__file__).with_name("kube_build.sh"))
+def programs(release: str = "newest") -> Path:
+    """The folder of etcd, kubectl, kube-apiserver and the rest, made first if it must be. `release` may be `oldest`."""
+    return cached(Path(__file__).with_name("kube_build.sh"), release)
 
 
 class KubeControlPlane(ControlPlane):
@@ -53,14 +53,15 @@ class KubeControlPlane(ControlPlane):
     does: by `lbd enroll`."""
 
     def __init__(
-        self, namespace: Namespace, folder: Path, controllers: Iterable[str] = (), is_enrolled: bool = True
+        self, namespace: Namespace, folder: Path, controllers: Iterable[str] = (), is_enrolled: bool = True,
+        release: str = "newest",
     ) -> None:
         """With these controllers of Kubernetes as well. Unless `is_enrolled`, a test calls `enroll` itself."""
         self.namespace = namespace
         self.folder = folder
         self._controller_names = [*_CONTROLLERS, *controllers]
         self._is_enrolled = is_enrolled
-        self.programs = programs()
+        self.programs = programs(release)
         self.version = tuple(int(part) for part in self.programs.name.removeprefix("kubernetes-").split(".")[:2])
         """Major and minor, such as (1, 34)."""
         folder.mkdir(parents=True, exist_ok=True)

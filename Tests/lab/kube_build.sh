@@ -1,17 +1,22 @@
 #!/bin/bash
 # Prints the folder that holds etcd, kubectl, kube-apiserver, kube-controller-manager and kube-proxy, the only line on
 # standard output. Where there is micromamba, conda-forge's programs are used, which takes seconds and is a current
-# Kubernetes. Elsewhere etcd and kubectl come from Debian 12's packages, unpacked and not installed, so that no service
-# starts and no other kubectl is in the way; the rest is built from its source package `kubernetes`, whose tarball carries
-# every dependency. The result is kept in ${LBD_CACHE:-/var/cache/lbd}/kubernetes-VERSION and used again; two callers at
-# once wait for each other, and an interrupted build leaves nothing behind.
+# Kubernetes, or with the argument `oldest` the oldest that lbd supports. Elsewhere that is the only one: etcd and
+# kubectl come from Debian 12's packages, unpacked and not installed, so that no service starts and no other kubectl is
+# in the way; the rest is built from its source package `kubernetes`, whose tarball carries every dependency. The result
+# is kept in ${LBD_CACHE:-/var/cache/lbd}/kubernetes-VERSION and used again; two callers at once wait for each other,
+# and an interrupted build leaves nothing behind.
 #
 # Installs, where they are missing, the tools that the build calls. Needs root for that, and for nothing else.
 set -euo pipefail
 topic=kubernetes
 source "$(dirname "$0")/../../scripts/steps.sh"
 
-readonly newest=1.34.3
+case ${1-newest} in
+newest) readonly conda_version=1.34.3 ;;
+oldest) readonly conda_version=1.20.1 ;;
+*) die "the argument must be newest or oldest, not $1" ;;
+esac
 readonly source_version='1.20.5+really1.20.2' # the upstream part of the Debian version
 readonly kube_version='v1.20.2'
 readonly suite=bookworm # also on later Debians, which have no source of the servers
@@ -19,8 +24,8 @@ readonly go_package=golang-1.19
 readonly programs=(kube-apiserver kube-controller-manager kube-proxy)
 
 fetch_programs() {
-    step "fetching kubernetes $newest from conda-forge" 20 micromamba create --yes --prefix "$work/environment" \
-        --root-prefix "$work/root" --channel conda-forge "kubernetes-server=$newest" kubernetes-client etcd
+    step "fetching kubernetes $conda_version from conda-forge" 20 micromamba create --yes --prefix "$work/environment" \
+        --root-prefix "$work/root" --channel conda-forge "kubernetes-server=$conda_version" kubernetes-client etcd
     mkdir "$work/result"
     local program
     for program in etcd kubectl "${programs[@]}"; do
@@ -113,7 +118,7 @@ make_programs() {
 }
 
 if command -v micromamba >/dev/null; then
-    (keep "kubernetes-$newest" fetch_programs) && exit
+    (keep "kubernetes-$conda_version" fetch_programs) && exit
     say 'building an older Kubernetes instead'
 fi
 keep "kubernetes-$source_version" make_programs

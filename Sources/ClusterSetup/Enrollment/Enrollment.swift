@@ -67,10 +67,20 @@ package struct Enrollment {
             }
             let reply = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
             if reply.status == 404 || Self.isOurs(reply.body) {
-                try apply(document)
+                try apply(definition: document)
             } else if !isBrief {
                 tell("\(document.name): kept, because lbd did not create it")
             }
+        }
+    }
+
+    /// Kubernetes before 1.23 refuses a definition with validation rules. The daemon checks the same itself.
+    private func apply(definition: Manifest.Document) throws(EnrollmentError) {
+        do throws(EnrollmentError) { try apply(definition) } catch {
+            guard case .refused(_, let message) = error, message.contains(Manifest.rulesKey) else { throw error }
+            var plain = definition
+            plain.bytes = Manifest.withoutRules(definition.bytes)
+            try apply(plain)
         }
     }
 

@@ -19,6 +19,20 @@ package enum Manifest {
     /// The definitions of MetalLB's custom resources: `kubernetes/definitions.yaml`.
     static var definitions: [UInt8] { PackageResources.definitions_yaml }
 
+    /// The key of the validation rules in a definition's schema.
+    static let rulesKey = "x-kubernetes-validations"
+
+    /// A definition without each `rulesKey` and the lines that are indented below it.
+    static func withoutRules(_ definition: [UInt8]) -> [UInt8] {
+        var keyIndent = Int.max
+        let lines = definition.split(separator: UInt8(ascii: "\n")).filter { line in
+            let indent = line.prefix { $0 == UInt8(ascii: " ") }.count
+            if indent <= keyIndent { keyIndent = line.dropFirst(indent).starts(with: rulesKey.utf8) ? indent : .max }
+            return keyIndent == .max
+        }
+        return lines.flatMap { $0 + [UInt8(ascii: "\n")] }
+    }
+
     /// The objects, in their order.
     ///
     /// - Throws: `ConfigurationError` for what is no list of Kubernetes objects.

@@ -6,7 +6,7 @@ struct StatusAnswer: Decodable {
     let code: Int
     /// One CamelCase word for machines, such as `Expired`; empty if unset.
     let reason: String
-    /// For people; empty if unset.
+    /// For people, on one line; empty if unset.
     let message: String
     /// details.retryAfterSeconds.
     let retryAfterSeconds: Int?
@@ -26,7 +26,8 @@ struct StatusAnswer: Decodable {
         }
         code = try members.decodeIfPresent(Int.self, forKey: .code) ?? 0
         reason = try members.decodeIfPresent(String.self, forKey: .reason) ?? ""
-        message = try members.decodeIfPresent(String.self, forKey: .message) ?? ""
+        let text = try members.decodeIfPresent(String.self, forKey: .message) ?? ""
+        message = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         retryAfterSeconds = try members.decodeIfPresent(Details.self, forKey: .details)?.retryAfterSeconds
     }
 

@@ -17,6 +17,23 @@ import Wire
         #expect(try Data(contentsOf: repository.appendingPathComponent("kubernetes/lbd.yaml")) == Data(Manifest.bytes))
     }
 
+    @Test func onlyTheValidationRulesAreLeftOut() {
+        let text = """
+            spec:
+              x-kubernetes-validations:
+                # a comment
+                - rule: >-
+                    a
+
+                    b
+              properties:
+                name: {type: string}
+
+            """
+        let plain = String(decoding: Manifest.withoutRules(Array(text.utf8)), as: UTF8.self)
+        #expect(plain == "spec:\n  properties:\n    name: {type: string}\n")
+    }
+
     @Test func theManifestsObjectsAreFoundWithTheirPaths() throws {
         let rbac = "/apis/rbac.authorization.k8s.io/v1"
         let documents = try Manifest.documents()

@@ -27,6 +27,7 @@ import Wire
         (401, JSON.status(401, "Unauthorized", "who?"), .forbidden(message: "who?")),
         (403, JSON.status(403, "Forbidden", "not you"), .forbidden(message: "not you")),
         (422, JSON.status(422, "Invalid", "bad ip"), .rejected(status: 422, message: "bad ip")),
+        (422, JSON.status(422, "Invalid", #"errors:\n  a\n  b\n"#), .rejected(status: 422, message: "errors: a b")),
         (400, "nonsense", .rejected(status: 400, message: "the API server returned HTTP status 400")),
         (500, "", .busy(after: nil)), (503, "", .busy(after: .seconds(3))), (429, "", .busy(after: .seconds(3))),
     ])
