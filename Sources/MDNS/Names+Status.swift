@@ -47,8 +47,8 @@ extension Names {
         }
         if areIngressesForbidden {
             notes.append(
-                "Ingresses have no .local names or tiles, because lbd has no permission to read them: run "
-                    + "`sudo lbd enroll`")
+                "Ingresses have no .local names or tiles, because lbd has no permission to read them: if that lasts, "
+                    + "run `sudo lbd enroll`")
         }
         return notes
     }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 import subprocess
 import time
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ from pathlib import Path
 import pytest
 from lab import objects
 from lab.lone import NODE, Lone
-from lab.node import lbd_binary
+from lab.node import LbdNode, lbd_binary
 from lab.pools import POOL
 from lab.waiting import eventually
 
@@ -121,6 +122,26 @@ def test_the_token_goes_into_files_and_not_into_logs(server: Server, lone: Lone,
     server.enroll(f"--dhcp >{tmp_path}/kubeconfig")
     assert (tmp_path / "kubeconfig").read_text() == piped
     assert server.enroll("--dhcp --no-join").stdout == piped
+
+
+def test_a_node_does_not_ask_a_starting_server_for_enroll(single: LbdNode, tmp_path: Path) -> None:
+    """Until it has read its roles, a server forbids the kubelet everything."""
+    kubelet = tmp_path / "root/etc/kubernetes/kubelet.conf"
+    kubelet.parent.mkdir(parents=True)
+    kubelet.write_text(single.control.kubeconfig_for("kubelet").read_text())
+    script = f"mount -t overlay overlay -o lowerdir={tmp_path}/root/etc:/etc /etc && exec {lbd_binary()} join"
+
+    def answer() -> str:
+        ours, theirs = socket.socketpair()
+        with ours, theirs, single.host.namespace.entered():
+            subprocess.run(["unshare", "--mount", "sh", "-c", script], stdout=theirs, check=False, timeout=60)
+            return ours.recv(4096, socket.MSG_DONTWAIT).decode()
+
+    faults = single.control.standin.faults
+    faults.add(fault="403", path="/secrets/", times=None)
+    assert "lbd enroll" in answer()
+    faults.add(fault="403", times=None)
+    assert "the API server is not ready" in answer()
 
 
 def test_enroll_names_a_firewall(server: Server, lone: Lone) -> None:

@@ -51,6 +51,8 @@ struct Refusals {
         var id: Record.MessageID
         /// When to report it; nil once that is done.
         var tellAt: Instant?
+        /// Whether it has lasted, and is reported later only because the server is starting.
+        var isDeferred = false
     }
 
     /// How long a refusal has to last until it is reported. An API server that has just started refuses for a moment
@@ -92,7 +94,7 @@ struct Refusals {
 
     /// Whether the server has refused `kind` for long enough to report it.
     func hasLasted(_ kind: Kind, at now: Instant) -> Bool {
-        refusals[.kind(kind)].map { ($0.tellAt ?? now) <= now } ?? false
+        refusals[.kind(kind)].map { $0.isDeferred || ($0.tellAt ?? now) <= now } ?? false
     }
 
     // MARK: Writing
@@ -136,6 +138,17 @@ struct Refusals {
     }
 
     // MARK: Telling
+
+    /// Puts off the reports that are due until the server should have started.
+    mutating func postpone(until deadline: Instant, at now: Instant) {
+        for (subject, refusal) in refusals where refusal.tellAt.map({ $0 <= now }) ?? false {
+            refusals[subject]?.tellAt = deadline
+            refusals[subject]?.isDeferred = true
+        }
+    }
+
+    /// Whether a refusal has not been reported yet.
+    var isPending: Bool { refusals.values.contains { $0.tellAt != nil } }
 
     /// Reports the refusals that have lasted; all of them if the daemon ends.
     mutating func act(isEnding: Bool = false, in turn: inout Turn) {

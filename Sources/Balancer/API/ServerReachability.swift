@@ -6,26 +6,37 @@ import Wire
 struct ServerReachability {
     private static let grace = Duration.seconds(2)
 
-    /// With its remedy, if there is one.
     private var reason: String?
+    /// Whether the `reason` is that the server does not accept the credentials.
+    private(set) var isRefusal = false
     private var tellAt: Instant?
     private var isTold = false
 
-    mutating func broken(_ reason: String, at now: Instant) {
+    /// Whether a watch is broken.
+    var isBroken: Bool { reason != nil }
+
+    mutating func broken(_ reason: String, isRefusal: Bool, at now: Instant) {
         if self.reason == nil, !isTold { tellAt = now.advanced(by: Self.grace) }
-        self.reason = Remedy.against(reason).map { "\(reason): \($0)" } ?? reason
+        (self.reason, self.isRefusal) = (reason, isRefusal)
+    }
+
+    /// The reason with its remedy, if there is one.
+    private func explanation(isStarting: Bool) -> String? {
+        guard let reason else { return nil }
+        let remedy = isStarting && isRefusal ? Remedy.patience : Remedy.against(reason)
+        return remedy.map { "\(reason): \($0)" } ?? reason
     }
 
     mutating func restored(in turn: inout Turn) {
-        reason = nil
+        (reason, isRefusal) = (nil, false)
         tellAt = nil
         guard isTold else { return }
         isTold = false
         turn.record(.notice, .serverReachable, "the API server is reachable again")
     }
 
-    mutating func act(in turn: inout Turn) {
-        guard let tellAt, tellAt <= turn.now, let reason else { return }
+    mutating func act(isStarting: Bool, in turn: inout Turn) {
+        guard let tellAt, tellAt <= turn.now, let reason = explanation(isStarting: isStarting) else { return }
         self.tellAt = nil
         isTold = true
         turn.record(
@@ -34,8 +45,8 @@ struct ServerReachability {
     }
 
     /// What the status line says about it; `isWaiting` while lists are on their way.
-    func problem(isWaiting: Bool) -> String? {
-        if isTold { return "the API server is unreachable: \(reason ?? "unknown")" }
+    func problem(isWaiting: Bool, isStarting: Bool) -> String? {
+        if isTold { return "the API server is unreachable: \(explanation(isStarting: isStarting) ?? "unknown")" }
         return isWaiting ? "waiting for the API server" : nil
     }
 

@@ -20,11 +20,19 @@ public enum Remedy {
             "that name is not in DNS or /etc/hosts: set `server` in the kubeconfig to the server's IP address"
         ),
         (Change.unauthorized, "run `lbd enroll`, which creates lbd's token if it was deleted"),
+        // The port of the proxy by which a k3s agent reaches its servers.
+        ("127.0.0.1 port 6444", agent), ("127.0.0.1:6444", agent), ("::1 port 6444", agent), ("[::1]:6444", agent),
         ("connect to 127.", ownHost), ("connect to localhost", ownHost), ("connect to ::1", ownHost),
     ]
     private static let ownHost =
-        "no API server is listening on this host: start it, or set `server` in the kubeconfig to the address of a "
-        + "control plane node"
+        "no API server, nor a proxy to one, is listening on this host: check that Kubernetes runs here and on the "
+        + "control plane, and that `server` in the kubeconfig is correct"
+    private static let agent =
+        "k3s waits for its server, or is stopped on this agent: check the server node, then `systemctl status "
+        + "k3s-agent` here"
+
+    /// What to do about a server that refuses lbd right after an outage.
+    public static let patience = "it is probably still starting: wait a minute"
 
     /// What to do about the failure that `reason` describes; nil if the reason says it all.
     public static func against(_ reason: String) -> String? {

@@ -77,6 +77,7 @@ enum JoinService {
         do { reply = try ask(kubelet, AccountSecret.path) } catch { throw .unusable(file: file, reason: "\(error)") }
         switch reply.status {
         case 200: break
+        case 403 where isStarting(kubelet): throw .serverStarting
         case 403, 404: throw .notEnrolled
         default: throw .unusable(file: file, reason: reply.problem)
         }
@@ -88,6 +89,11 @@ enum JoinService {
         kubeconfig.metalLB = secret.metalLB
         kubeconfig.comment = Joining.mark
         return kubeconfig.text + "\n"
+    }
+
+    /// Whether the server is not ready. Once it has read its roles, everybody may ask that.
+    private static func isStarting(_ credentials: Credentials) -> Bool {
+        (try? ask(credentials, "/readyz")).map { $0.status == 403 || $0.status >= 500 } ?? true
     }
 
     /// Whether the cluster accepts the kubeconfig at `path`. Who is known may at least ask for the version.

@@ -184,7 +184,7 @@ import Wire
         rig.clear()
         for kind in [Kind.service, .endpointSlice, .node, .lease] { rig.send(.change(.synced(kind))) }
         rig.send(.change(.forbidden(.configMap, message: "you cannot list")))
-        rig.pass(.seconds(6))
+        rig.pass(.seconds(60))
         #expect(rig.records == [.serverReachable, .readRefused])
         #expect(rig.status?.hasPrefix("cannot read ConfigMaps: you cannot list; ") == true)
     }
