@@ -53,6 +53,21 @@ extension Instance {
 
     // MARK: No address
 
+    /// Why `service` has no address, given the reason of the last decision. Only the leader knows that it leaves a
+    /// status to another controller. On the other nodes the decision is a trial, which ends with a wait for a lease
+    /// or a probe.
+    func reason(
+        _ decided: AllocationFailure?, for service: Service, _ standing: Standing, at now: Instant
+    ) -> AllocationFailure? {
+        guard standing == .foreign, !isWaiting(service.metadata.key, forLessThan: Self.assignmentTime, at: now) else {
+            return decided
+        }
+        return switch decided {
+        case .unproven, .unleased(_, on: _, isUnanswered: false): nil
+        default: decided
+        }
+    }
+
     /// The outage of a Service that has no address of lbd's. `reason` is that of the last decision about it, and
     /// `problem` what the status says.
     func allocationOutage(
@@ -64,7 +79,9 @@ extension Instance {
         if !service.ingress.isEmpty {
             guard !allocator.isYielding, !isMetalLBAnnouncing else { return nil }
             if allocator.hasPools, reason == nil || reason == .foreignStatus {
-                return .init(.foreignStatus, cause: cause, advice: AllocationFailure.foreignStatus.remedy(for: key))
+                let advice = AllocationFailure.foreignStatus.remedy(for: key)
+                let held = "its status has node addresses, so k3s's ServiceLB probably holds it"
+                return .init(.foreignStatus, cause: allocator.hasNodeAddress(service) ? held : cause, advice: advice)
             }
         }
         let isNew = isWaiting(key, forLessThan: Self.assignmentTime, at: now)
@@ -74,11 +91,13 @@ extension Instance {
             let advice = failure.remedy(for: key)
             let outage: Overview.Outage =
                 switch failure {
-                // Only the leader knows that its requests go unanswered. The other nodes go by the time.
+                // Only the leader knows whether its requests go unanswered, or another controller clears the status.
                 case .unleased(let pool, on: _, isUnanswered: false) where !isNew:
                     .init(
-                        .noLease, cause: "no DHCP server has given it an address for the pool \"\(pool)\"",
-                        advice: advice)
+                        .noLease,
+                        cause: "no DHCP server has given it an address for the pool \"\(pool)\", or another "
+                            + "controller clears its status",
+                        advice: "lbd doctor on the leader says which. \(advice)")
                 case .unleased(_, on: _, let isUnanswered):
                     .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
                 case .unproven: .init(.noAddress, state, cause: cause, advice: advice)

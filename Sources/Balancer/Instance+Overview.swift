@@ -52,7 +52,8 @@ extension Instance {
         let down = downNodes
         return cases.map { one in
             let addresses = one.service.ingressAddresses.map { overview(of: $0, loads: loads[$0] ?? [:], at: now) }
-            return overview(of: one, reasons[one.service.metadata.key], at: addresses, down: down, now: now)
+            let reason = self.reason(reasons[one.service.metadata.key], for: one.service, one.standing, at: now)
+            return overview(of: one, reason, at: addresses, down: down, now: now)
         }
     }
 

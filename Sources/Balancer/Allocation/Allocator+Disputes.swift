@@ -27,15 +27,19 @@ extension Allocator {
         }
     }
 
+    /// Whether the status of `service` has the address of a node, as k3s's ServiceLB writes it.
+    func hasNodeAddress(_ service: Service) -> Bool {
+        service.ingressAddresses.contains { if case .node = book.obstacles[$0] { true } else { false } }
+    }
+
     private func foreignMessage(_ service: Service) -> String {
-        let addresses = service.ingressAddresses
         let written = service.ingress.map { entry in
             switch entry {
             case .ip(let text), .proxy(let text), .hostname(let text): text
             }
         }.joined(separator: ", ")
         let culprit =
-            addresses.contains { if case .node = book.obstacles[$0] { true } else { false } }
+            hasNodeAddress(service)
             ? "these are node addresses, so it is probably k3s ServiceLB. Disable it on every k3s server with "
                 + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again"
             : "another load balancer controller is running (k3s ServiceLB, MetalLB or a cloud provider's). Stop it"

@@ -144,6 +144,15 @@ import Wire
         #expect(outage(in: rig)?.state == "down" && outage(in: rig)?.kind == (isLeased ? "no-lease" : "no-address"))
     }
 
+    @Test(arguments: [true, false]) func aFollowerNamesServiceLB(isLeased: Bool) {
+        var rig = Rig.leader(pools: isLeased ? Pools(pools: [Pool(name: "lan", ranges: [], isLeased: true)]) : Rig.pool)
+        follow(&rig)
+        rig.put(.named("web", ingress: ["192.168.1.11", "192.168.1.12"]))
+        follow(&rig, seconds: 21)
+        #expect(outage(in: rig)?.kind == "foreign-status" && outage(in: rig)?.cause.contains("ServiceLB") == true)
+        #expect(rig.node.overview(at: rig.now).services.first?.problem?.contains("DHCP") == false)
+    }
+
     @Test func anotherClassIsAnOutageOnlyWithoutAnAddress() {
         var rig = Rig.leader()
         var service = Service.named("other")
