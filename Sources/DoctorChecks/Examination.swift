@@ -3,6 +3,7 @@ import Config
 import DHCP
 import EventLoop
 internal import Glibc
+import KubeWatch
 import Model
 import NetLink
 import Reporting
@@ -66,7 +67,8 @@ package final class Examination {
         // A daemon that has just started without the API server knows no Services.
         let informed = status.flatMap { $0.servicesCurrent == false && $0.services.isEmpty ? nil : $0 }
         let visit = ClusterVisit(
-            configuration, loop: loop, deadline: begun.advanced(by: Self.clusterLimit), listsServices: informed == nil)
+            configuration, loop: loop, deadline: begun.advanced(by: Self.clusterLimit), listsServices: informed == nil,
+            isStarting: status?.problems.contains { $0.contains(Remedy.patience) } ?? false)
         // A node does not hear its own answers, so silence means something only if no daemon runs here.
         var orphans: [ScopedAddress] = []
         if case .absent = daemon {
@@ -94,6 +96,11 @@ package final class Examination {
                 .union(peers.filter { $0.outcome == .connected || $0.outcome == .refused }.map(\.name)),
             unanswered: Set(unanswered.map(\.description)),
             lacksDHCPServer: leasing?.hasLeases == false && DHCPCheck.isSilent(offered, names: names))
+        let role = K3s.role()
+        var kernel = KernelFacts.gather(usable, all: interfaces ?? [], pools: source.pools, hasCluster: hasCluster)
+        kernel.isK3sWaiting = role != .none && visit.way.isAwaited
+        let isStale = status?.isStale ?? false
+        let knowsNodes = !isStale || status?.members.isEmpty == false
         var first: [Finding] = DaemonCheck.findings(daemon) + firewall(usable, isAlone: status != nil && peers.isEmpty)
         if hasCluster {
             first += informed.map { ServicesCheck.findings($0, seen) } ?? ServicesCheck.findings(visit.listed, seen)
@@ -101,14 +108,14 @@ package final class Examination {
         let ofCluster =
             !hasCluster
             ? []
-            : PoolsCheck.findings(source, surroundings, isInCluster: visit.hasPools)
+            : PoolsCheck.findings(source, surroundings, isInCluster: visit.hasPools, knowsNodes: knowsNodes)
                 + PoolsCheck.findings(isMetalLBHoldingPools: visit.hasPools && visit.hasMetalLB)
                 + BypassCheck.findings(status, isEnabled: configuration.bypasses)
                 + ForwardsCheck.findings(status, isEnabled: configuration.forwardsPorts)
                 + BGPCheck.findings(status?.peers ?? [])
                 + ClusterCheck.findings(visit.way, certificateSecondsLeft: visit.certificateSecondsLeft)
                 + PermissionCheck.findings(visit.verdicts, reason: visit.reason)
-                + ServiceLBCheck.findings(.init(role: K3s.role(), nodeServices: nodeServices, cluster: visit.k3s))
+                + ServiceLBCheck.findings(.init(role: role, nodeServices: nodeServices, cluster: visit.k3s))
         return Diagnosis(
             node: configuration.node,
             findings: first + ofCluster
@@ -117,14 +124,14 @@ package final class Examination {
                     naming: vendors.describe)
                 + AnswersCheck.findings(status == nil ? nil : answers, naming: vendors.describe)
                 + HostAddressCheck.findings(hostAddresses, rivals: Rivals.find(hostAddresses))
-                + KernelCheck.findings(
-                    KernelFacts.gather(usable, all: interfaces ?? [], pools: source.pools, hasCluster: hasCluster))
+                + KernelCheck.findings(kernel)
                 + WirelessCheck.findings(radios(usable, status))
                 + GossipCheck.findings(
                     peers, port: configuration.gossip.port, from: gossiper(status, visit),
                     hasCluster: visit.way.isOpen || !hasCluster,
                     strangers: status?.gossipTraffic?.strangers ?? [],
-                    unreached: status?.gossipTraffic?.unreached ?? [])
+                    unreached: status?.gossipTraffic?.unreached ?? [],
+                    areStale: isStale && !(knowsNodes && visit.way.isOpen))
                 + ClockCheck.findings(
                     isSynchronized: WallClock.isSynchronized, differenceSeconds: visit.clockDifferenceSeconds))
     }
@@ -218,7 +225,7 @@ package final class Examination {
         }
     }
 
-    /// The Services that have addresses of nodes, ascending; nil if no Service is known.
+    /// The Services that have addresses of nodes, ascending; nil if that is not known.
     private func nodeServices(_ visit: ClusterVisit, _ status: NodeStatus?, _ links: [Link]) -> [String]? {
         let told = status.map { status in
             Dictionary(
@@ -230,7 +237,8 @@ package final class Examination {
         guard let ingresses = visit.ingresses ?? told else { return nil }
         let own = links.flatMap(\.interface.addresses).map(\.address)
         let nodes = Set(own + addresses(of: status).values.joined().map(\.address))
-        return ingresses.filter { !nodes.isDisjoint(with: $0.value) }.keys.sorted()
+        let found = ingresses.filter { !nodes.isDisjoint(with: $0.value) }.keys.sorted()
+        return found.isEmpty && visit.ingresses == nil && status?.isStale == true ? nil : found
     }
 
     /// Runs the loop until `isDone`, or until `deadline`.

@@ -92,6 +92,13 @@ package struct Finding: Codable, Hashable {
         Finding(topic, .unknown, what, advice, command)
     }
 
+    /// For a check that needs the daemon's current view of the cluster.
+    static func unchecked(_ topic: Topic, _ subject: String) -> Finding {
+        .unknown(
+            topic, "not checked \(subject): this node's view of the cluster is incomplete or out of date",
+            advice: "See the daemon and API server sections.")
+    }
+
     static func warning(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
         Finding(topic, .warning, what, advice, command)
     }

@@ -306,3 +306,77 @@ def test_a_firewall_before_the_gossip(pair: tuple[LbdNode, LbdNode]) -> None:
     eventually("the end of the gossip", lambda: here.group().get("blackberry") != "alive", 30)
     (what,) = of(findings(here, status=1), "gossip", "error")
     assert "blackberry" in what and "renews its Lease" in what
+
+
+# k3s
+
+
+def test_an_agent_that_has_rebooted_while_its_server_is_dead(pair: tuple[LbdNode, LbdNode], tmp_path: Path) -> None:
+    """Its kubeconfig leads to k3s's local proxy, and k3s has not turned forwarding on."""
+    here, other = pair
+    for node in pair:
+        node.control.apply(objects.service(node.name))
+        node.control.apply(objects.endpoints(node.name, [node.name]))
+    addresses = {here.control.address(node.name) for node in pair}
+    eventually("the saved state", lambda: here.saved.exists() and all(a in here.saved.read_text() for a in addresses))
+    here.control.stop()
+    here.kill()
+    kubeconfig = tmp_path / "agent.kubeconfig"
+    kubeconfig.write_text(here.control.kubeconfig_for("lbd").read_text().replace(here.control.url, "https://127.0.0.1:6444"))
+    here.write_settings(kubernetes={"kubeconfig": str(kubeconfig)})
+    here.host.namespace.sysctl("net.ipv4.ip_forward", 0)
+    here.start()
+
+    def knows_owners() -> bool:
+        return other.name in [place.get("owner") for each in here.status()["services"] for place in each["addresses"]]
+
+    eventually("the other agent owns an address", knows_owners, 40)
+    assert "k3s waits for its server" in here.status()["problems"][0]
+    units = tmp_path / "etc/systemd/system"
+    units.mkdir(parents=True)
+    (units / "k3s-agent.service").write_text("[Service]\nExecStart=/usr/local/bin/k3s agent\n")
+    script = f'mount -t overlay overlay -o lowerdir={tmp_path}/etc:/etc /etc && exec "$@"'
+    found = findings(here, status=1, prefix=("unshare", "--mount", "sh", "-c", script, "sh"))
+    assert [each["advice"][:24] for each in found if each["topic"] == "cluster"] == ["k3s waits for its server"]
+    assert {each["topic"] for each in found if each["level"] in ("error", "warning")} == {"cluster", "daemon"}, found
+    assert not [word for word in ("not a node", "ip_forward", "MetalLB") if word in json.dumps(found)], found
+    for topic in ("services", "bypass", "permissions", "serviceLB"):
+        assert not of(found, topic, "fine"), found
+
+
+def test_servicelb_holds_a_service_beside_a_dhcp_pool(pair: tuple[LbdNode, LbdNode]) -> None:
+    """Only the leader has seen ServiceLB write the status, and the other node must not blame the router."""
+    control = pair[0].control
+    control.apply(objects.pools("address-pools:\n- {name: home, protocol: layer2, addresses: [dhcp]}\n"))
+    leader = eventually("a leader", lambda: pair[0].status().get("leader"))
+    (follower,) = [node for node in pair if node.name != leader]
+    eventually("the pool", lambda: follower.status()["pools"][0]["addresses"] == ["dhcp"])
+    status = {"loadBalancer": {"ingress": [{"ip": node.host.address} for node in pair]}}
+    control.apply(objects.service("traefik") | {"status": status})
+
+    def outage() -> dict[str, str] | None:
+        outages = [each.get("outage") for each in follower.status()["services"]]
+        return next((each for each in outages if each and each["state"] == "down"), None)
+
+    found = eventually("the outage", outage, 40)
+    assert found["kind"] == "foreign-status" and "ServiceLB" in found["cause"], found
+
+
+def test_a_server_that_is_starting(single: LbdNode) -> None:
+    """It says 503, and then does not know lbd's token for longer than lbd puts up with at other times."""
+    start(single)
+    server = single.control.standin
+    single.control.stop()
+    server.faults.add(fault="503", times=None)
+    server.faults.add(fault="503", method="WATCH", times=None)
+    single.control.start()
+    single.wait_for_line("the API server is unreachable")
+    tokens, server.tokens = server.tokens, {"another"}
+    server.faults.clear()
+    eventually("the refusal", lambda: "credentials" in single.status()["problems"][0], 30)
+    found = findings(single, status=1)
+    assert "is not ready" in of(found, "cluster", "warning")[0] and "enroll" not in json.dumps(found), found
+    time.sleep(7)
+    server.tokens = tokens
+    eventually("no problem", lambda: single.status()["problems"] == [], 30)
+    assert not [line for line in single.process.lines() if "enroll" in line]

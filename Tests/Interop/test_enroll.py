@@ -15,10 +15,11 @@ import pytest
 import yaml
 from lab import objects
 from lab.control import APIError
-from lab.kube import DEFINITIONS, MANIFEST, PORT
+from lab.fixtures import running
+from lab.kube import DEFINITIONS, MANIFEST, PORT, KubeControlPlane
 from lab.lan import CONTROL_ADDRESS
 from lab.lone import Lone
-from lab.node import lbd_binary
+from lab.node import REPOSITORY, lbd_binary
 from lab.pools import POOL
 from lab.standin import StandIn
 from lab.standin.trial import DIALECTS, serving
@@ -61,6 +62,8 @@ def test_the_first_run_prepares_the_cluster(lone: Lone) -> None:
     for obj in OBJECTS:
         there = lone.control.api("GET", path_of(obj))
         assert there.get("rules") == obj.get("rules") and there.get("subjects") == obj.get("subjects")
+        if obj["metadata"]["name"] == "bgppeers.metallb.io":
+            assert ("x-kubernetes-validations" in json.dumps(there["spec"])) == (lone.control.version >= (1, 25))
 
 
 def test_another_run_changes_nothing_and_prints_the_same(lone: Lone) -> None:
@@ -378,6 +381,30 @@ def test_a_permission_that_is_given_again_ends_it(lone: Lone, resource: str, ver
     lone.control.enroll("--kubeconfig", str(lone.control.kubeconfig_for("admin")))
     lone.control.address("web", timeout=40)
     lone.wait_for_status(problem, is_there=False)
+
+
+def test_the_oldest_kubernetes_that_readme_names(tmp_path: Path) -> None:
+    """It refuses validation rules in definitions, and has EndpointSlices only as v1beta1."""
+    oldest = running(lambda namespace: KubeControlPlane(namespace, tmp_path / "control", release="oldest"))
+    with oldest as control, Lone(control, tmp_path) as lone:
+        assert f"needs Kubernetes 1.{control.version[1]} or later" in (REPOSITORY / "README.md").read_text()
+        test_the_first_run_prepares_the_cluster(lone)
+        assert control.enroll("--kubeconfig", str(control.kubeconfig_for("admin"))).stdout == control.enrollment.stdout
+        test_a_daemon_needs_just_that(lone)
+
+        control.api("PATCH", f"{objects.SERVICES}/web", {"spec": {"selector": {"app": "none"}}})
+        doctor = (str(lbd_binary()), "doctor", "--config", str(lone.node.config))
+        said = lone.node.host.namespace.run(*doctor, check=False).stdout
+        assert "default/web is unreachable: it has no ready endpoint" in said and "lbd has all " in said, said
+
+        head = {"apiVersion": "metallb.io/v1beta1", "metadata": {"name": "home", "namespace": "metallb-system"}}
+        group = "/apis/metallb.io/v1beta1/namespaces/metallb-system"
+        spec = {"addresses": [f"{control.address('web')}/32"]}
+        control.api("POST", f"{group}/ipaddresspools", head | {"kind": "IPAddressPool", "spec": spec})
+        control.api("POST", f"{group}/l2advertisements", head | {"kind": "L2Advertisement"})
+        lone.start()
+        eventually("the pool's status", lambda: control.get(f"{group}/ipaddresspools/home").get("status"), 40)
+        assert lone.node.status()["problems"] == []
 
 
 # On the stand-in, on loopback

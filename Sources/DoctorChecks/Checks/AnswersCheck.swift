@@ -22,6 +22,8 @@ enum AnswersCheck {
         var nodes: [MACAddress: String] = [:]
         /// The addresses that were not asked for, since they are in no network of this node.
         var unasked: [String] = []
+        /// Whether the daemon may not know all nodes, their addresses and the Services.
+        var isStale = false
     }
 
     /// `evidence` is nil without a daemon, which alone knows the addresses of Services.
@@ -64,7 +66,12 @@ enum AnswersCheck {
                     "not checked, because this node is not in their subnet: " + listed(evidence.unasked),
                     advice: "Run lbd doctor on a node in that subnet."))
         }
-        if findings.isEmpty { findings.append(.fine(.answers, "no address is announced in layer 2 mode")) }
+        if findings.isEmpty {
+            findings.append(
+                evidence.isStale
+                    ? .unchecked(.answers, "who replies for the Services")
+                    : .fine(.answers, "no address is announced in layer 2 mode"))
+        }
         return findings
     }
 
@@ -88,6 +95,11 @@ enum AnswersCheck {
                 )
             ]
         }
+        if evidence.isStale, answer.owner != evidence.node, stations.count == 1, evidence.nodes[stations[0]] == nil {
+            let subject = "whether \(naming(stations[0])), which replies for \(answer.address), is \(answer.owner)"
+            return [.unchecked(.answers, subject)]
+        }
+        let kind = evidence.isStale ? "may be a node" : "is not a node"
         return stations.filter { evidence.nodes[$0] != answer.owner }.map { station in
             if let node = evidence.nodes[station] {
                 return .error(
@@ -98,7 +110,7 @@ enum AnswersCheck {
             }
             return .error(
                 .answers,
-                "\(naming(station)), which is not a node, replies for \(answer.address), "
+                "\(naming(station)), which \(kind), replies for \(answer.address), "
                     + "whose owner is \(answer.owner)",
                 advice: "Give that host another address, or remove the address from the pool. If it is a node, "
                     + "stop the MetalLB speaker or kube-vip on it.")

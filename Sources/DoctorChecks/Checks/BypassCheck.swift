@@ -18,7 +18,11 @@ enum BypassCheck {
                 + "5.13 or newer with nftables. Failover works without it."
             return [.hint(.bypass, "\(problem); \(consequence)", advice: advice)]
         }
-        guard let bypasses = status.bypasses else { return [.fine(.bypass, "no Service has pods on a failed node")] }
+        guard let bypasses = status.bypasses else {
+            return status.isStale
+                ? [.unchecked(.bypass, "whether a Service has pods on a failed node")]
+                : [.fine(.bypass, "no Service has pods on a failed node")]
+        }
         let failing = bypasses.filter { $0.state != NodeStatus.Bypass.State.bypassed.rawValue }
         let working = bypasses.filter { $0.state == NodeStatus.Bypass.State.bypassed.rawValue }
         return (failing + working).prefix(limit).map { entry in

@@ -13,6 +13,8 @@ enum ClusterCheck {
         case unreachable(server: String, reason: String)
         /// The server rejected the credentials: HTTP status 401.
         case unauthorized(server: String, problem: String)
+        /// The server is not ready: HTTP status 503, or refusals right after an outage.
+        case starting(server: String, problem: String)
         /// The server gave another answer than it should.
         case refused(server: String, problem: String)
         /// The server answered.
@@ -21,6 +23,23 @@ enum ClusterCheck {
         /// Whether more can be asked.
         var isOpen: Bool {
             if case .reached = self { true } else { false }
+        }
+
+        /// Whether the server is away or not ready, through no fault of the kubeconfig's.
+        var isAwaited: Bool {
+            switch self {
+            case .unreachable, .starting: true
+            case .noKubeconfig, .unusable, .unauthorized, .refused, .reached: false
+            }
+        }
+
+        /// What this means if the daemon has seen the server come back a moment ago, and is refused.
+        var whileStarting: Way {
+            switch self {
+            case .unauthorized(let server, let problem): .starting(server: server, problem: problem)
+            case .reached(let server): .starting(server: server, problem: "it refuses the daemon")
+            case .noKubeconfig, .unusable, .unreachable, .starting, .refused: self
+            }
         }
     }
 
@@ -53,16 +72,24 @@ enum ClusterCheck {
         case .unusable(let problem):
             return .warning(.cluster, problem, advice: "Correct the file, or delete it. \(join)")
         case .unreachable(let server, let reason):
+            // Not every reason names the server.
+            let remedy = Remedy.against("\(reason) (\(server))")
             return .warning(
                 .cluster, "the API server \(server) is unreachable: \(reason)",
-                advice: (Remedy.against(reason).map { "\($0.prefix(1).uppercased())\($0.dropFirst())." }
+                advice: (remedy.map {
+                    $0.hasPrefix("k3s") ? "\($0)." : "\($0.prefix(1).uppercased())\($0.dropFirst())."
+                }
                     ?? "Check that it is running and that `server` in the kubeconfig is correct.")
                     + " Meanwhile lbd keeps announcing its addresses, but sees no changes.")
         case .unauthorized(let server, let problem):
             return .error(
                 .cluster, "the API server \(server) does not accept the kubeconfig's credentials: \(problem)",
-                advice: "The token or certificate has expired or belongs to another cluster. Delete the "
-                    + "kubeconfig. \(join)")
+                advice: "A server that is starting says this for up to a minute. If it lasts, the token or "
+                    + "certificate has expired or belongs to another cluster: delete the kubeconfig. \(join)")
+        case .starting(let server, let problem):
+            return .warning(
+                .cluster, "the API server \(server) is not ready: \(problem)",
+                advice: "It is probably still starting. Wait a minute, and read its log if this lasts.")
         case .refused(let server, let problem):
             return .warning(
                 .cluster, "the API server \(server) returned an unexpected response: \(problem)",

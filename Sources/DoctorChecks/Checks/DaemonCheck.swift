@@ -34,9 +34,11 @@ enum DaemonCheck {
     }
 
     private static func findings(_ status: NodeStatus) -> [Finding] {
-        let leader = status.leader.map { "; the leader is \($0)" } ?? ""
+        let leader = status.leader.flatMap { status.isStale ? nil : "; the leader is \($0)" } ?? ""
         var findings: [Finding] = [.fine(.daemon, "lbd \(status.version) is running\(leader)")]
-        if status.leader == nil, status.cluster ?? true {
+        if status.isStale {
+            findings.append(.unchecked(.daemon, "whether there is a leader"))
+        } else if status.leader == nil, status.cluster ?? true {
             findings.append(
                 .hint(
                     .daemon, "there is no leader, so lbd assigns no addresses",

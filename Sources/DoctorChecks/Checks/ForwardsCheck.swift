@@ -6,7 +6,10 @@ enum ForwardsCheck {
     static func findings(_ status: NodeStatus?, isEnabled: Bool) -> [Finding] {
         guard let status else { return [] }
         guard let forwards = status.forwards else {
-            return isEnabled ? [.fine(.forwards, "lbd has opened no port on the router")] : []
+            guard isEnabled else { return [] }
+            return status.isStale
+                ? [.unchecked(.forwards, "whether lbd has opened ports on the router")]
+                : [.fine(.forwards, "lbd has opened no port on the router")]
         }
         return forwards.map { forward in
             let reason = forward.reason.map { $0.prefix(1).uppercased() + $0.dropFirst() + "." }

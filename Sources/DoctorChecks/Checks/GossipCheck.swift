@@ -39,10 +39,11 @@ enum GossipCheck {
 
     /// The findings about `peers`, which `node` knows of. `hasCluster` says whether the API server answers, which also
     /// knows the nodes that nobody hears. `strangers` are hosts outside this cluster that gossip with another secret.
-    /// `unreached` are nodes that this node's multicast does not reach.
+    /// `unreached` are nodes that this node's multicast does not reach. If the Leases `areStale`, they prove
+    /// nothing about a node.
     static func findings(
         _ peers: [Peer], port: UInt16, from node: Node, hasCluster: Bool, strangers: [String] = [],
-        unreached: [String] = []
+        unreached: [String] = [], areStale: Bool = false
     ) -> [Finding] {
         if case .silent(let hasSpeaker) = node {
             // All that it does not hear has this one cause.
@@ -55,7 +56,11 @@ enum GossipCheck {
             ]
         }
         let hasDaemon = node == .gossiping
-        var findings = peers.flatMap { self.findings($0, port, hasDaemon) }
+        var findings = peers.flatMap { peer in
+            var peer = peer
+            if areStale { peer.isAlive = peer.isHeard || peer.outcome == .connected && peer.isAlive == true }
+            return self.findings(peer, port, hasDaemon)
+        }
         findings += strangers.map { host in
             Finding.fine(
                 .gossip,

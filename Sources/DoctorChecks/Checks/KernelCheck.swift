@@ -20,6 +20,8 @@ enum KernelCheck {
         var needsIPv6 = false
         /// Whether the node answers for addresses outside the interfaces' own networks.
         var answersAnywhere = false
+        /// Whether this node has k3s, whose API server is away or not ready.
+        var isK3sWaiting = false
     }
 
     private static let strictARP =
@@ -104,7 +106,8 @@ enum KernelCheck {
     }
 
     private static func filtering(_ evidence: Evidence) -> [Finding] {
-        guard evidence.dropsForwarded else { return [] }
+        // k3s adds the rules for its pods once it has reached its server.
+        guard evidence.dropsForwarded, !evidence.isK3sWaiting else { return [] }
         return [
             .warning(
                 .kernel,
@@ -126,6 +129,13 @@ enum KernelCheck {
             ]
         }
         guard !forwards else { return [] }
+        guard !evidence.isK3sWaiting else {
+            return [
+                .unknown(
+                    .kernel, "forwarding to pods was not checked: k3s turns it on once it has reached its server",
+                    advice: "See the API server section.")
+            ]
+        }
         return [
             .warning(
                 .kernel, "net.ipv4.ip_forward is 0: this node does not forward a Service's traffic to its pods",

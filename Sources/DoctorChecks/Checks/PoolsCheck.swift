@@ -18,8 +18,11 @@ enum PoolsCheck {
         }
     }
 
-    /// `isInCluster` says whether the cluster has IPAddressPools, of which the file is a copy.
-    static func findings(_ source: Source, _ surroundings: Surroundings, isInCluster: Bool = false) -> [Finding] {
+    /// `isInCluster` says whether the cluster has IPAddressPools, of which the file is a copy. Unless the doctor
+    /// `knowsNodes`, some may be in subnets that `surroundings` lack.
+    static func findings(
+        _ source: Source, _ surroundings: Surroundings, isInCluster: Bool = false, knowsNodes: Bool = true
+    ) -> [Finding] {
         var findings: [Finding] = []
         switch source {
         case .pools(let pools) where !pools.pools.isEmpty: break
@@ -45,7 +48,7 @@ enum PoolsCheck {
                     .pools, "this node has no interface on which it can announce addresses",
                     advice: "Plug in a cable, or check `interfaces` in lbd.yaml."))
         }
-        return findings + source.pools.flatMap { self.findings($0, surroundings) }
+        return findings + source.pools.flatMap { self.findings($0, surroundings, knowsNodes) }
     }
 
     /// What people should know before they remove MetalLB.
@@ -58,10 +61,10 @@ enum PoolsCheck {
         ]
     }
 
-    private static func findings(_ pool: Pool, _ surroundings: Surroundings) -> [Finding] {
+    private static func findings(_ pool: Pool, _ surroundings: Surroundings, _ knowsNodes: Bool) -> [Finding] {
         var findings: [Finding] = []
         if pool.announcementProtocol == .layer2 {
-            findings += pool.ranges.map { finding(about: $0, of: pool, surroundings) }
+            findings += pool.ranges.map { finding(about: $0, of: pool, surroundings, knowsNodes) }
         }
         for barred in surroundings.barred(in: pool) {
             let text =
@@ -78,7 +81,9 @@ enum PoolsCheck {
         return findings
     }
 
-    private static func finding(about range: AddressRange, of pool: Pool, _ surroundings: Surroundings) -> Finding {
+    private static func finding(
+        about range: AddressRange, of pool: Pool, _ surroundings: Surroundings, _ knowsNodes: Bool
+    ) -> Finding {
         let subject = "\(range) of the pool \"\(pool.name)\""
         let interfaces = surroundings.interfaces(for: range)
         if !interfaces.isEmpty {
@@ -98,6 +103,7 @@ enum PoolsCheck {
                 .pools, "\(subject) is outside this node's subnets: other nodes announce it",
                 advice: "If this node should announce it too, give the node an address in that subnet.")
         }
+        guard knowsNodes else { return .unchecked(.pools, "whether another node is in the subnet of \(subject)") }
         return .error(
             .pools, "no known node is in the subnet of \(subject), so no node can announce it",
             advice: "Use addresses in the nodes' subnet, or name an interface under interfaces.include in lbd.yaml.")

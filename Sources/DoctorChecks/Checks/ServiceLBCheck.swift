@@ -94,7 +94,7 @@ package enum ServiceLBCheck {
         case .agent where evidence.nodeServices != nil: .fine(.serviceLB, "no Service has node addresses")
         case .agent:
             .unknown(
-                .serviceLB, "this node is a k3s agent, and ServiceLB is configured on the servers",
+                .serviceLB, "not checked: this node is a k3s agent, and ServiceLB is configured on the servers",
                 advice: "Run lbd doctor on a server.")
         case .server, .none: .fine(.serviceLB, "this node has no k3s")
         }

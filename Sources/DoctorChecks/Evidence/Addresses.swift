@@ -13,9 +13,11 @@ struct Addresses {
     /// The owners of the addresses that are asked for.
     private var owners: [ScopedAddress: String] = [:]
     private var unasked: [String] = []
+    private let isStale: Bool
 
     init(_ status: NodeStatus?, node: String, _ links: [Link]) {
         self.node = node
+        isStale = status?.isStale ?? false
         stations = Dictionary(
             links.compactMap { link in
                 link.interface.macAddress.map {
@@ -26,6 +28,12 @@ struct Addresses {
         func question(_ address: IPAddress) -> ScopedAddress? {
             let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
             return near.map { ScopedAddress(address, on: $0.interface.index) }
+        }
+        // Without the API server there are no Leases, and only the gossip knows the nodes.
+        for member in status?.gossip ?? [] where member.name != node && member.status == "alive" {
+            if let address = SocketAddress(member.address)?.address, let question = question(address) {
+                nodes[question] = member.name
+            }
         }
         for member in status?.members ?? [] where member.name != node {
             for address in member.addresses.compactMap({ Prefix($0)?.address }) {
@@ -64,6 +72,7 @@ struct Addresses {
             for station in inquiry.answers[question] ?? [] { evidence.nodes[station] = name }
         }
         evidence.unasked = unasked
+        evidence.isStale = isStale
         return evidence
     }
 }

@@ -41,8 +41,12 @@ struct ClusterVisit {
     private let listsServices: Bool
 
     /// Asks the API server, with the kubeconfig that `configuration` names. No question begins after `deadline`. Other
-    /// sources of `loop` run in the meantime. `listsServices` says whether `listed` is needed.
-    init(_ configuration: Configuration, loop: Loop, deadline: Instant, listsServices: Bool = false) {
+    /// sources of `loop` run in the meantime. `listsServices` says whether `listed` is needed. A server that
+    /// `isStarting`, according to the daemon, is not asked for permissions, since it denies some that lbd has.
+    init(
+        _ configuration: Configuration, loop: Loop, deadline: Instant, listsServices: Bool = false,
+        isStarting: Bool = false
+    ) {
         self.deadline = deadline
         self.listsServices = listsServices
         let path = configuration.kubernetes.kubeconfig
@@ -72,6 +76,7 @@ struct ClusterVisit {
         var configuration = configuration
         configuration.kubernetes = configuration.kubernetes.with(credentials.metalLB)
         knock(exchange, server: credentials.server)
+        if isStarting { way = way.whileStarting }
         guard way.isOpen else { return }
         askForPermissions(exchange, loop: loop, configuration)
         lookAtServices(exchange, loop: loop)
@@ -98,6 +103,7 @@ struct ClusterVisit {
                 // A 403 is fine, too: lbd's account need not be allowed to ask for the version.
                 case 200, 403: .reached(server: server)
                 case 401: .unauthorized(server: server, problem: reply.problem)
+                case 503: .starting(server: server, problem: reply.problem)
                 default: .refused(server: server, problem: reply.problem)
                 }
         } catch {
@@ -151,9 +157,13 @@ struct ClusterVisit {
 
     /// All EndpointSlices; nil if there are too many, or the server does not list them.
     private func slices(_ exchange: Exchange) -> EndpointSlices? {
-        let path = "/apis/discovery.k8s.io/v1/endpointslices?limit=\(2 * Self.serviceLimit)"
-        guard let reply = try? exchange.send(.get, path), reply.status == 200 else { return nil }
-        return EndpointSlices(list: reply.body)
+        // Kubernetes 1.20 has only the second.
+        for version in ["v1", "v1beta1"] {
+            let path = "/apis/discovery.k8s.io/\(version)/endpointslices?limit=\(2 * Self.serviceLimit)"
+            guard let reply = try? exchange.send(.get, path) else { return nil }
+            if reply.status == 200 { return EndpointSlices(list: reply.body) }
+        }
+        return nil
     }
 
     private static func secondsLeft(of identity: Credentials.Identity) -> Int? {

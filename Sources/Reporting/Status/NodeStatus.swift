@@ -118,6 +118,9 @@ package struct NodeStatus: Codable, Hashable {
     /// The URL of the node's page; nil if it has none, or from an older daemon.
     var page: String?
 
+    /// Whether the daemon says that its view of the cluster is incomplete or out of date.
+    package var isStale: Bool { servicesCurrent == false && cluster != false }
+
     /// The status of the daemon on `node`. The problems of the Shell come before those in the Balancer's `overview`.
     package init(
         node: String, hasCluster: Bool = true, overview: Overview, shellProblems: [String], lastError: LastError?,

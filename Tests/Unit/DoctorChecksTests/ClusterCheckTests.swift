@@ -31,8 +31,9 @@ import Testing
         ("Could not resolve host: raspberrypi.local", "in the kubeconfig to the server's IP address"),
         (
             "Failed to connect to 127.0.0.1 port 6443: Couldn't connect to server",
-            "No API server is listening on this host"
+            "is listening on this host"
         ),
+        ("Failed to connect to 127.0.0.1 port 6444 after 0 ms: Couldn't connect to server", "k3s waits for its server"),
         ("Failed to connect to 192.168.2.11 port 6443: Couldn't connect to server", "Check that it is running"),
     ]) func whatHelpsAgainstAFailureIsSaid(reason: String, advice: String) {
         let way = ClusterCheck.Way.unreachable(server: "https://a", reason: reason)
