@@ -85,7 +85,7 @@ extension Instance {
         presence.isPreferred = settings.election.isPreferred
         presence.isWireless =
             settings.election.putsWiredFirst && localNetworks.isWireless(for: pools.filter.ranges ?? [])
-        presence.isReturning = nodes.isolation.isHolding || knowledge.isOffline
+        presence.isReturning = nodes.isolation.isHolding || knowledge.isOffline || nodes.dataPath.hasJustBooted
         presence.isShuttingDown = knowledge.departure?.isShutdown ?? false
         presence.defect = nodes.dataPath.diagnosis?.defect
         if presence.defect == nil { presence.kubeProxy = detour == nil ? nodes.dataPath.kubeProxy : .silent }

@@ -17,6 +17,9 @@ extension Instance {
             api.store(text, inLease: name, in: &turn)
         case .diagnosis(let fault):
             nodes.dataPath.forwardingFault = fault
+        case .justBooted(let hasJustBooted):
+            nodes.dataPath.hasJustBooted = hasJustBooted
+            presenceChanged(in: &turn)
         case .handover(let report):
             hear(report, in: &turn)
         }
@@ -53,6 +56,7 @@ private final class Snapshot: ClusterView {
     var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
     var liveNodes: Set<String> { Set(instance.nodes.live.byName.keys) }
     var signals: [String: NodeSignal] { instance.nodes.reported.signals }
+    var daemons: [String: NodeDaemon] { instance.nodes.reported.daemons }
     var participants: Set<String> { instance.nodes.reported.participants }
     var isCutOff: Bool { instance.nodes.reported.isCutOff }
     var gossipPort: UInt16 { instance.nodes.reported.port }

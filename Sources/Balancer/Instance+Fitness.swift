@@ -11,7 +11,8 @@ extension Instance {
         nodes.freshness.judge(
             heardAt: isWatching ? nodes.membership.heardAt : nil,
             isOtherCurrent: { [name = settings.nodeName] in
-                live.contains { $0.key != name && $0.value.view == .current }
+                // A server that has just booted reaches its own API server long before its agents do.
+                live.contains { $0.key != name && $0.value.view == .current && !$0.value.isReturning }
             },
             at: turn.now)
         let diagnosis = diagnosis

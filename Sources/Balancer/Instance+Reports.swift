@@ -49,7 +49,7 @@ extension Instance {
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
         // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
         case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
-        case .answering: break
+        case .answering, .replaced: break
         }
         turn.markNodes()
     }

@@ -8,8 +8,16 @@ struct Failure: Hashable, Sendable {
     var cause: Cause
     /// When the node failed, whatever the cause was then.
     var since: Instant
+    /// The process of its daemon at that time. If that is heard again, the host has not rebooted.
+    var daemon: UInt64?
     /// Whether it has been unreachable long enough to reset established connections.
     var isOverdue = false
+    /// Whether kube-proxy may still use endpoints that Kubernetes has dropped.
+    var isLagging = false
+    /// Whether this is only a suspicion: this node's daemon has started, and its pods have not been probed yet.
+    var isPresumed = false
+    /// Whether the pod network leads to it again, as a reply from any address of a pod shows.
+    var isRouted = false
     /// The endpoints that accept connections again.
     var restored: Set<SocketAddress> = []
 }

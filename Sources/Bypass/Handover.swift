@@ -9,6 +9,11 @@ struct Handover: Hashable, Codable, Sendable {
         var sinceNanoseconds: Int64
         var isOverdue: Bool
         var restored: Set<SocketAddress>
+        /// This and the following are optional, because 0.4 did not write them.
+        var daemon: UInt64?
+        var isLagging: Bool?
+        var isPresumed: Bool?
+        var isRouted: Bool?
     }
 
     /// An older one is from a daemon that was not followed at once.
@@ -18,14 +23,20 @@ struct Handover: Hashable, Codable, Sendable {
     var nodes: [String: [IPAddress]]
     /// The ports of the Services with endpoints on the failed nodes.
     var ports: [ServicePort]
+    /// Optional, because 0.4 did not write it.
+    var history: History?
     private var failed: [String: Node]
     private var leftAtNanoseconds: Int64
 
-    init(nodes: [String: [IPAddress]], ports: [ServicePort], failures: [String: Failure], at now: Instant) {
-        (self.nodes, self.ports, leftAtNanoseconds) = (nodes, ports, now.nanoseconds)
+    init(
+        nodes: [String: [IPAddress]], ports: [ServicePort], history: History, failures: [String: Failure],
+        at now: Instant
+    ) {
+        (self.nodes, self.ports, self.history, leftAtNanoseconds) = (nodes, ports, history, now.nanoseconds)
         failed = failures.mapValues {
             Node(
-                cause: $0.cause, sinceNanoseconds: $0.since.nanoseconds, isOverdue: $0.isOverdue, restored: $0.restored)
+                cause: $0.cause, sinceNanoseconds: $0.since.nanoseconds, isOverdue: $0.isOverdue, restored: $0.restored,
+                daemon: $0.daemon, isLagging: $0.isLagging, isPresumed: $0.isPresumed, isRouted: $0.isRouted)
         }
     }
 
@@ -43,7 +54,9 @@ struct Handover: Hashable, Codable, Sendable {
     var failures: [String: Failure] {
         failed.mapValues {
             Failure(
-                cause: $0.cause, since: Instant(nanoseconds: $0.sinceNanoseconds), isOverdue: $0.isOverdue,
+                cause: $0.cause, since: Instant(nanoseconds: $0.sinceNanoseconds), daemon: $0.daemon,
+                isOverdue: $0.isOverdue,
+                isLagging: $0.isLagging ?? false, isPresumed: $0.isPresumed ?? false, isRouted: $0.isRouted ?? false,
                 restored: $0.restored)
         }
     }

@@ -15,6 +15,8 @@ struct Host {
         case neighbour(ScopedAddress)
         /// For a host behind a router, by TCP to the gossip's port. A refusal is a reply too.
         case connect(SocketAddress)
+        /// After a doubtful reply to ARP or NDP: by TCP to these addresses, one of which has to reply. See `Links`.
+        case anyOf(Set<SocketAddress>)
     }
 
     /// How long to wait for a reply once no node receives its heartbeats: time for two requests.
@@ -24,10 +26,15 @@ struct Host {
     /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
     /// be what refuses the probes.
     static let recoveryLimit = Duration.seconds(120)
+    /// How long kube-proxy and ingress controllers may take to hear of a change. After the API server has returned,
+    /// they wait for 30 s or more before they try again.
+    static let lagLimit = Duration.seconds(60)
     /// How long a shutdown may take. A host that still replies has probably rebooted without lbd.
     static let shutdownLimit = Duration.seconds(300)
     /// How many questions in a row must go unanswered without the evidence of the heartbeats.
     private static let missLimit = 2
+    /// The largest cluster in which each host is asked once for its MAC addresses.
+    private static let surveyLimit = 10
     /// How late a timer may be on a machine that is merely busy.
     private static let stallLimit = Duration.milliseconds(200)
     /// The pause between two questions while a change is expected.
@@ -36,11 +43,17 @@ struct Host {
     private(set) var failure: Failure?
     /// When the present cause has lasted too long.
     private var expiresAt: Instant?
+    /// When kube-proxy will have caught up.
+    private var lagEndsAt: Instant?
     private var signal: NodeSignal?
+    private var daemon: UInt64?
+    private var links = Links()
     private var question: Question?
     /// The question whose end is awaited.
     private var open: Question?
     private var askAt: Instant?
+    /// Whether to ask once although all is well, to learn its MAC addresses.
+    private var isToSurvey = false
     /// When it counts as unreachable unless it replies.
     private var verdictAt: Instant?
     private var missCount = 0
@@ -48,22 +61,38 @@ struct Host {
     /// A host that is first asked at `askAt`, unless its daemon is heard by then.
     init(askAt: Instant) { self.askAt = askAt }
 
-    /// A host that had failed when the previous daemon ended.
+    /// A host that had failed when the previous daemon ended, or this node's own.
     init(_ failure: Failure, at now: Instant) {
         (self.failure, askAt) = (failure, now)
         if !failure.isOverdue { expiresAt = now.advanced(by: Self.limit(of: failure.cause)) }
     }
 
     /// Whether nothing but questions shows that it is there.
-    var isPolled: Bool { signal != .alive || failure.map { $0.cause != .recovering } ?? false }
+    var isPolled: Bool { signal != .alive || links.isUnplugged || failure.map { $0.cause != .recovering } ?? false }
 
-    var nextDeadline: Instant? {
-        [isPolled && open == nil && question != nil ? askAt : nil, verdictAt, expiresAt].compactMap { $0 }.min()
-    }
+    private var isToAsk: Bool { (isPolled || isToSurvey) && open == nil && question != nil }
+
+    var nextDeadline: Instant? { [isToAsk ? askAt : nil, verdictAt, expiresAt, lagEndsAt].compactMap { $0 }.min() }
 
     /// Follows what is known of the node `name`.
     mutating func follow(_ name: String, in surroundings: Surroundings, at now: Instant) {
-        let new = surroundings.signals[name]
+        if name != surroundings.nodeName { followDaemon(of: name, in: surroundings, at: now) }
+        // Time without the API server does not count: Kubernetes learns nothing then.
+        if failure?.cause == .recovering {
+            expiresAt = surroundings.isUpToDate ? expiresAt ?? now.advanced(by: Self.recoveryLimit) : nil
+        }
+        let isLagging = failure?.isLagging == true && surroundings.isUpToDate
+        lagEndsAt = isLagging ? lagEndsAt ?? now.advanced(by: Self.lagLimit) : nil
+        // Nor does the time in which this node reaches nobody, since the fault may be its own; or in which only the
+        // pods are silent, since that may be a NetworkPolicy.
+        if failure?.cause == .unreachable, failure?.isOverdue == false {
+            let isUncertain = surroundings.isCutOff || signal == .alive && !links.answers.isEmpty
+            expiresAt = isUncertain ? nil : expiresAt ?? now.advanced(by: Self.resetDelay)
+        }
+    }
+
+    private mutating func followDaemon(of name: String, in surroundings: Surroundings, at now: Instant) {
+        let (new, wasPolled) = (surroundings.signals[name], isPolled)
         // Only where lbd has run is its port known to be open in the firewall.
         let address = new != nil || failure != nil ? surroundings.nodes[name]?.first : nil
         let old = question
@@ -72,15 +101,20 @@ struct Host {
             ?? address.map { .connect(SocketAddress($0, port: surroundings.gossipPort)) }
         // This node's link has gone or come back, so the open question says nothing any more.
         if old != nil, question != old { (open, askAt) = (nil, now) }
-        // Time without the API server does not count: Kubernetes learns nothing then.
-        if failure?.cause == .recovering {
-            expiresAt = surroundings.isUpToDate ? expiresAt ?? now.advanced(by: Self.recoveryLimit) : nil
+        daemon = surroundings.daemons[name]
+        let isUnplugged =
+            new != nil && surroundings.neighbours[name] != nil
+            && !surroundings.unplugged.isDisjoint(with: [name, surroundings.nodeName])
+        if isUnplugged != links.isUnplugged { (links.isUnplugged, askAt) = (isUnplugged, now) }
+        if new != signal { follow(new, at: now) }
+        // Only its link was gone, so it has all its pods.
+        if failure?.cause == .recovering, signal == .alive, daemon != nil, daemon == failure?.daemon { recover() }
+        if wasPolled, !isPolled, surroundings.neighbours[name] != nil, surroundings.nodes.count <= Self.surveyLimit {
+            isToSurvey = true
         }
-        // Nor does the time in which this node reaches nobody, since the fault may be its own.
-        if failure?.cause == .unreachable, failure?.isOverdue == false {
-            expiresAt = surroundings.isCutOff ? nil : expiresAt ?? now.advanced(by: Self.resetDelay)
-        }
-        guard new != signal else { return }
+    }
+
+    private mutating func follow(_ new: NodeSignal?, at now: Instant) {
         (signal, askAt, verdictAt) = (new, now, nil)
         switch (new, failure?.cause) {
         case (_, .unreachable): break
@@ -96,6 +130,10 @@ struct Host {
     /// Does what is due. Returns the question to ask now.
     mutating func advance(to now: Instant) -> Question? {
         if let due = verdictAt, due <= now { fail(.unreachable, at: now) }
+        if let due = lagEndsAt, due <= now {
+            lagEndsAt = nil
+            failure?.isLagging = false
+        }
         if let due = expiresAt, due <= now {
             expiresAt = nil
             switch failure?.cause {
@@ -104,44 +142,109 @@ struct Host {
                 expiresAt = now.advanced(by: Self.stallLimit * 2)
             case .unreachable: failure?.isOverdue = true
             case .shuttingDown: fail(.recovering, at: now)
-            case .recovering, nil: failure = nil
+            case .recovering, nil: recover()
             }
         }
-        guard isPolled, open == nil, let due = askAt, due <= now else { return nil }
-        if question != nil { (open, askAt) = (question, nil) }
+        guard isToAsk, let due = askAt, due <= now else { return nil }
+        (open, askAt, isToSurvey) = (question, nil, false)
         return question
     }
 
-    /// Notes a reply.
-    mutating func hearReply(to asked: Question, at now: Instant) {
-        guard asked == open else { return }
-        (missCount, verdictAt) = (0, nil)
-        if failure?.cause == .unreachable { fail(.recovering, at: now) }
+    /// Notes that the station `sender` has replied to ARP or NDP.
+    mutating func hearReply(for address: ScopedAddress, from sender: MACAddress, at now: Instant) {
+        guard open == .neighbour(address) else { return }
+        verdictAt = nil
+        if !links.isDoubtful([sender]) { succeed(at: now) }
     }
 
-    /// Notes the end of a question. If nothing is about to change, the next one follows after `period`.
-    mutating func end(_ asked: Question, isMiss: Bool, period: Duration, at now: Instant) {
-        guard asked == open else { return }
+    /// Notes the end of a question by ARP or NDP; `answers` is nil if it could not be asked. If nothing is about to
+    /// change, the next one follows after `period`. Returns whether it takes `check` to finish this one.
+    mutating func end(_ address: ScopedAddress, answers: Set<MACAddress>?, period: Duration, at now: Instant) -> Bool {
+        guard open == .neighbour(address) else { return false }
+        if let answers {
+            links.note(answers, isAllWell: !isPolled)
+            if isPolled, answers.isEmpty ? signal == .alive && links.isUnplugged : links.isDoubtful(answers) {
+                return true
+            }
+        }
+        finish(hasReplied: answers.map { !$0.isEmpty }, period: period, at: now)
+        return false
+    }
+
+    /// Returns the addresses to connect to after a doubtful reply: the host's `pods`, and the gossip's `port`, which no
+    /// NetworkPolicy covers. An unplugged host would reply there by its other link.
+    mutating func check(_ pods: Set<SocketAddress>, port: UInt16, period: Duration, at now: Instant) -> [SocketAddress]
+    {
+        guard case .neighbour(let host) = open else { return [] }
+        let addresses = links.isUnplugged ? pods : pods.union([SocketAddress(host.address, port: port)])
+        if addresses.isEmpty { finish(hasReplied: nil, period: period, at: now) } else { open = .anyOf(addresses) }
+        return addresses.sorted()
+    }
+
+    /// Notes the end of a connection attempt. A refusal is a reply too.
+    mutating func end(_ address: SocketAddress, hasReplied: Bool, period: Duration, at now: Instant) {
+        switch open {
+        case .connect(address): break
+        case .anyOf(let addresses) where addresses.contains(address):
+            guard hasReplied || addresses.count == 1 else {
+                open = .anyOf(addresses.subtracting([address]))
+                return
+            }
+            if hasReplied { links.settle() }
+        default: return
+        }
+        finish(hasReplied: hasReplied, period: period, at: now)
+    }
+
+    private mutating func finish(hasReplied: Bool?, period: Duration, at now: Instant) {
         open = nil
-        if isMiss, isPolled, failure?.cause != .unreachable {
+        if hasReplied == true { succeed(at: now) }
+        if hasReplied == false, isPolled, failure?.cause != .unreachable {
             missCount += 1
             if missCount >= Self.missLimit { fail(.unreachable, at: now) }
         }
         let isUnsettled = missCount > 0 || failure.map { $0.cause != .recovering && !$0.isOverdue } ?? false
-        askAt = askAt ?? now.advanced(by: isUnsettled ? Self.shortPause : period)
+        // A host that replies by another link may stay so for days.
+        let isLasting = links.isUnplugged && missCount == 0
+        askAt = askAt ?? now.advanced(by: isUnsettled && !isLasting ? Self.shortPause : period)
     }
 
-    /// Notes that an endpoint accepts connections.
-    mutating func restore(_ endpoint: SocketAddress) {
-        if failure?.cause == .recovering { failure?.restored.insert(endpoint) }
+    private mutating func succeed(at now: Instant) {
+        (missCount, verdictAt) = (0, nil)
+        if failure?.cause == .unreachable { fail(.recovering, at: now) }
+    }
+
+    /// Notes how the probe of an endpoint has ended.
+    mutating func hear(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
+        guard var changed = failure, changed.cause == .recovering else { return }
+        switch result {
+        // No NetworkPolicy keeps a node from its own pods, so this one is gone.
+        case .failed where changed.isPresumed: (changed.isPresumed, changed.restored) = (false, [])
+        case .failed: return
+        case .accepted, .refused:
+            if !target.isOnHostNetwork { changed.isRouted = true }
+            if result == .accepted || target.mayRefuse || changed.isPresumed { changed.restored.insert(endpoint) }
+        }
+        failure = changed
+    }
+
+    /// Notes that Kubernetes has dropped an endpoint.
+    mutating func noteDrop(at now: Instant) {
+        failure?.isLagging = true
+        lagEndsAt = nil
+        if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }
     }
 
     /// Ends the recovery: no endpoint is left to wait for.
-    mutating func recover() { (failure, expiresAt) = (nil, nil) }
+    mutating func recover() { (failure, expiresAt, lagEndsAt) = (nil, nil, nil) }
 
     private mutating func fail(_ cause: Failure.Cause, at now: Instant) {
-        failure = Failure(cause: cause, since: failure?.since ?? now)
+        // A node that returns replaces its endpoints, and may bring the API server back.
+        let isLagging = cause == .recovering || failure?.isLagging == true
+        failure = Failure(
+            cause: cause, since: failure?.since ?? now, daemon: failure.map(\.daemon) ?? daemon, isLagging: isLagging)
         (expiresAt, verdictAt, missCount) = (now.advanced(by: Self.limit(of: cause)), nil, 0)
+        if cause == .recovering { lagEndsAt = now.advanced(by: Self.lagLimit) }
     }
 
     private static func limit(of cause: Failure.Cause) -> Duration {

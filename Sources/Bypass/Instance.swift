@@ -14,6 +14,8 @@ struct Instance {
         case resolved(Resolver.Report)
         /// What became of a `Directive.connect`.
         case connected(SocketAddress, ConnectOutcome)
+        /// The result of a `Directive.findPods`.
+        case foundPods(Set<SocketAddress>, on: String)
         /// The end of a `Directive.apply`.
         case applied(Outcome)
         case timer
@@ -25,7 +27,11 @@ struct Instance {
         case ask(ScopedAddress)
         /// Try a TCP connection, which the table must not redirect.
         case connect(SocketAddress)
-        /// Make the plan for these failures, and apply it.
+        /// Name a few pods of this node.
+        case findPods(on: String)
+        /// Tell the Balancer whether this node has just booted.
+        case justBooted(Bool)
+        /// Make the plan for these failures and the `history`, and apply it.
         case apply([String: Failure])
         case log(String, MessageID)
         /// Write a Kubernetes Event.
@@ -46,6 +52,11 @@ struct Instance {
     private var hosts: [String: Host]
     private var probes = Probes()
     private(set) var report = Report()
+    private(set) var history: History
+    /// Whether this node's own pods have yet to be probed, because the host may have booted.
+    private var mayHaveBooted: Bool
+    /// The last `Directive.justBooted`.
+    private var hasJustBooted = false
     /// The failures of the last `Directive.apply`.
     private var requested: [String: Failure] = [:]
     private var isApplying = false
@@ -55,10 +66,11 @@ struct Instance {
     private var staleAt: Instant?
     private var wakeAt: Instant?
 
-    /// The instance of the node `nodeName`, which continues with the `failures` that the previous daemon knew.
-    init(nodeName: String, failures: [String: Failure] = [:], at now: Instant) {
+    /// The instance of the node `nodeName`, which continues with what the previous daemon knew.
+    init(nodeName: String, after handover: Handover? = nil, isRestart: Bool, at now: Instant) {
         surroundings = Surroundings(nodeName: nodeName)
-        hosts = failures.mapValues { Host($0, at: now) }
+        hosts = handover?.failures.mapValues { Host($0, at: now) } ?? [:]
+        (history, mayHaveBooted) = (handover?.history ?? History(), !isRestart && handover == nil)
     }
 
     /// The failed nodes.
@@ -68,8 +80,10 @@ struct Instance {
     func problem(at now: Instant) -> String? {
         guard surroundings.hasKubeProxy else { return "no kube-proxy has answered at 127.0.0.1:10256" }
         guard surroundings.hasKubeProxyRules else { return "netfilter on this node has no rules of kube-proxy" }
-        return staleAt.flatMap { $0 <= now ? "the API server refuses to tell lbd the endpoints" : nil }
+        return isStale(at: now) ? "the API server refuses to tell lbd the endpoints" : nil
     }
+
+    private func isStale(at now: Instant) -> Bool { staleAt.map { $0 <= now } ?? false }
 
     /// Handles an event and returns what to do about it, in order. The first event is `surroundings`.
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
@@ -80,16 +94,19 @@ struct Instance {
         case .routingChanged:
             guard !requested.isEmpty else { return [] }
             replanAt = now
-        case .resolved(.answered(let address, by: _)):
-            for name in hosts.keys { hosts[name]?.hearReply(to: .neighbour(address), at: now) }
+        case .resolved(.answered(let address, by: let sender)):
+            for name in hosts.keys { hosts[name]?.hearReply(for: address, from: sender, at: now) }
         case .resolved(.ended(let address, answers: let answers)):
-            end(.neighbour(address), isMiss: answers.isEmpty, at: now)
+            directives = end(address, answers: Set(answers), at: now)
         case .resolved(.failed(let address)):
-            end(.neighbour(address), isMiss: false, at: now)
+            directives = end(address, answers: nil, at: now)
+        case .foundPods(let pods, on: let node):
+            let (port, period) = (surroundings.gossipPort, period)
+            directives = hosts[node]?.check(pods, port: port, period: period, at: now).map(Directive.connect) ?? []
         case .connected(let address, let result):
-            for name in hosts.keys where result != .failed { hosts[name]?.hearReply(to: .connect(address), at: now) }
-            end(.connect(address), isMiss: result == .failed, at: now)
-            if let node = probes.finish(address, result) { hosts[node]?.restore(address) }
+            let period = period
+            for name in hosts.keys { hosts[name]?.end(address, hasReplied: result != .failed, period: period, at: now) }
+            if let target = probes.finish(address) { hosts[target.node]?.hear(result, from: address, target) }
         case .applied(let outcome):
             directives = finish(outcome, at: now)
         case .timer:
@@ -99,27 +116,38 @@ struct Instance {
     }
 
     private mutating func follow(_ new: Surroundings, at now: Instant) {
-        if !requested.isEmpty, new.nodes != surroundings.nodes || new.uplinks != surroundings.uplinks { replanAt = now }
-        surroundings = new
+        let old = surroundings
+        if !requested.isEmpty,
+            (new.nodes, new.uplinks, new.hasKubeProxyRules) != (old.nodes, old.uplinks, old.hasKubeProxyRules)
+        {
+            replanAt = now
+        }
+        (surroundings, report.isUpToDate) = (new, new.isUpToDate)
         staleAt = new.isRefused ? staleAt ?? now.advanced(by: Self.refusalLimit) : nil
         let before = hosts
-        hosts = [:]
+        hosts = before.filter { $0.key == new.nodeName }
         for name in new.nodes.keys where name != new.nodeName {
             hosts[name] = before[name] ?? Host(askAt: now.advanced(by: Self.pollPeriod))
         }
+        guard mayHaveBooted, new.hasKubeProxy else { return }
+        mayHaveBooted = false
+        hosts[new.nodeName] = Host(Failure(cause: .recovering, since: now, isPresumed: true, isRouted: true), at: now)
     }
 
-    private mutating func end(_ question: Host.Question, isMiss: Bool, at now: Instant) {
-        let period = max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.isPolled))
-        for name in hosts.keys { hosts[name]?.end(question, isMiss: isMiss, period: period, at: now) }
+    private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.isPolled)) }
+
+    private mutating func end(_ address: ScopedAddress, answers: Set<MACAddress>?, at now: Instant) -> [Directive] {
+        let period = period
+        return hosts.keys.sorted().filter { hosts[$0]?.end(address, answers: answers, period: period, at: now) == true }
+            .map(Directive.findPods)
     }
 
     private mutating func finish(_ outcome: Outcome, at now: Instant) -> [Directive] {
         isApplying = false
         if outcome.problem != nil, !requested.isEmpty { replanAt = replanAt ?? now.advanced(by: Self.retryDelay) }
-        probes.targets = outcome.targets
-        let awaited = Set(outcome.targets.values.lazy.map(\.node))
-        for (name, failure) in requested where failure.cause == .recovering && !awaited.contains(name) {
+        (probes.targets, history) = (outcome.targets, outcome.history)
+        for name in outcome.newDrops { hosts[name]?.noteDrop(at: now) }
+        for (name, failure) in requested where failure.cause == .recovering && !outcome.awaited.contains(name) {
             if hosts[name]?.failure == failure { hosts[name]?.recover() }
         }
         return report.adopt(outcome, of: requested, writesEvents: isReporter)
@@ -130,18 +158,26 @@ struct Instance {
     private var isReporter: Bool {
         let living = hosts.filter { !$0.value.isPolled }.keys
         return living.allSatisfy { surroundings.nodeName < $0 } && (!living.isEmpty || surroundings.signals.count <= 1)
+            && !surroundings.unplugged.contains(surroundings.nodeName)
     }
 
     private mutating func act(at now: Instant) -> [Directive] {
         var directives: [Directive] = []
-        if problem(at: now) != nil { hosts = [:] }
+        let own = surroundings.nodeName
+        // After a boot, this node's pods are probed while kube-proxy starts.
+        if problem(at: now) != nil { hosts = hosts.filter { $0.key == own && !isStale(at: now) } }
         for name in hosts.keys.sorted() {
             hosts[name]?.follow(name, in: surroundings, at: now)
             switch hosts[name]?.advance(to: now) {
             case .neighbour(let address): directives.append(.ask(address))
             case .connect(let address): directives.append(.connect(address))
-            case nil: break
+            case .anyOf, nil: break
             }
+        }
+        if hosts[own]?.failure == nil { hosts[own] = nil }
+        if hasJustBooted != (hosts[own]?.failure?.isPresumed == false) {
+            hasJustBooted.toggle()
+            directives.append(.justBooted(hasJustBooted))
         }
         directives += probes.takeDue(at: now).map(Directive.connect)
         let failures = failures

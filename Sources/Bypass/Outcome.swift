@@ -17,10 +17,21 @@ struct Outcome: Sendable {
         var state: NodeStatus.Bypass.State { isDown ? .down : isRedirected ? .bypassed : .skipped }
     }
 
+    /// The Service whose endpoints are the API servers.
+    static let apiService = ObjectKey(namespace: "default", name: "kubernetes")
+
+    /// Whether all API servers are on failed nodes.
+    var isAPIServerDown = false
     /// By failed node, ascending by Service.
     var impacts: [String: [Impact]] = [:]
-    /// The endpoints of recovering nodes that are still avoided.
+    /// The endpoints of recovering nodes that are probed.
     var targets: [SocketAddress: Probes.Target] = [:]
+    /// The history for the next plan.
+    var history = History()
+    /// The nodes of which Kubernetes has dropped an endpoint since the last plan.
+    var newDrops: Set<String> = []
+    /// The recovering nodes with an endpoint that is still waited for, or that kube-proxy may not have dropped yet.
+    var awaited: Set<String> = []
     /// How many connections were reset, by node.
     var resetCounts: [String: Int] = [:]
     /// Why the kernel refused the plan.

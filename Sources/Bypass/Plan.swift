@@ -25,14 +25,31 @@ struct Plan: Sendable {
 
     private(set) var table = Table()
     private(set) var outcome = Outcome()
-    private let failures: [String: Failure]
+    private var failures: [String: Failure]
+    private let surroundings: Surroundings
     /// The nodes of the dead endpoints.
     private var deadNodes: [IPAddress: String] = [:]
 
-    /// The plan for these `ports`, which are ascending by Service.
-    init(_ ports: [ServicePort], _ failures: [String: Failure], _ surroundings: Surroundings) {
-        self.failures = failures
-        for port in ports { add(port, nodeName: surroundings.nodeName) }
+    /// The plan for these `ports`, which are ascending by Service. The `history` is that of the previous plan.
+    init(
+        _ ports: [ServicePort], _ failures: [String: Failure], after history: History = History(),
+        _ surroundings: Surroundings
+    ) {
+        (self.failures, self.surroundings, outcome.history) = (failures, surroundings, history)
+        outcome.newDrops = outcome.history.note(ports, failures)
+        for node in outcome.newDrops { self.failures[node]?.isLagging = true }
+        let judge = Judge(ports, self.failures, outcome.history)
+        for port in ports where !port.frontends.isEmpty || port.isIngressBackend {
+            let avoided = judge.avoided(in: port)
+            for each in avoided { watch(each, of: port) }
+            guard surroundings.hasKubeProxyRules else { continue }
+            add(port, avoiding: avoided.filter { failures[$0.node]?.isPresumed == false })
+        }
+        for node in outcome.history.nodesWithDrops {
+            if let failure = self.failures[node], failure.isLagging, !failure.isPresumed {
+                outcome.awaited.insert(node)
+            }
+        }
         for (destination, route) in table.routes where route.living.isEmpty {
             (table.routes[destination], table.dead[destination]) = (nil, nil)
         }
@@ -56,81 +73,97 @@ struct Plan: Sendable {
         case .unreachable: return .delete
         // Its pods still complete a TCP handshake, but a UDP flow would never move by itself.
         case .shuttingDown: return destination.transport == .udp ? .delete : .keep
-        case .recovering: return .keep
+        // The pod may live. An entry without a reply would catch the next attempt from the same port.
+        case .recovering: return isEstablished ? .keep : .delete
         }
     }
 
-    private func failure(of endpoint: ServicePort.Endpoint) -> Failure? {
-        endpoint.node.flatMap { failures[$0] }.flatMap { $0.restored.contains(endpoint.address) ? nil : $0 }
+    /// The endpoints that are to get the connections of `port`.
+    private static func living(in port: ServicePort, besides avoided: [Standing]) -> [ServicePort.Endpoint] {
+        let addresses = Set(avoided.map(\.endpoint.address))
+        let others = port.endpoints.filter { !addresses.contains($0.address) }
+        let ready = others.filter { $0.condition == .ready }
+        guard ready.isEmpty else { return ready }
+        // A probe without a reply proves nothing. So a terminating pod does not come before a ready one whose host is up.
+        let doubtful = avoided.filter {
+            $0.cause == .recovering && $0.kind != .dropped && $0.endpoint.condition == .ready
+        }
+        return doubtful.isEmpty
+            ? others.filter { $0.condition == .draining } : doubtful.filter { $0.kind == .unrouted }.map(\.endpoint)
     }
 
-    private mutating func add(_ port: ServicePort, nodeName: String) {
-        guard !port.frontends.isEmpty || port.isIngressBackend else { return }
-        let failed = port.endpoints.filter { failure(of: $0) != nil }
-        let dead = failed.filter { $0.condition != .notReady }
-        for endpoint in dead { watch(endpoint, transport: port.transport) }
-        let others = port.endpoints.filter { failure(of: $0) == nil }
-        let isAnyReady = others.contains { $0.condition == .ready }
-        let living = others.filter { $0.condition == (isAnyReady ? .ready : .draining) }
+    private mutating func add(_ port: ServicePort, avoiding avoided: [Standing]) {
+        let living = Self.living(in: port, besides: avoided)
+        let replacesPods = port.isIngressBackend && port.transport == .tcp
         guard !living.isEmpty else {
             // No sibling can stand in for its pods, whatever other Service they belong to.
-            for endpoint in dead where port.isIngressBackend && port.transport == .tcp {
-                table.routes[Destination(transport: .tcp, address: endpoint.address)] = .nowhere
+            for each in avoided where replacesPods {
+                table.routes[Destination(transport: .tcp, address: each.endpoint.address)] = .nowhere
             }
-            for endpoint in failed {
-                let cause = failure(of: endpoint)?.cause
-                guard cause == .unreachable || cause == .recovering && endpoint.condition != .notReady else { continue }
-                note(port, at: endpoint) { $0.isDown = true }
-            }
+            let unreachable = port.endpoints.filter { $0.node.flatMap { failures[$0] }?.cause == .unreachable }
+            let recovering = avoided.filter { $0.cause == .recovering && $0.kind == .suspect }.map(\.endpoint)
+            for endpoint in unreachable + recovering { note(port, at: endpoint) { $0.isDown = true } }
             return
         }
+        let livingAddresses = Set(living.map(\.address.address))
+        let dead = avoided.filter { !livingAddresses.contains($0.endpoint.address.address) }
         guard !dead.isEmpty else { return }
+        let suspects = dead.filter { $0.kind == .suspect }.map(\.endpoint)
         guard let transport = port.transport else {
-            for endpoint in dead { note(port, at: endpoint) { $0.exception = "lbd does not redirect SCTP" } }
+            for endpoint in suspects { note(port, at: endpoint) { $0.exception = "lbd does not redirect SCTP" } }
             return
         }
-        table.localPods.formUnion(living.filter { $0.node == nodeName && !$0.isOnHostNetwork }.map(\.address.address))
-        let (targets, addresses) = (living.map(\.address), Set(dead.map(\.address.address)))
+        let local = living.filter { $0.node == surroundings.nodeName && !$0.isOnHostNetwork }
+        table.localPods.formUnion(local.map(\.address.address))
+        let targets = living.map(\.address)
         for frontend in port.frontends {
             let destination = Destination(transport: transport, address: frontend.address)
             table.routes[destination] = Route(
                 scope: frontend.scope, choice: port.hasAffinity ? .affinity : .random, sources: frontend.sources,
                 living: targets)
-            table.dead[destination] = addresses
+            table.dead[destination] = Set(dead.map(\.endpoint.address.address))
         }
+        for each in dead { deadNodes[each.endpoint.address.address] = each.node }
+        for endpoint in suspects where !port.frontends.isEmpty { note(port, at: endpoint) { $0.isRedirected = true } }
+        guard replacesPods else { return }
+        let replaced = dead.filter { !$0.isReused }
         // An earlier bypass may have sent a connection for any of the pods to one that is dead now.
-        for endpoint in port.endpoints
-        where port.isIngressBackend && transport == .tcp && endpoint.distinction == nil {
-            table.dead[Destination(transport: .tcp, address: endpoint.address), default: []].formUnion(addresses)
+        for endpoint in port.endpoints + replaced.map(\.endpoint) where endpoint.distinction == nil {
+            table.dead[Destination(transport: .tcp, address: endpoint.address), default: []]
+                .formUnion(replaced.lazy.map(\.endpoint.address.address))
         }
-        for endpoint in dead {
-            deadNodes[endpoint.address.address] = endpoint.node
-            if !port.frontends.isEmpty { note(port, at: endpoint) { $0.isRedirected = true } }
-            if port.isIngressBackend, transport == .tcp { replace(endpoint, of: port, by: targets) }
-        }
+        for each in replaced { replace(each, of: port, by: targets) }
     }
 
     /// Redirects the connections that ingress controllers make to a dead pod's own address.
-    private mutating func replace(_ endpoint: ServicePort.Endpoint, of port: ServicePort, by living: [SocketAddress]) {
-        let destination = Destination(transport: .tcp, address: endpoint.address)
-        if let distinction = endpoint.distinction {
-            // Another Service of the pod may not show its hostname.
-            table.routes[destination] = .nowhere
-            return note(port, at: endpoint) {
-                $0.exception = "connections through an Ingress are not redirected, because \(distinction)"
-            }
-        }
+    private mutating func replace(_ dead: Standing, of port: ServicePort, by living: [SocketAddress]) {
+        let destination = Destination(transport: .tcp, address: dead.endpoint.address)
         // For a pod of several Services, only a pod of all of them will do.
         let common = table.routes[destination].map { living.filter($0.living.contains) } ?? living
-        table.routes[destination] = Route(scope: .node, choice: .sticky, living: common)
-        note(port, at: endpoint) { $0.isRedirected = true }
+        // Another Service of the pod may not show its hostname.
+        let distinction = dead.endpoint.distinction
+        table.routes[destination] = distinction == nil ? Route(scope: .node, choice: .sticky, living: common) : .nowhere
+        guard dead.kind == .suspect else { return }
+        note(port, at: dead.endpoint) {
+            guard let distinction else {
+                $0.isRedirected = true
+                return
+            }
+            $0.exception = "connections through an Ingress are not redirected, because \(distinction)"
+        }
     }
 
-    private mutating func watch(_ endpoint: ServicePort.Endpoint, transport: Destination.Transport?) {
-        guard let node = endpoint.node, failures[node]?.cause == .recovering else { return }
-        let mayRefuse = transport != .tcp && !endpoint.isOnHostNetwork
+    /// Has an endpoint of a recovering node probed. For a dropped one, that shows whether a pod has its address.
+    private mutating func watch(_ avoided: Standing, of port: ServicePort) {
+        guard avoided.cause == .recovering else { return }
+        let isAwaited = avoided.kind != .dropped || failures[avoided.node]?.isPresumed == true && !avoided.isReused
+        if isAwaited { outcome.awaited.insert(avoided.node) }
+        guard !avoided.isReused, isAwaited || port.isIngressBackend else { return }
+        let endpoint = avoided.endpoint
+        let mayRefuse = port.transport != .tcp && avoided.node == surroundings.nodeName
         outcome.targets[endpoint.address] = Probes.Target(
-            node: node, mayRefuse: mayRefuse && outcome.targets[endpoint.address]?.mayRefuse != false)
+            node: avoided.node, mayRefuse: mayRefuse && outcome.targets[endpoint.address]?.mayRefuse != false,
+            isOnHostNetwork: endpoint.isOnHostNetwork)
     }
 
     private mutating func note(
@@ -140,6 +173,7 @@ struct Plan: Sendable {
         let isKnown = outcome.impacts[node]?.last?.service == port.service
         var impact = (isKnown ? outcome.impacts[node]?.popLast() : nil) ?? Outcome.Impact(service: port.service)
         change(&impact)
+        if impact.isDown, port.service == Outcome.apiService { outcome.isAPIServerDown = true }
         outcome.impacts[node, default: []].append(impact)
     }
 }

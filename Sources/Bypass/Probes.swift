@@ -2,11 +2,14 @@ import Wire
 
 /// Probes the endpoints of recovering nodes by TCP until they accept connections.
 struct Probes {
-    /// An endpoint that Kubernetes lists as serving.
+    /// An endpoint that is avoided.
     struct Target: Hashable, Sendable {
         var node: String
-        /// Whether a refusal counts too. For a pod's UDP port, nothing better shows that the pod is there.
-        var mayRefuse: Bool
+        /// Whether a refusal counts too. It only does for a UDP port of this node's own pods: from another node it may
+        /// be the reply of a NetworkPolicy, which outlives the pod.
+        var mayRefuse = false
+        /// Whether it has its node's own address, so that a reply says nothing of the pod network.
+        var isOnHostNetwork = false
     }
 
     static let timeout = Duration.milliseconds(500)
@@ -34,12 +37,6 @@ struct Probes {
         return due
     }
 
-    /// Notes a result. Returns the endpoint's node if the endpoint can be used again.
-    mutating func finish(_ endpoint: SocketAddress, _ result: ConnectOutcome) -> String? {
-        guard open.remove(endpoint) != nil, let target = targets[endpoint],
-            result == .accepted || result == .refused && target.mayRefuse
-        else { return nil }
-        targets[endpoint] = nil
-        return target.node
-    }
+    /// Notes that a connection attempt has ended. Returns its target, if it was a probe.
+    mutating func finish(_ endpoint: SocketAddress) -> Target? { open.remove(endpoint).flatMap { targets[$0] } }
 }

@@ -12,6 +12,8 @@ struct Report: Sendable {
     /// The most Events, and lines about single Services, for one failure.
     private static let eventLimit = 50
 
+    /// Whether the API server is reachable.
+    var isUpToDate = true
     private var outcome = Outcome()
     private var failures: [String: Failure] = [:]
 
@@ -72,19 +74,24 @@ struct Report: Sendable {
         if let problem = outcome.problem { (impact.isRedirected, impact.exception) = (false, problem) }
         return NodeStatus.Bypass(
             service: impact.service.description, node: node, cause: cause, state: impact.state,
-            reason: impact.isDown ? Self.prospect(cause, seconds: seconds) : impact.exception, seconds: seconds)
+            reason: impact.isDown ? prospect(of: impact.service, cause, seconds: seconds) : impact.exception,
+            seconds: seconds)
     }
 
     /// When a Service will be back whose only pods are on a node that failed `seconds` ago.
-    private static func prospect(_ cause: Failure.Cause, seconds: Int) -> String {
-        guard cause == .unreachable else { return "its only pods are there, and do not accept connections yet" }
-        let left = graceSeconds + tolerationSeconds - seconds
+    private func prospect(of service: ObjectKey, _ cause: Failure.Cause, seconds: Int) -> String {
+        guard service != Outcome.apiService else { return "the only API server is there, and returns with that node" }
+        guard cause == .unreachable else { return "its only ready pods are there, and have not accepted a probe yet" }
+        guard isUpToDate, !outcome.isAPIServerDown else {
+            return "its only pods are there, and Kubernetes cannot replace them while its control plane is down"
+        }
+        let left = Self.graceSeconds + Self.tolerationSeconds - seconds
         guard left > 0 else {
             return "its only pods are there; Kubernetes would have replaced them by now, unless its control plane is "
                 + "down or they belong to a StatefulSet or use a local volume"
         }
         return "its only pods are there; Kubernetes replaces them in about \(StatusTable.age(left)) if its control "
-            + "plane is up, or sooner with a tolerationSeconds below \(tolerationSeconds)"
+            + "plane is up, or sooner with a tolerationSeconds below \(Self.tolerationSeconds)"
     }
 
     /// Adds the entries to `status`, and confirms the outage of each LoadBalancer Service that is down.

@@ -6,8 +6,6 @@ import Wire
 extension Ruleset {
     /// The SO_PRIORITY of lbd's probes, which have to reach the dead endpoint itself. The value is arbitrary.
     static let probePriority: UInt32 = 0x6C62_6401
-    /// The same for a `Tickle`.
-    static let ticklePriority: UInt32 = 0x6C62_6402
     /// kube-proxy's mark for packets to masquerade. Its rules also let them through a FORWARD policy of DROP.
     private static let masqueradeMark: UInt32 = 0x4000
     /// NF_CT_STATE_BIT of IP_CT_NEW and IP_CT_ESTABLISHED.
@@ -76,7 +74,7 @@ extension Ruleset {
         // Not a SYN: it is a new connection from the same port, and its retransmission will replace the entry.
         let reset: [Statement] = [
             .match(.transport, [Destination.Transport.tcp.rawValue]), .withoutSYN,
-            .match(.connectionState, establishedState.nativeBytes),
+            .match(.connectionState, establishedState.nativeBytes), .match(.direction, [0]),
             .lookup([.replySource], set: "overdue"), isDead, .reset,
         ]
         return [
@@ -96,9 +94,6 @@ extension Ruleset {
             Chain(name: "filter-prerouting", base: .init(hook: .prerouting, priority: -150), rules: [reset]),
             Chain(name: "filter-forward", base: .init(hook: .forward, priority: -10), rules: [retry]),
             Chain(name: "filter-output", base: .init(hook: .output, priority: -10), rules: [skipProbes, retry, reset]),
-            Chain(
-                name: "raw-output", base: .init(hook: .output, priority: -300),
-                rules: [[.match(.priority, ticklePriority.nativeBytes), .notrack]]),
         ]
     }
 

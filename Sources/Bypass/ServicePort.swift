@@ -32,8 +32,18 @@ struct ServicePort: Hashable, Codable, Sendable {
         }
     }
 
+    /// What stays the same when the endpoints change.
+    struct ID: Hashable, Codable, Sendable {
+        var namespace: String
+        var name: String
+        var portName: String?
+        var isIPv6: Bool
+    }
+
     var namespace: String
     var name: String
+    /// Optional, because a `Handover` of 0.4 lacks it.
+    var portName: String?
     /// The IP protocol; nil for SCTP.
     var transport: Destination.Transport?
     var frontends: [Frontend]
@@ -44,21 +54,50 @@ struct ServicePort: Hashable, Codable, Sendable {
     var isIngressBackend = false
 
     var service: ObjectKey { ObjectKey(namespace: namespace, name: name) }
+
+    var id: ID {
+        ID(
+            namespace: namespace, name: name, portName: portName,
+            isIPv6: endpoints.first?.address.address.family == .ipv6)
+    }
+
+    var servingAddresses: Set<SocketAddress> { Set(endpoints.lazy.filter { $0.condition != .notReady }.map(\.address)) }
 }
 
 extension ServicePort {
-    /// The ports of all Services that have an endpoint on one of the `failed` nodes, ascending by Service.
-    static func all(in routing: Routing, on failed: Set<String>, _ surroundings: Surroundings)
-        -> [ServicePort]
-    {
+    /// The ports of all Services that have or had an endpoint on one of the `failed` nodes, ascending by Service.
+    static func all(
+        in routing: Routing, on failed: Set<String>, after history: History = History(), _ surroundings: Surroundings
+    ) -> [ServicePort] {
         guard !failed.isEmpty else { return [] }
-        let reader = Reader(routing, surroundings)
+        let (reader, known) = (Reader(routing, surroundings), history.services)
         return routing.slices.byService
-            .filter { _, slices in
-                slices.contains { $0.endpoints.contains { reader.node(of: $0).map(failed.contains) ?? false } }
+            .filter { key, slices in
+                known.contains(key)
+                    || slices.contains { $0.endpoints.contains { reader.node(of: $0).map(failed.contains) ?? false } }
             }
             .sorted { $0.key < $1.key }
             .flatMap { key, slices in routing.services[key].map { reader.ports(of: $0, slices) } ?? [] }
+    }
+}
+
+extension Routing {
+    /// How many pods are asked whether a node is reachable. A NetworkPolicy may shield some of them.
+    private static let witnessLimit = 8
+
+    /// An address and port of each of a few serving pods on `node`, other than those with its `own` addresses.
+    func pods(on node: String, besides own: [IPAddress]) -> Set<SocketAddress> {
+        var found: [IPAddress: SocketAddress] = [:]
+        for slice in slices.byService.values.lazy.joined() {
+            for endpoint in slice.endpoints where endpoint.nodeName == node && endpoint.isServing {
+                guard let address = endpoint.address.flatMap({ IPAddress($0) }), !own.contains(address),
+                    let port = slice.ports.first
+                else { continue }
+                found[address] = SocketAddress(address, port: port.number)
+                if found.count == Self.witnessLimit { return Set(found.values) }
+            }
+        }
+        return Set(found.values)
     }
 }
 
@@ -101,7 +140,8 @@ private struct Reader {
                 let endpoints = endpoints(named: port.name, in: slices.filter { $0.addressFamily == family })
                 guard !endpoints.isEmpty else { return nil }
                 return ServicePort(
-                    namespace: key.namespace, name: key.name, transport: .init(port.port.transportProtocol),
+                    namespace: key.namespace, name: key.name, portName: port.name,
+                    transport: .init(port.port.transportProtocol),
                     frontends: frontends(of: service, port, family), endpoints: endpoints,
                     hasAffinity: service.proxying.hasAffinity,
                     isIngressBackend: backends[key]?.isDisjoint(with: [port.name, "\(port.port.number)"]) == false)

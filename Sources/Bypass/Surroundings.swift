@@ -9,6 +9,10 @@ struct Surroundings: Hashable {
     /// For each node on one of this node's links, its address there.
     var neighbours: [String: ScopedAddress] = [:]
     var signals: [String: NodeSignal] = [:]
+    /// The process of each node's daemon.
+    var daemons: [String: UInt64] = [:]
+    /// The nodes, this one too, that have lost the link with their address and are still on that network by another.
+    var unplugged: Set<String> = []
     var gossipPort: UInt16 = 7946
     /// The interfaces that lbd uses. What comes in there is not from a local pod.
     var uplinks: Set<UInt32> = []
@@ -33,8 +37,15 @@ extension Surroundings {
             }
             .first
         }
+        let (daemons, own) = (view.daemons, view.networks)
+        let unplugged = neighbours.filter { name, neighbour in
+            let networks = name == view.nodeName ? own : daemons[name]?.networks ?? []
+            return networks.contains { $0.contains(neighbour.address) }
+                && !networks.contains { $0.address == neighbour.address }
+        }
         self.init(
             nodeName: view.nodeName, nodes: nodes, neighbours: neighbours, signals: view.signals,
+            daemons: daemons.compactMapValues(\.instance), unplugged: Set(unplugged.keys),
             gossipPort: view.gossipPort, uplinks: Set(view.interfaces.keys), isUpToDate: view.isUpToDate,
             isRefused: view.isRefused,
             hasKubeProxy: inherited != nil || view.hasKubeProxy, isCutOff: view.isCutOff)

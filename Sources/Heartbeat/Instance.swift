@@ -267,6 +267,7 @@ public struct Instance: Sendable {
         defer { remember(stranger, as: sender) }
         if let last = stranger.toldAt, last.duration(to: now) < Self.strangerInterval { return }
         stranger.toldAt = now
+        if members[sender] != nil { directives.append(.report(.replaced(sender))) }
         directives.append(.report(.heard(sender)))
         guard members[sender] == nil, case .beat(let beat) = packet.body, beat.claimCount > 0 else { return }
         stranger.isToldToAnswer = true

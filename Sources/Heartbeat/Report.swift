@@ -7,6 +7,8 @@ public enum Report: Hashable, Sendable {
     /// A silent or lost node is heard again, or a node is heard that the gossip does not call alive. The latter is
     /// reported once a second at most.
     case heard(String)
+    /// The node that is `heard` next has another daemon than the one that the gossip knows.
+    case replaced(String)
     /// Whether a node answers for addresses, as its beats tell. While it does, `silent` reports when it is gone. A node
     /// that is being restarted is reported only after the time that it has asked for.
     case answering(String, Bool)

@@ -41,7 +41,7 @@ package struct Ruleset: Hashable, Sendable {
         /// Sets or clears these bits of the packet's mark.
         case mark(UInt32, isSet: Bool)
         case goto(String)
-        case accept, drop, reset, masquerade, notrack
+        case accept, drop, reset, masquerade
 
         /// Continues if a TCP segment lacks the flag SYN.
         package static let withoutSYN = match(.tcpFlags, [0], mask: [0x02])

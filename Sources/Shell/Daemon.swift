@@ -119,7 +119,7 @@ package final class Daemon: FeatureHost {
             }
             if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
             if configuration.kubernetes.isEnabled, configuration.bypasses {
-                features.append(try Bypasser(host: self, inherited: tables))
+                features.append(try Bypasser(host: self, inherited: tables, isRestart: handover != nil))
             }
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil

@@ -9,14 +9,13 @@ public struct RawSocket: ~Copyable {
 
     private let descriptor: FileDescriptor
 
-    /// A socket whose packets have this SO_PRIORITY.
+    /// A socket for packets of this family.
     ///
     /// - Throws: `Errno`: EPERM without CAP_NET_RAW and CAP_NET_ADMIN.
-    public init(_ family: AddressFamily, priority: UInt32) throws(Errno) {
+    public init(_ family: AddressFamily) throws(Errno) {
         let action = "open a raw socket"
         let type = Int32(SOCK_RAW.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let opened = try FileDescriptor(result: socket(family.domain, type, Int32(IPPROTO_RAW)), action)
-        try opened.set(SOL_SOCKET, SO_PRIORITY, priority, action)
         try opened.set(SOL_SOCKET, SO_SNDBUFFORCE, Self.sendBufferBytes, action)
         descriptor = opened
     }

@@ -10,6 +10,9 @@ import Wire
     /// The same if its daemon was not running, so that it is only asked once a second.
     private static let aimWithoutHeartbeats = Duration.milliseconds(1_800)
 
+    /// From a host's boot until no table is left.
+    private static let recovery = Duration.seconds(80)
+
     /// Hosts lose power, reboot and lose their links, the control plane among them, while daemons fail too.
     @Test(arguments: Seeds.batches(of: .pods)) func theRulesHoldWhenHostsFail(seeds: Seeds) {
         for seed in seeds.numbers {
@@ -38,10 +41,11 @@ import Wire
         }
     }
 
-    /// Requests are lost for a moment, and none while the node is off, boots and starts its pods.
+    /// Requests are lost for a moment, and none while the node is off, boots and starts its pods, or until kube-proxy has
+    /// caught up.
     @Test(arguments: Seeds.batches(of: .powerCuts)) func aPowerCutLosesRequestsBriefly(seeds: Seeds) {
         for seed in seeds.numbers {
-            var (world, index) = Self.world(seed: seed)
+            var (world, index) = Self.world(seed: seed, hasPolicy: seed % 2 == 1)
             let hasHeartbeats = seed % 3 != 0
             if !hasHeartbeats {
                 world.end(index, startsAgainWithin: .seconds(3_600))
@@ -49,7 +53,7 @@ import Wire
             }
             let (cut, time) = (world.now, Duration.seconds(seed % 4 == 0 ? 55 : 4))
             world.cutPower(index, for: time)
-            world.pass(time + .seconds(12))
+            world.pass(time + Self.recovery)
             let outage = cut.duration(to: world.requests.lastLoss ?? cut)
             Log.line("requests were lost for \(outage), \(hasHeartbeats ? "with" : "without") heartbeats", at: cut)
             let aim = hasHeartbeats ? Self.aim : Self.aimWithoutHeartbeats
@@ -65,7 +69,7 @@ import Wire
             world.reboot(index)
             world.pass(.seconds(6))
             world.settleHosts()
-            world.pass(.seconds(15))
+            world.pass(Self.recovery + .seconds(3))
             world.checker.require(world.requests.bypassCount > 0, "the node was not bypassed", at: world.now)
             if let loss = world.requests.lastLoss { world.checker.require(false, "a request was lost", at: loss) }
             world.checkTables()
@@ -84,7 +88,7 @@ import Wire
             world.requests.lastLoss = nil
             world.pass(world.duration(within: .seconds(12)))
             world.deliver(.restart, to: world.daemons[(index + 1) % world.daemons.count])
-            world.pass(.seconds(20))
+            world.pass(Self.recovery + .seconds(8))
             if let loss = world.requests.lastLoss { world.checker.require(false, "a request was lost", at: loss) }
             world.checkTables()
             report(world, seed: seed)
@@ -93,7 +97,7 @@ import Wire
 
     @Test(arguments: Seeds.batches(of: .briefCableFaults)) func aCableThatIsBackSoonResetsNothing(seeds: Seeds) {
         for seed in seeds.numbers {
-            var (world, index) = Self.world(seed: seed)
+            var (world, index) = Self.world(seed: seed, hasPolicy: seed % 3 == 0)
             world.setLink(false, of: world.daemons[index])
             world.pass(.seconds(5) - world.duration(within: seed % 2 == 0 ? .milliseconds(100) : .seconds(5)))
             world.setLink(true, of: world.daemons[index])
@@ -105,11 +109,11 @@ import Wire
     }
 
     /// A cluster at rest, and one of its nodes.
-    private static func world(seed: UInt64) -> (World, Int) {
+    private static func world(seed: UInt64, hasPolicy: Bool = false) -> (World, Int) {
         var scenario = Scenario()
         scenario.hasPods = true
         scenario.nodeCounts = 2...5
-        scenario.weather = .fair
+        (scenario.weather, scenario.proxyLag, scenario.hasPolicy) = (.fair, .seconds(25), hasPolicy)
         var world = World(seed: seed, scenario)
         world.pass(.seconds(8) + world.duration(within: .seconds(8)))
         let index = Int.random(in: world.daemons.indices, using: &world.rng)

@@ -27,8 +27,17 @@ final class Machine {
     var kubeletStartsAt = Instant.zero
     var reportedAt = Instant.zero
     var reachesAPI = true
-    /// The pods that its kube-proxy last heard of as ready, and since when.
+    /// The addresses that the API server last showed this node as ready, and since when.
     var readySince: [SocketAddress: Instant] = [:]
+    /// How much later its kube-proxy follows that.
+    var proxyLag = Duration.zero
+    /// The addresses that its kube-proxy sends to, and the changes that are on their way to it.
+    var proxyTargets: Set<SocketAddress> = []
+    var proxyUpdates: [(at: Instant, targets: Set<SocketAddress>)] = []
+    /// Whether its kube-proxy has listed the endpoints since the last boot.
+    var hasProxyListed = false
+    /// The addresses that its daemon had to know as dead while they were listed, with the daemon's process.
+    var knownDead: [SocketAddress: Int] = [:]
     /// The bypass in its kernel.
     var table = Plan.Table()
     var conntrack = Conntrack()
@@ -40,7 +49,10 @@ final class Machine {
 final class Replica: CustomStringConvertible {
     let service: Int
     let node: Int
-    let address: SocketAddress
+    /// Each address that it has had, the present one last.
+    private(set) var addresses: [SocketAddress]
+    /// The one that the API server has.
+    var listedAddress: SocketAddress
     /// From when on it accepts connections; nil until its host boots.
     var listensFrom: Instant? = .zero
     /// What the API server says.
@@ -48,7 +60,17 @@ final class Replica: CustomStringConvertible {
 
     init(service: Int, node: Int) {
         (self.service, self.node) = (service, node)
-        address = SocketAddress(.v4(IPv4Address(rawValue: 0x0A2A_0002 + UInt32(node << 8 + service))), port: 8_080)
+        listedAddress = Self.address(service, on: node)
+        addresses = [listedAddress]
+    }
+
+    var address: SocketAddress { addresses.last ?? listedAddress }
+
+    /// Gives it an address that no pod has had.
+    func renumber() { addresses.append(Self.address(service + World.podServiceCount * addresses.count, on: node)) }
+
+    private static func address(_ number: Int, on node: Int) -> SocketAddress {
+        SocketAddress(.v4(IPv4Address(rawValue: 0x0A2A_0002 + UInt32(node << 8 + number))), port: 8_080)
     }
 
     /// The cluster IP and port of the Service with this number.

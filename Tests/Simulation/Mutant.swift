@@ -102,6 +102,10 @@ struct Mutant: CustomTestStringConvertible {
             $0.useFailingHosts(.fair)
             $0.mutations.installsNoTable = true
         },
+        Mutant(name: "a bypass ends before kube-proxy has dropped the endpoint") {
+            $0.useFailingHosts(.fair)
+            $0.mutations.forgetsDroppedEndpoints = true
+        },
         Mutant(name: "a node with a stale view and a current one take an address from each other") {
             $0.useRollouts(.fair)
             // Then the number of moves is the only rule about stale views that holds before the peace.

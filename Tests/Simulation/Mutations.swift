@@ -9,6 +9,7 @@ struct Mutations {
     var beats: Heartbeat.Mutation = []
     var beatTiming = Heartbeat.Timing()
     var installsNoTable = false
+    var forgetsDroppedEndpoints = false
     var losesHandovers = false
 
     static let nothing = Mutations()

@@ -28,6 +28,10 @@ struct Scenario {
     var hasAffinity = false
     /// Whether the hosts of these pods lose power and reboot.
     var hasHostFaults = false
+    /// How much later than lbd a node's kube-proxy may hear of a change.
+    var proxyLag = Duration.zero
+    /// Whether a NetworkPolicy rejects probes from other nodes, for each listed address and whether its pod lives or not.
+    var hasPolicy = false
     /// Whether the load balancers have few pods, which are replaced while nodes lose the API server.
     var hasRollouts = false
     /// Whether the first node in an address's order takes it back.
@@ -70,6 +74,6 @@ struct Scenario {
         weather = base
         weather?.faults = Fault.ofDaemons + [.restart, .unplug, .unplug]
         weather?.troubleInterval = .seconds(15)
-        (turmoil, peace) = (.seconds(80), .seconds(55))
+        (turmoil, peace, proxyLag) = (.seconds(80), .seconds(100), .seconds(25))
     }
 }

@@ -22,13 +22,14 @@ final class BypassShell {
     /// The addresses whose connections have been reset.
     var overdue: Set<IPAddress> = []
 
-    init(nodeName: String, handover: Bypass.Handover?, at now: Instant) {
+    init(nodeName: String, handover: Bypass.Handover?, isRestart: Bool, at now: Instant) {
         self.handover = handover
-        instance = Bypass.Instance(nodeName: nodeName, failures: handover?.failures ?? [:], at: now)
+        instance = Bypass.Instance(nodeName: nodeName, after: handover, isRestart: isRestart, at: now)
     }
 
     func ports(for failures: [String: Failure], in view: any ClusterView) -> [ServicePort] {
-        handover?.ports ?? ServicePort.all(in: view.routing, on: Set(failures.keys), instance.surroundings)
+        handover?.ports
+            ?? ServicePort.all(in: view.routing, on: Set(failures.keys), after: instance.history, instance.surroundings)
     }
 }
 
@@ -40,7 +41,8 @@ extension World {
     mutating func startBypass(of daemon: Daemon) {
         guard scenario.hasPods else { return }
         let handover = daemon.bypassHandover.take().flatMap { Bypass.Handover($0, at: now) }
-        daemon.bypass = BypassShell(nodeName: daemon.name, handover: handover, at: now)
+        daemon.bypass = BypassShell(
+            nodeName: daemon.name, handover: handover, isRestart: daemon.handover != nil, at: now)
         if handover == nil { machines[daemon.index].table = Plan.Table() }
     }
 
@@ -49,7 +51,9 @@ extension World {
         let failures = shell.instance.failures
         guard !failures.isEmpty else { return }
         let (nodes, ports) = (shell.instance.surroundings.nodes, shell.ports(for: failures, in: view))
-        daemon.bypassHandover = Bypass.Handover(nodes: nodes, ports: ports, failures: failures, at: now).bytes
+        daemon.bypassHandover =
+            Bypass.Handover(nodes: nodes, ports: ports, history: shell.instance.history, failures: failures, at: now)
+            .bytes
     }
 
     /// The kernel deletes the table with its owner's socket.
@@ -127,11 +131,15 @@ extension World {
             let result = connect(to: address, from: daemon)
             let end = now.advanced(by: result == .failed ? Self.connectTimeout : delay() + delay())
             schedule.add(.bypass(daemon.index, process: daemon.process, .connected(address, result)), at: end)
+        case .findPods(on: let node):
+            bypass(.foundPods(daemon.balancer?.view.routing.pods(on: node, besides: []) ?? [], on: node), by: daemon)
+        case .justBooted(let hasJustBooted): deliver(.feature(.justBooted(hasJustBooted)), to: daemon)
         case .apply(let failures):
             guard let view = daemon.balancer?.view else { return }
             Log.line("\(daemon.name) plans for \(Self.text(failures.mapValues(\.cause)))", at: now)
-            checkEvidence(against: Set(failures.keys), at: daemon)
-            let made = Plan(shell.ports(for: failures, in: view), failures, shell.instance.surroundings)
+            checkEvidence(against: Set(failures.filter { !$0.value.isPresumed }.keys), at: daemon)
+            let history = scenario.mutations.forgetsDroppedEndpoints ? Bypass.History() : shell.instance.history
+            let made = Plan(shell.ports(for: failures, in: view), failures, after: history, shell.instance.surroundings)
             plan(.bypass(daemon.index, process: daemon.process, .planned(made)), within: .milliseconds(20))
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .warn(about: let service, let reason, let message):
@@ -141,11 +149,13 @@ extension World {
 
     /// How a TCP connection to a pod or a host ends. The address of a pod that is starting may not exist yet.
     mutating func connect(to address: SocketAddress, from daemon: Daemon) -> ConnectOutcome {
-        let pod = replicas.first { $0.address == address }
+        let pod = replicas.first { $0.addresses.contains(address) }
         guard let node = pod?.node ?? daemons.firstIndex(where: { $0.address == address.address }),
             connects(daemon.index, node), !isLost(lan), !isLost(lan)
         else { return .failed }
         guard let pod else { return daemons[node].isAlive ? .accepted : .refused }
+        if scenario.hasPolicy, node != daemon.index, address == pod.listedAddress { return .refused }
+        guard address == pod.address else { return .failed }
         return pod.listens(at: now) ? .accepted : Bool.random(using: &rng) ? .refused : .failed
     }
 

@@ -39,6 +39,9 @@ extension World {
             publish(server.put(service))
             putSlice(of: number)
         }
+        for machine in machines where scenario.proxyLag > .zero {
+            machine.proxyLag = chance(50) ? scenario.proxyLag : duration(within: scenario.proxyLag)
+        }
         plan(.pods(.tick), within: Self.tick)
         if scenario.hasHostFaults { plan(.pods(.trouble), within: .seconds(20)) }
     }
@@ -49,6 +52,7 @@ extension World {
             schedule.add(.pods(.tick), at: now.advanced(by: Self.tick))
             continueShutdowns()
             followKubelets()
+            updateKubeProxies()
             if !scenario.hasOpenConnections { sendRequests() }
         case .trouble:
             guard !isPeaceful else { return }
@@ -116,13 +120,14 @@ extension World {
         let machine = machines[index]
         guard !machine.isOn, machine.offSince.duration(to: now) >= .seconds(3) else { return }
         Log.line("\(daemons[index].name) boots", at: now)
-        (machine.isOn, machine.onSince) = (true, now)
+        (machine.isOn, machine.onSince, machine.hasProxyListed) = (true, now, false)
         setLink(true, of: daemons[index])
         machine.daemonStartsAt = now.advanced(by: duration(within: .seconds(4)))
         machine.kubeletStartsAt = now.advanced(by: duration(within: .seconds(8)))
         schedule.add(.start(index), at: machine.daemonStartsAt)
         for pod in replicas where pod.node == index {
             pod.listensFrom = now.advanced(by: .seconds(1) + duration(within: .seconds(7)))
+            if scenario.hasPolicy || chance(75) { pod.renumber() }
         }
     }
 
@@ -166,8 +171,10 @@ extension World {
             let reports = reaches && machine.kubeletStartsAt <= now && machine.shutdown == nil
             if reports || !isUp { machine.reportedAt = now }
             guard reports || machine.reportedAt.advanced(by: Self.gracePeriod) <= now else { continue }
-            for pod in replicas where pod.node == index && pod.isReady != (reports && pod.listens(at: now)) {
-                pod.isReady.toggle()
+            for pod in replicas where pod.node == index {
+                let isReady = reports && pod.listens(at: now)
+                guard isReady != pod.isReady || isReady && pod.listedAddress != pod.address else { continue }
+                (pod.isReady, pod.listedAddress) = (isReady, isReady ? pod.address : pod.listedAddress)
                 Log.line("\(pod) is \(pod.isReady ? "ready" : "not ready")", at: now)
                 putSlice(of: pod.service)
             }
@@ -178,7 +185,8 @@ extension World {
         let key = Self.key(of: service)
         let endpoints = replicas.filter { $0.service == service }.map { pod in
             EndpointSlice.Endpoint(
-                nodeName: daemons[pod.node].name, isServing: pod.isReady, address: pod.address.address.description)
+                nodeName: daemons[pod.node].name, isServing: pod.isReady, address: pod.listedAddress.address.description
+            )
         }
         var slice = EndpointSlice(metadata: ObjectMeta(key: key), serviceName: key.name, endpoints: endpoints)
         slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
@@ -188,8 +196,21 @@ extension World {
 
     private func informKubeProxy(of machine: Machine) {
         guard machine.reachesAPI else { return }
-        for pod in replicas {
-            machine.readySince[pod.address] = pod.isReady ? machine.readySince[pod.address] ?? now : nil
+        let ready = replicas.filter(\.isReady).map(\.listedAddress)
+        machine.readySince = Dictionary(uniqueKeysWithValues: ready.map { ($0, machine.readySince[$0] ?? now) })
+        machine.proxyUpdates.append((now.advanced(by: machine.proxyLag), Set(ready)))
+    }
+
+    private func updateKubeProxies() {
+        for (daemon, machine) in zip(daemons, machines) {
+            // After a boot, kube-proxy begins with a fresh list. It starts after lbd.
+            if machine.onSince > .zero, !machine.hasProxyListed {
+                (machine.proxyTargets, machine.proxyUpdates) = (Set(machine.readySince.keys), [])
+                machine.hasProxyListed = daemon.bypass?.listedSince != nil
+            }
+            while let update = machine.proxyUpdates.first, update.at <= now {
+                machine.proxyTargets = machine.proxyUpdates.removeFirst().targets
+            }
         }
     }
 

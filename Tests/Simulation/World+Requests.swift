@@ -11,7 +11,7 @@ struct Requests {
     var resetCount = 0
 }
 
-/// The rules of the bypass. A request may go to any target of its route, or else to any pod that kube-proxy has heard
+/// The rules of the bypass. A request may go to any target of its route, or else to any address that kube-proxy has heard
 /// of as ready, so all of them are judged each time.
 extension World {
     /// How long a daemon may take to notice that a host or a pod has gone or returned. The slowest case is a host
@@ -30,10 +30,19 @@ extension World {
     /// Sends requests for each Service to each node that is up.
     mutating func sendRequests() {
         let isAllWell = replicas.allSatisfy { $0.listens(at: now) && daemons[$0.node].isLinkUp }
-        for (daemon, machine) in zip(daemons, machines) where !isAllWell || !machine.table.routes.isEmpty {
-            guard daemon.isLinkUp, arePodsListening(on: daemon.index), machine.shutdown == nil else { continue }
+        for (daemon, machine) in zip(daemons, machines) {
+            let isCurrent = machine.proxyUpdates.isEmpty && replicas.allSatisfy { $0.listedAddress == $0.address }
+            guard !isAllWell || !isCurrent || !machine.table.routes.isEmpty || !machine.knownDead.isEmpty,
+                daemon.isLinkUp, machine.shutdown == nil, hasClients(daemon)
+            else { continue }
             for service in 0..<Self.podServiceCount { request(service, at: daemon) }
         }
+    }
+
+    /// After a boot, the first clients come a second after kube-proxy has started.
+    private func hasClients(_ daemon: Daemon) -> Bool {
+        guard machines[daemon.index].onSince > .zero else { return true }
+        return daemon.bypass?.listedSince.map { $0.advanced(by: .seconds(1)) <= now } ?? false
     }
 
     private mutating func request(_ service: Int, at daemon: Daemon) {
@@ -41,17 +50,30 @@ extension World {
         let destination = Destination(transport: .tcp, address: Replica.frontend(of: service))
         let route = machine.table.routes[destination]
         let pods = replicas.filter { $0.service == service }
-        let targets = pods.filter { route?.living.contains($0.address) ?? (machine.readySince[$0.address] != nil) }
-        let dead = targets.filter { livingSince($0, for: daemon) == nil }
+        let targets = route?.living ?? pods.flatMap(\.addresses).filter(machine.proxyTargets.contains)
+        let living = pods.filter { livingSince($0, for: daemon) != nil }
+        let dead = targets.filter { target in !living.contains { $0.address == target } }
         // Neither kube-proxy nor lbd may use a pod that is not ready.
-        let usable = pods.filter { livingSince($0, for: daemon) != nil && machine.readySince[$0.address] != nil }
-        if !dead.isEmpty, !usable.isEmpty { requests.lastLoss = now }
+        let usable = living.filter { machine.readySince[$0.address].map { $0.advanced(by: patience) <= now } ?? false }
+        if !dead.isEmpty || targets.isEmpty, !usable.isEmpty { requests.lastLoss = now }
+        for pod in living { machine.knownDead[pod.address] = nil }
         guard let since = watchingSince(daemon), since.advanced(by: patience) <= now else { return }
+        var known: [SocketAddress] = []
+        for pod in pods {
+            for address in pod.addresses where address != pod.address || !living.contains(where: { $0 === pod }) {
+                if machine.readySince[address] != nil {
+                    let isKnown = isKnownDead(address, on: pod.node, to: daemon, watchingSince: since)
+                    machine.knownDead[address] = isKnown ? daemon.process : nil
+                } else if !machine.proxyTargets.contains(address) {
+                    machine.knownDead[address] = nil
+                }
+                if machine.knownDead[address] == daemon.process, dead.contains(address) { known.append(address) }
+            }
+        }
         let settled = usable.filter { isSettled($0, for: daemon) }
-        let known = dead.filter { isKnownDead($0, to: daemon, watchingSince: since) }
-        if let pod = known.first, let other = settled.first {
+        if let address = known.first, let other = settled.first {
             checker.require(
-                false, "\(daemon.name) sends requests to the dead \(pod), though \(other) lives", at: now)
+                false, "\(daemon.name) sends requests to the dead \(address), though \(other) lives", at: now)
         }
         guard let route else { return }
         checker.require(
@@ -77,19 +99,21 @@ extension World {
         return max(living, ready, host.daemonStartsAt).advanced(by: patience) <= now
     }
 
-    /// Whether the daemon has had the evidence and the time to know that the pod is dead. While its host replies, that
+    /// Whether the daemon has had the evidence and the time to know that a listed address is dead. While its host replies, that
     /// takes an announced shutdown, or having seen the host without power.
-    private func isKnownDead(_ pod: Replica, to daemon: Daemon, watchingSince since: Instant) -> Bool {
+    private func isKnownDead(_ address: SocketAddress, on node: Int, to daemon: Daemon, watchingSince since: Instant)
+        -> Bool
+    {
         // kube-proxy hears of a pod a moment before lbd does.
-        if let ready = machines[daemon.index].readySince[pod.address], ready.duration(to: now) < .milliseconds(50) {
+        if let ready = machines[daemon.index].readySince[address], ready.duration(to: now) < .milliseconds(50) {
             return false
         }
-        let host = machines[pod.node]
+        let host = machines[node]
         let down = host.downSince ?? now
         // A new daemon may hear from the gossip that one lives which has crashed.
         let wasWatched = !host.wasInTransition && since.advanced(by: patience + Self.suspicionTime) <= down
         let noticedAt = max(down, since).advanced(by: wasWatched ? patience : patience + Self.suspicionTime)
-        if !daemons[pod.node].isLinkUp { return noticedAt <= now }
+        if !daemons[node].isLinkUp { return noticedAt <= now }
         if let shutdown = host.shutdown {
             return shutdown.isAnnounced && since.advanced(by: patience) <= shutdown.since
         }

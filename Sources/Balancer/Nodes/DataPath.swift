@@ -22,6 +22,8 @@ struct DataPath: Hashable {
     /// Whether this daemon has followed another at once. The addresses must not move because kube-proxy was restarted
     /// too.
     var isRestart = false
+    /// Whether this node has just booted, and the cluster may not have caught up with its new pods and pod network.
+    var hasJustBooted = false
     /// What the kernel shows against forwarding on this node.
     var forwardingFault: Diagnosis?
     /// This or any other defect of this node, as it was last judged.

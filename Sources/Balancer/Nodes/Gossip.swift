@@ -13,6 +13,8 @@ struct Gossip {
         var isSilent = false
         /// The same if it had no address. Only features act on that.
         var isLost = false
+        /// Whether heartbeats have come from another daemon than that of the `metadata`.
+        var isReplaced = false
         /// When a node last heard it, if it is silent.
         var heardAt: Instant?
         /// Whether it answers for addresses, as its beats show. While it does, only the beats tell when it is gone. A
@@ -46,6 +48,7 @@ struct Gossip {
             let isUnbroken = isSameDaemon && (member.isListening || !fresh.isListening)
             known.isSilent = isSilent && isUnbroken
             known.isLost = isLost && isUnbroken
+            known.isReplaced = isReplaced && isSameDaemon
             known.isAnswering = isAnswering && isSameDaemon && fresh.status != .left
             if fresh.address != member.address { known.stretch = 1 }
             known.lacksDatagrams = lacksDatagrams && fresh.isListening
@@ -225,6 +228,8 @@ struct Gossip {
             if members[name]?.isForgotten == true { retire(name) }
         case .lost(let name):
             members[name]?.isLost = true
+        case .replaced(let name):
+            members[name]?.isReplaced = true
         case .heard(let name):
             members[name]?.isLost = false
             if strangers[name] != nil { strangers[name] = turn.now.advanced(by: Self.strangerTime) }
@@ -421,6 +426,15 @@ struct Gossip {
             if presence?.isShuttingDown == true { return .shuttingDown }
             if known.isSilent || known.isLost { return presence?.isWireless == true ? .absent : .silent }
             return known.isHeard && known.member.status == .alive ? .alive : .absent
+        }
+    }
+
+    /// What the other members' daemons have last told about themselves.
+    var daemons: [String: NodeDaemon] {
+        members.merging(former) { $1 }.filter { $0.key != nodeName }.compactMapValues { known in
+            known.metadata.map {
+                NodeDaemon(instance: known.isReplaced ? nil : $0.instance, networks: $0.presence.prefixes)
+            }
         }
     }
 

@@ -30,6 +30,7 @@ struct Nodes {
     /// See `ClusterView`.
     struct Signals: Hashable {
         var signals: [String: NodeSignal] = [:]
+        var daemons: [String: NodeDaemon] = [:]
         var port: UInt16 = 7946
         var hasKubeProxy = false
         var participants: Set<String> = []
@@ -61,7 +62,7 @@ struct Nodes {
     /// Tells the features what the other daemons show of their hosts, if that has changed.
     mutating func noteSignals(in turn: inout Turn) {
         let fresh = Signals(
-            signals: gossip.signals, port: gossip.port, hasKubeProxy: dataPath.isExpected,
+            signals: gossip.signals, daemons: gossip.daemons, port: gossip.port, hasKubeProxy: dataPath.isExpected,
             participants: participants, isCutOff: isolation.reachesNobody)
         if fresh != reported { turn.changes.insert(.signals) }
         // An address may have been waiting for that node to hand its connections over.

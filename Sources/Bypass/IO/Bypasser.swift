@@ -27,15 +27,16 @@ package final class Bypasser: Feature {
     private var isKernelChecked = false
     private var kernelProblem: String?
 
-    /// Continues what the previous daemon left in the runtime folder. `inherited` has its tables.
-    package init(host: any FeatureHost, inherited: NFTables?) throws(Errno) {
+    /// Continues what the previous daemon left in the runtime folder. `inherited` has its tables. Unless this `isRestart`,
+    /// the host may have booted.
+    package init(host: any FeatureHost, inherited: NFTables?, isRestart: Bool) throws(Errno) {
         self.host = host
         let (loop, path) = (host.loop, Self.handoverPath(host))
         handover = (try? File.read(path, limit: AtomicFile.maximumLength)).flatMap { Handover($0, at: loop.now) }
         unlink(path)
         worker = try Worker(loop: loop)
         plane = DataPlane(inherited: handover == nil ? nil : inherited)
-        instance = Instance(nodeName: host.view.nodeName, failures: handover?.failures ?? [:], at: loop.now)
+        instance = Instance(nodeName: host.view.nodeName, after: handover, isRestart: isRestart, at: loop.now)
         timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
         resolver = try ResolverTransport(loop: loop) { [unowned self] in handle(.resolved($0)) }
         update([.networks])
@@ -94,7 +95,8 @@ package final class Bypasser: Feature {
         let failures = instance.failures
         guard isRestart, !failures.isEmpty else { return }
         let left = Handover(
-            nodes: instance.surroundings.nodes, ports: ports(for: failures)(), failures: failures, at: host.loop.now)
+            nodes: instance.surroundings.nodes, ports: ports(for: failures)(), history: instance.history,
+            failures: failures, at: host.loop.now)
         do throws(Errno) {
             try AtomicFile.write(path: Self.handoverPath(host), contents: left.bytes, mode: 0o600, isDurable: false)
             plane.bequeath()
@@ -105,8 +107,9 @@ package final class Bypasser: Feature {
 
     /// Reads the ports that these failures concern. The result can be called on another thread.
     private func ports(for failures: [String: Failure]) -> @Sendable () -> [ServicePort] {
-        { [inherited = handover?.ports, routing = host.view.routing, surroundings = instance.surroundings] in
-            inherited ?? ServicePort.all(in: routing, on: Set(failures.keys), surroundings)
+        let (history, surroundings) = (instance.history, instance.surroundings)
+        return { [inherited = handover?.ports, routing = host.view.routing] in
+            inherited ?? ServicePort.all(in: routing, on: Set(failures.keys), after: history, surroundings)
         }
     }
 
@@ -123,9 +126,14 @@ package final class Bypasser: Feature {
         case .wake(at: let instant): timer?.arm(at: instant)
         case .ask(let address): resolver?.ask(address)
         case .connect(let address): connect(to: address)
+        case .findPods(on: let node):
+            let pods = host.view.routing.pods(on: node, besides: instance.surroundings.nodes[node] ?? [])
+            handle(.foundPods(pods, on: node))
+        case .justBooted(let hasJustBooted): host.tell(.justBooted(hasJustBooted))
         case .apply(let failures):
-            worker.run { [plane, ports = ports(for: failures), surroundings = instance.surroundings] in
-                plane.apply(Plan(ports(), failures, surroundings))
+            let (history, surroundings) = (instance.history, instance.surroundings)
+            worker.run { [plane, ports = ports(for: failures)] in
+                plane.apply(Plan(ports(), failures, after: history, surroundings))
             } completion: { [unowned self] in
                 handle(.applied($0))
             }

@@ -86,15 +86,17 @@ final class DataPlane: Sendable {
         var counts: [String: Int] = [:]
         for (family, flows) in Dictionary(grouping: established, by: \.client.address.family) {
             let conntrack = try ConntrackSocket()
-            let socket = try RawSocket(family, priority: Ruleset.ticklePriority)
+            let socket = try RawSocket(family)
             for flow in flows {
                 // The table's reset leaves the entry in place, where it would catch the client's next connection from
                 // that port.
                 guard case .reset(let node) = treatment(flow),
                     (try? conntrack.send(flow.connection.retired.update)) != nil
                 else { continue }
-                // A client that this does not reach is reset when it next sends.
-                try? socket.send(Tickle.packet(from: flow.destination, to: flow.client), to: flow.client.address)
+                // As the dead pod's own reply, which NetworkPolicies let through. A client that this does not reach is
+                // reset when it next sends.
+                let peer = flow.connection.peer
+                try? socket.send(Tickle.packet(from: flow.server, to: peer), to: peer.address)
                 counts[node, default: 0] += 1
             }
         }

@@ -43,6 +43,8 @@ package protocol ClusterView: AnyObject, Sendable {
     var liveNodes: Set<String> { get }
     /// What the other nodes' daemons show of their hosts. A node without lbd has no entry.
     var signals: [String: NodeSignal] { get }
+    /// What those daemons have last told about themselves. Part of `signals`.
+    var daemons: [String: NodeDaemon] { get }
     /// The other nodes that can give and take open connections now. Part of `signals`.
     var participants: Set<String> { get }
     /// Whether this node reaches nobody, so that the fault may be its own. Part of `signals`.

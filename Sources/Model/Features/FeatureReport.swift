@@ -10,6 +10,8 @@ public enum FeatureReport: Hashable, Sendable {
     case store(String, inLease: String)
     /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
     case diagnosis(Diagnosis?)
+    /// Whether this node has just booted and lost its pods, after each change. Meanwhile other nodes come first.
+    case justBooted(Bool)
     /// The progress of a handover of open connections.
     case handover(HandoverReport)
 }

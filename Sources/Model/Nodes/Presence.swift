@@ -62,8 +62,8 @@ package struct Presence: Hashable, Sendable {
     package var isPreferred = false
     /// Only wireless interfaces connect it to the pools' networks, and its settings say that this counts.
     package var isWireless = false
-    /// It was cut off until just now and takes nothing over yet, or it serves from memory. The other nodes are not to
-    /// wait for it.
+    /// It was cut off until just now and takes nothing over yet, it serves from memory, or it has just booted. The
+    /// other nodes are not to wait for it.
     package var isReturning = false
     /// Its host is shutting down, so its pods are about to stop.
     package var isShuttingDown = false

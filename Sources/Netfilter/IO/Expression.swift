@@ -165,7 +165,6 @@ extension Ruleset.Statement {
         case .drop: return [Self.verdict(NF_DROP)]
         case .reset: return [Expression("reject", [NFTNL_EXPR_REJECT_TYPE: NFT_REJECT_TCP_RST.rawValue])]
         case .masquerade: return [Expression("masq", [NFTNL_EXPR_MASQ_FLAGS: UInt32(NF_NAT_RANGE_PROTO_RANDOM_FULLY)])]
-        case .notrack: return [Expression("notrack")]
         }
     }
 

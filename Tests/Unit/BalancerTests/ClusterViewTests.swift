@@ -39,6 +39,17 @@ import Wire
         #expect(signal() == .absent)
     }
 
+    /// Its heartbeats may come before the gossip tells of it.
+    @Test func aNewDaemonIsNotTakenForTheOldOne() {
+        var rig = Rig.leader()
+        rig.send(Group.member("pi2"))
+        #expect(rig.node.view.daemons["pi2"]?.instance == 7)
+        for report in [.lost("pi2"), .replaced("pi2"), .heard("pi2")].map(Balancer.Event.heartbeat) { rig.send(report) }
+        #expect(rig.node.view.signals["pi2"] == .alive && rig.node.view.daemons["pi2"]?.instance == nil)
+        rig.send(Group.member("pi2", instance: 8, incarnation: 2))
+        #expect(rig.node.view.daemons["pi2"]?.instance == 8)
+    }
+
     @Test func aNodeWithoutAddressesSendsHeartbeatsInASmallGroup() {
         var gossip = Gossip(nodeName: "pi1")
         var turn = Turn(at: .zero, using: PRNG(seed: 1))

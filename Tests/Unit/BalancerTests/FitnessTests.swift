@@ -78,7 +78,8 @@ extension Rig {
         #expect(rig.toldPresence?.defect == .staleView)
     }
 
-    @Test(arguments: ["192.168.1.12/24,kube-proxy,stale", "192.168.1.12/24,kube-proxy"])
+    /// A server that has just booted is current long before its agents are.
+    @Test(arguments: ["192.168.1.12/24,kube-proxy,stale", "192.168.1.12/24,kube-proxy", Rig.modern + ",returning"])
     func nothingMovesUnlessAnotherNodeIsKnownToBeCurrent(presence: String) {
         var rig = Rig.owner(beside: presence)
         rig.loseServer()

@@ -68,6 +68,17 @@ import Wire
         #expect(requests(rig).isEmpty && rig.answered.isEmpty)
     }
 
+    @Test func aNodeThatHasJustBootedDoesNotAttractTheAddress() {
+        var rig = standby()
+        rig.send(.feature(.justBooted(true)))
+        rig.putPods(["pi1"])
+        rig.pass(.seconds(60))
+        #expect(requests(rig).isEmpty)
+        rig.send(.feature(.justBooted(false)))
+        rig.pass(.seconds(21))
+        #expect(!requests(rig).isEmpty)
+    }
+
     @Test func aStaleNodeDoesNotAttractTheAddress() {
         var rig = standby(beside: "192.168.1.12/24,kube-proxy,stale,pods,handover")
         rig.putPods(["pi1"])

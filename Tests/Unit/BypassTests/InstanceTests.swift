@@ -1,97 +1,11 @@
-import ARP
 import KubeWatch
 import Model
 import Reporting
 import TestClock
-import TestStatus
 import Testing
 import Wire
 
 @testable import Bypass
-
-/// pi1 with the real resolver's timing, and a Service `web` with a pod on each node.
-private struct Rig: Clocked {
-    static let pod = socket("10.42.2.5:8080")
-
-    var now = Instant.zero
-    var wakeAt: Instant? {
-        get { ([timer] + replies.map(\.at)).compactMap { $0 }.min() }
-        set {}
-    }
-    var instance = Instance(nodeName: "pi1", at: .zero)
-    var surroundings = Surroundings.home { didSet { send(.surroundings(surroundings)) } }
-    var ports = [
-        ServicePort(
-            namespace: "default", name: "web", transport: .tcp,
-            frontends: [.init(address: socket("10.43.0.9:80"), scope: .cluster)],
-            endpoints: (1...3).map { .init(address: socket("10.42.\($0).5:8080"), node: "pi\($0)") })
-    ] { didSet { send(.routingChanged) } }
-    /// Whether pi2's kernel replies.
-    var isHostUp = true
-    var podResult = ConnectOutcome.accepted
-    var kernelProblem: String?
-    private(set) var directives: [Instance.Directive] = []
-    private var timer: Instant?
-    private var replies: [(at: Instant, event: Instance.Event)] = []
-
-    init() { send(.surroundings(surroundings)) }
-
-    var failure: Failure? { instance.failures["pi2"] }
-    var lines: [String] { directives.compactMap { if case .log(let text, _) = $0 { text } else { nil } } }
-    var reasons: [String] { directives.compactMap { if case .warn(_, let reason, _) = $0 { reason } else { nil } } }
-    var questionCount: Int { directives.count { if case .ask = $0 { true } else { false } } }
-    var hasReset: Bool {
-        directives.contains { if case .apply(let all) = $0 { all["pi2"]?.isOverdue == true } else { false } }
-    }
-    var planCount: Int { directives.count { if case .apply = $0 { true } else { false } } }
-
-    func status() throws -> NodeStatus {
-        var status = try NodeStatus(json: NodeStatus.busyJSON)
-        instance.report.describe(&status, at: now)
-        return status
-    }
-
-    mutating func cutPower() {
-        (isHostUp, podResult) = (false, .failed)
-        surroundings.signals["pi2"] = .silent
-        pass(.milliseconds(100))
-    }
-
-    mutating func pass(_ duration: Duration) {
-        pass(duration) { rig in
-            if let index = rig.replies.firstIndex(where: { $0.at <= rig.now }) {
-                return rig.send(rig.replies.remove(at: index).event)
-            }
-            rig.timer = nil
-            rig.send(.timer)
-        }
-    }
-
-    mutating func send(_ event: Instance.Event) {
-        for directive in instance.handle(event, at: now) {
-            directives.append(directive)
-            switch directive {
-            case .wake(at: let instant): timer = instant
-            case .ask(let address) where isHostUp:
-                reply(.resolved(.answered(address, by: .zero)), afterMilliseconds: 1)
-                reply(.resolved(.ended(address, answers: [.zero])), afterMilliseconds: 100)
-            case .ask(let address): reply(.resolved(.ended(address, answers: [])), afterMilliseconds: 300)
-            case .connect(let address):
-                let result = address == Self.pod ? podResult : isHostUp ? .refused : .failed
-                reply(.connected(address, result), afterMilliseconds: result == .failed ? 500 : 1)
-            case .apply(let failures):
-                var outcome = Plan(ports, failures, surroundings).outcome
-                outcome.problem = kernelProblem
-                reply(.applied(outcome), afterMilliseconds: 5)
-            case .log, .warn: break
-            }
-        }
-    }
-
-    private mutating func reply(_ event: Instance.Event, afterMilliseconds delay: Int) {
-        replies.append((now.advanced(by: .milliseconds(delay)), event))
-    }
-}
 
 @Suite struct InstanceTests {
     @Test func nothingHappensWhileAllIsWell() {
@@ -332,11 +246,13 @@ private struct Rig: Clocked {
         rig.cutPower()
         rig.pass(.seconds(10))
         let left = Handover(
-            nodes: rig.surroundings.nodes, ports: rig.ports, failures: rig.instance.failures, at: rig.now)
+            nodes: rig.surroundings.nodes, ports: rig.ports, history: rig.instance.history,
+            failures: rig.instance.failures, at: rig.now)
         let read = try #require(Handover(left.bytes, at: rig.now.advanced(by: .seconds(1))))
         #expect(read == left)
-        var next = Instance(nodeName: "pi1", failures: read.failures, at: rig.now)
+        var next = Instance(nodeName: "pi1", after: read, isRestart: true, at: rig.now)
         #expect(next.handle(.surroundings(.home), at: rig.now).first == .apply(rig.instance.failures))
+        #expect(next.history == rig.instance.history && next.history != History())
         #expect(Handover(left.bytes, at: rig.now.advanced(by: .seconds(61))) == nil)
         #expect(Handover(Array(left.bytes.dropLast()), at: rig.now) == nil)
     }

@@ -180,10 +180,10 @@ import Wire
         objects.failures["pi2"] = Failure(cause: .shuttingDown, since: .zero)
         #expect(treatments() == [.keep, .keep, .delete, .delete])
         objects.failures["pi2"]?.cause = .recovering
-        #expect(treatments() == [.keep, .keep, .keep, .keep])
+        #expect(treatments() == [.keep, .delete, .delete, .keep])
         #expect(
             objects.plan.outcome.targets.mapValues(\.mayRefuse) == [
-                socket("10.42.2.5:8080"): false, socket("10.42.2.5:9090"): true,
+                socket("10.42.2.5:8080"): false, socket("10.42.2.5:9090"): false,
             ])
     }
 

@@ -272,6 +272,14 @@ import Wire
         #expect(network.nodes["pi2"]?.instance.droppedCount == 40)
     }
 
+    @Test(arguments: [false, true]) func anotherDaemonOfAMemberIsReported(isMember: Bool) {
+        var network = Network(seed: 8, ["pi1", "pi2"])
+        network.handle(.claims(count: 1), by: "pi1")
+        network.handle(.members(isMember ? ["pi1": 99] : [:]), by: "pi2")
+        network.run(for: .seconds(1))
+        #expect(network.told.contains { $0.report == .replaced("pi1") } == isMember)
+    }
+
     /// Whom gossip does not call alive, after a cut perhaps, answers for addresses all the same where it beats: told
     /// once a second, and taken back where gossip then names another daemon. What was recorded of it does not count.
     @Test func aStrangerThatBeatsAnswers() {

@@ -1,0 +1,46 @@
+import Model
+import TestClock
+import Testing
+import Wire
+
+@testable import Bypass
+
+/// pi2 loses its cable, and replies to ARP by Wi-Fi.
+@Suite struct SecondLinkTests {
+    private var rig = Rig { ($0.links, $0.surroundings.daemons["pi2"]) = ([Rig.cable, Rig.radio], 1) }
+
+    @Test mutating func aSilentHostIsBypassedIfItsPodsAreSilentToo() {
+        (rig.links, rig.podResult) = ([Rig.radio], .failed)
+        rig.surroundings.signals["pi2"] = .silent
+        rig.pass(.milliseconds(1_300))
+        #expect(rig.failure?.cause == .unreachable)
+        rig.pass(.seconds(600))
+        #expect(rig.failure?.isOverdue == true)
+        rig.links = [Rig.cable, Rig.radio]
+        rig.surroundings.signals["pi2"] = .alive
+        rig.pass(.seconds(1))
+        #expect(rig.failure == nil)
+    }
+
+    @Test(arguments: [ConnectOutcome.accepted, .refused]) mutating func podsThatReplyAreKept(result: ConnectOutcome) {
+        (rig.links, rig.podResult) = ([Rig.radio], result)
+        rig.surroundings.unplugged = ["pi2"]
+        rig.pass(.seconds(60))
+        #expect(rig.planCount == 0)
+    }
+
+    /// Its daemon goes on by Wi-Fi. Silent pods alone could be a NetworkPolicy.
+    @Test(arguments: [false, true]) mutating func connectionsAreResetOnlyIfTheAddressIsGoneToo(keepsAddress: Bool) {
+        (rig.links, rig.podResult, rig.isHostUp) = ([Rig.radio], .failed, keepsAddress)
+        rig.surroundings.unplugged = ["pi2"]
+        rig.pass(.seconds(60))
+        #expect(rig.failure?.cause == .unreachable && rig.hasReset == !keepsAddress)
+    }
+
+    @Test mutating func aLostRadioAndAPolicyThatDropsProbesChangeNothing() {
+        (rig.links, rig.podResult) = ([Rig.cable], .failed)
+        rig.surroundings.signals["pi2"] = .silent
+        rig.pass(.seconds(60))
+        #expect(rig.planCount == 0 && rig.directives.count { $0 == .findPods(on: "pi2") } == 1)
+    }
+}
