@@ -1,6 +1,6 @@
 """A pod's process: `echo.py NAME PORT...` replies to all data on these TCP and UDP ports with its name and the
 sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end. An HTTP GET
-gets the reply as its page."""
+gets the reply as its page. A port like `53/udp` is closed for TCP."""
 
 from __future__ import annotations
 
@@ -42,11 +42,13 @@ def _serve_udp(bound: socket.socket) -> None:
 
 
 if __name__ == "__main__":
-    for port in map(int, sys.argv[2:]):
-        tcp = socket.create_server(("::", port), family=socket.AF_INET6, backlog=4096, dualstack_ipv6=True)
+    for word in sys.argv[2:]:
+        port = int(word.removesuffix("/udp"))
+        if word.isdigit():
+            tcp = socket.create_server(("::", port), family=socket.AF_INET6, backlog=4096, dualstack_ipv6=True)
+            threading.Thread(target=_serve_tcp, args=(tcp,)).start()
         udp = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
         udp.bind(("::", port))
-        threading.Thread(target=_serve_tcp, args=(tcp,)).start()
         threading.Thread(target=_serve_udp, args=(udp,)).start()
     print("listening", flush=True)
     # Python starts no more threads once the main one has ended.

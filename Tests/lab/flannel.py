@@ -74,7 +74,7 @@ class Flannel:
             self._add_peers(other, [host])
 
     def add_radio_routes(self, host: Host) -> None:
-        """Routed pod traffic falls back to the node's `wlan0`. VXLAN cannot, since it is bound to `eth0`."""
+        """Lets routed pod traffic fall back to the node's `wlan0`. VXLAN follows the host's routes anyway."""
         for other in [] if self.has_overlay else self._others(host):
             for network, length, address in zip(pod_addresses(other, 0), _LENGTHS, lan_addresses(other)):
                 host.namespace.ip(*f"route add {network}/{length} via {address} dev wlan0 metric 2000".split())

@@ -144,15 +144,15 @@ class Lan(Scope):
         pod.namespace.delete()
 
     @contextlib.contextmanager
-    def radio(self, node: str) -> Iterator[None]:
+    def radio(self, node: str, falls_back: bool) -> Iterator[None]:
         """Inside, the node has a second link to the LAN, like a Pi's Wi-Fi: `wlan0`, with its own MAC and addresses.
         As Linux does by default, it also replies to ARP for the address of `eth0`. Its routes are used while `eth0`
-        has no carrier."""
+        has no carrier only if it `falls_back`, which is not Linux's default."""
         host = self.nodes[node]
         number, namespace = host.number + 20, host.namespace
         port = f"port{number}"
         for family in ("ipv4", "ipv6"):
-            namespace.sysctl(f"net.{family}.conf.eth0.ignore_routes_with_linkdown", 1)
+            namespace.sysctl(f"net.{family}.conf.eth0.ignore_routes_with_linkdown", int(falls_back))
         commands = [
             f"link add wlan0 address 02:00:c0:a8:02:{number:02x} up type veth peer name {port} netns {self.switch}",
             f"address add 192.168.2.{number}/24 dev wlan0 metric 600",

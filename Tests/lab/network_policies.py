@@ -41,7 +41,7 @@ class NetworkPolicies:
 
     def apply(self, policy: Policy | None, pods: Iterable[str]) -> None:
         """Replaces the policy of these pods, or removes it."""
-        pods = list(pods)
+        pods = [pod for pod in pods if policy != self._policies.get(pod)]
         for pod in pods:
             self._policies.pop(pod, None)
             if policy is not None:
@@ -81,6 +81,7 @@ def _pod_rules(chain: str, address: str, policy: Policy) -> list[str]:
     allowed += [f"-s {address} {_to_port(port)}" for port in policy.egress or ()]
     own = [
         "-m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT",
+        *["-p ipv6-icmp -m hl --hl-eq 255 -j ACCEPT"] * (":" in address),  # Neighbour discovery.
         f"-d {address} -m addrtype --src-type LOCAL -j ACCEPT",
         *(f"{match} -j MARK --set-xmark {_MARK}" for match in allowed),
         # The default of REJECT is "port unreachable", which a client cannot tell from a closed port.

@@ -162,11 +162,11 @@ def _contended_seconds() -> float:
     return 0
 
 
-def _let_recover() -> None:
-    """Time in which the daemons may have had no processor does not count."""
+def let_recover(seconds: float = _RECOVERY_SECONDS) -> None:
+    """Gives the daemons this long. Time in which the daemons may have had no processor does not count."""
     start, contended = time.monotonic(), _contended_seconds()
     _wait(
-        lambda: time.monotonic() - start - (_contended_seconds() - contended) >= _RECOVERY_SECONDS,
+        lambda: time.monotonic() - start - (_contended_seconds() - contended) >= seconds,
         start + _BUSY_RECOVERY_SECONDS,
     )
 
@@ -217,7 +217,7 @@ class Target(abc.ABC):
                 with self._paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
                     time.sleep(outage.seconds)
             over = time.monotonic()
-            _let_recover()
+            let_recover()
             recovered = time.monotonic()
             _wake(opened, Use.IDLE)
             time.sleep(max(0, over + GRACE_SECONDS + 1 - time.monotonic()))

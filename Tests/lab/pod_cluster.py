@@ -6,6 +6,7 @@ No controller marks a Node as not ready, so Kubernetes lists a dead pod until a 
 from __future__ import annotations
 
 import contextlib
+import re
 import shutil
 import sys
 from collections.abc import Iterable, Iterator
@@ -41,6 +42,8 @@ PORTS = [
 """The default ports of a Service. The port `own` has a different number on each node."""
 STREAM_PORTS = [*PORTS, {"name": "quic", "protocol": "UDP", "port": 443, "targetPort": 8080}]
 """With a port for UDP streams, since a young flow to port 53 counts as a finished query."""
+UDP_PORTS = [{"name": "udp", "protocol": "UDP", "port": 53, "targetPort": 8053}]
+"""For a Service whose pods accept no TCP connection at its port."""
 
 
 def _own_port(host: Host) -> int:
@@ -116,7 +119,7 @@ class PodCluster(Cluster):
     # What the tests make
 
     def add_pod(self, name: str, node: str, **spec: Any) -> EchoPod:
-        """A ready pod that listens on 8080, 8081 and its port `own`."""
+        """A ready pod that listens on 8080, 8081 and its port `own`, and by UDP alone on 8053."""
         host = self.lan.nodes[node]
         pod = self.echo_pods[name] = EchoPod(name, host, *self._sandbox(name, host, None))
         pod.start()
@@ -139,7 +142,7 @@ class PodCluster(Cluster):
         place.namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
         host.namespace.ip("link", "set", place.link, "mtu", str(mtu), "type", "bridge_slave", "hairpin", "on")
         echo = str(Path(__file__).with_name("echo.py"))
-        argv = [sys.executable, "-IS", echo, name, "8080", "8081", str(_own_port(host))]
+        argv = [sys.executable, "-IS", echo, name, "8080", "8081", "8053/udp", str(_own_port(host))]
         process = Process(name, place.namespace, argv, self.folder / f"{name}.log")
         self._open.callback(process.kill)
         return place.namespace, addresses, process
@@ -159,6 +162,15 @@ class PodCluster(Cluster):
     def terminate(self, pod: EchoPod) -> None:
         """Deletes the pod with a long grace period, in which it still serves."""
         self.control.api("DELETE", f"{_PODS}/{pod.name}?gracePeriodSeconds=3600")
+
+    def delete_pod(self, pod: EchoPod) -> None:
+        """The pod ends, and Kubernetes forgets it."""
+        self.control.delete(f"{_PODS}/{pod.name}?gracePeriodSeconds=0")
+        self.set_policy(None, [pod])
+        pod.process.kill()
+        if pod.name in pod.host.pods:
+            self.lan.remove_pod(pod.host.pods[pod.name])
+        del self.echo_pods[pod.name]
 
     def select(self, service: str, pods: Iterable[EchoPod]) -> None:
         """Labels these pods for a Service."""
@@ -272,17 +284,18 @@ class PodCluster(Cluster):
             return rules.count(" kube-proxy {") == len(PROGRAMS)
         return rules.count("-A KUBE-POSTROUTING -j MARK") == len(PROGRAMS)
 
-    def recreate(self, pod: EchoPod, addresses: tuple[str, str] | None = None) -> None:
+    def recreate(self, pod: EchoPod, addresses: tuple[str, str] | None = None, starts: bool = True) -> None:
         """After `boot`: the pod runs again, with new addresses or with these, which a pod of its node has had. The API
-        lists the old ones until `set_ready`."""
+        lists the old ones until `set_ready`. Unless it `starts`, its ports stay closed until `EchoPod.start`."""
         number = int(addresses[0].rpartition(".")[2]) if addresses else None
         pod.namespace, pod.addresses, pod.process = self._sandbox(pod.name, pod.host, number)
-        pod.start()
+        if starts:
+            pod.start()
 
     @contextlib.contextmanager
-    def radio(self, node: str) -> Iterator[None]:
+    def radio(self, node: str, falls_back: bool = False) -> Iterator[None]:
         """Inside, the node also has Wi-Fi: see `Lan.radio`."""
-        with self.lan.radio(node):
+        with self.lan.radio(node, falls_back):
             self.flannel.add_radio_routes(self.lan.nodes[node])
             yield
 
@@ -294,6 +307,18 @@ class PodCluster(Cluster):
         if self._proxy == "nftables":
             return "".join(run("nft", f"list table {each} kube-proxy", check=False).stdout for each in ("ip", "ip6"))
         return "".join(run(f"{program}-{self._backend}-save", "-t", "nat").stdout for program in PROGRAMS)
+
+    def wait_for_proxies(self, present: Iterable[str] = (), absent: Iterable[str] = ()) -> None:
+        """Waits until each kube-proxy leads to the `present` pod addresses, and to none of the `absent` ones."""
+        present, absent = set(present), set(absent)
+
+        def has_caught_up(node: str) -> bool:
+            found = set(re.findall(r"10\.244\.\d+\.\d+|fd00:244:\d+::\d+", self.proxy_rules(node)))
+            assert present <= found and not absent & found, found
+            return True
+
+        for node in self.nodes:
+            eventually(f"kube-proxy on {node} has caught up", lambda: has_caught_up(node), pause=0.5)
 
     def tables(self, node: str) -> set[str]:
         """The families in which the node has an nftables table of lbd."""

@@ -20,6 +20,8 @@ from .scope import Scope, in_background
 from .waiting import HANG_SECONDS
 
 _PAUSE_SECONDS = 0.2
+_REFUSAL_SECONDS = 3
+"""A watch that ends this soon was refused, as after a restart of the server. The client has to see why."""
 
 
 class Relay(Scope):
@@ -80,9 +82,9 @@ class Relay(Scope):
         return None
 
     def _pass(self, client: socket.socket, server: ssl.SSLSocket, is_watch: bool) -> None:
-        """What is still held back when a watch ends is dropped. The client then asks for it again."""
+        """What is still held back when a watch ends is dropped, and the client asks for it again."""
         held: collections.deque[tuple[float, bytes]] = collections.deque()
-        events = select.poll()
+        began, events = time.monotonic(), select.poll()
         for end in (client, server):
             events.register(end, select.POLLIN)
         server.setblocking(False)
@@ -91,6 +93,8 @@ class Relay(Scope):
                 with contextlib.suppress(ssl.SSLWantReadError):
                     # More than a TLS record holds, so nothing stays in a buffer that poll cannot see.
                     if not (data := (client if descriptor == client.fileno() else server).recv(1 << 16)):
+                        if time.monotonic() < began + _REFUSAL_SECONDS:
+                            client.sendall(b"".join(data for _, data in held))
                         return
                     if descriptor == client.fileno():
                         server.sendall(data)

@@ -72,17 +72,22 @@ class Flow:
     def __str__(self) -> str:
         return f"{self.kind.name} from {self.source or self.client.label} to {self.address} port {self.port}"
 
-    def _socket(self) -> socket.socket:
+    def open(self) -> socket.socket:
+        """A socket that is not connected yet."""
         with self.client.entered():
             opened = socket.socket(socket.AF_INET6 if ":" in self.address else socket.AF_INET, self.kind)
         if self.source or self.source_port:
-            opened.bind((self.source, self.source_port))
+            try:
+                opened.bind((self.source, self.source_port))
+            except OSError:
+                opened.close()
+                raise
         return opened
 
     def connect(self, may_retransmit: bool = False, timeout: float = _REPLY_SECONDS) -> socket.socket:
         """A new connection. By default its first SYN must succeed, or a second one could hide a wrong rule. Only
         kernels take part in a handshake, so a busy machine causes no retransmission."""
-        opened = self._socket()
+        opened = self.open()
         try:
             opened.settimeout(timeout)
             opened.connect((self.address, self.port))
@@ -126,7 +131,7 @@ class Flow:
 def connected(flows: list[Flow], seconds: float = 1.5) -> set[str]:
     """Those of these TCP flows on which at least one of `SAMPLE` connections is established within this time."""
     with contextlib.ExitStack() as ends:
-        attempts = [(flow, ends.enter_context(flow._socket())) for flow in flows for _ in range(SAMPLE)]
+        attempts = [(flow, ends.enter_context(flow.open())) for flow in flows for _ in range(SAMPLE)]
         for flow, opened in attempts:
             opened.setblocking(False)
             opened.connect_ex((flow.address, flow.port))
