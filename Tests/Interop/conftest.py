@@ -32,6 +32,7 @@ _LONGEST = (
     "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers", "isolation", "files",
     "conflicts", "tiles", "outage", "demo", "bearers", "prefix", "leader", "ping", "port_refusals", "data_path",
     "requests", "server_changes", "metallb", "status", "samples", "k3s", "harmless_moves",
+    "bypass_recovery", "return",
 )
 """The files that take longest: they begin first, so that no worker is left with one at the end."""
 
