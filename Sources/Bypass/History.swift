@@ -27,8 +27,10 @@ struct History: Hashable, Codable, Sendable {
     var services: Set<ObjectKey> { Set(entries.keys.map { ObjectKey(namespace: $0.namespace, name: $0.name) }) }
 
     /// The nodes of which Kubernetes has dropped an endpoint.
-    var nodesWithDrops: Set<String> {
-        Set(entries.values.lazy.flatMap(\.values).filter(\.wasDropped).compactMap(\.endpoint.node))
+    var nodesWithDrops: Set<String> { Set(entries.keys.flatMap(nodesWithDrops)) }
+
+    func nodesWithDrops(from port: ServicePort.ID) -> [String] {
+        entries[port]?.values.filter(\.wasDropped).compactMap(\.endpoint.node) ?? []
     }
 
     func age(of endpoint: ServicePort.Endpoint, in port: ServicePort) -> Age {

@@ -117,6 +117,8 @@ struct Host {
     private mutating func follow(_ new: NodeSignal?, at now: Instant) {
         (signal, askAt, verdictAt) = (new, now, nil)
         switch (new, failure?.cause) {
+        // After a stall of this daemon, the host may have been back for a while, with new pods.
+        case (.alive, .unreachable): failure?.isOverdue = false
         case (_, .unreachable): break
         case (.shuttingDown, _): fail(.shuttingDown, at: now)
         case (.alive, .shuttingDown): fail(.recovering, at: now)

@@ -21,6 +21,8 @@ struct Standing {
 
 /// Judges the endpoints on failed nodes.
 struct Judge {
+    /// The nodes with a dropped endpoint of which kube-proxy may not have heard.
+    let lagging: Set<String>
     private let failures: [String: Failure]
     private let history: History
     /// The addresses that pods have got since their node returned.
@@ -30,6 +32,7 @@ struct Judge {
 
     init(_ ports: [ServicePort], _ failures: [String: Failure], _ history: History) {
         (self.failures, self.history) = (failures, history)
+        lagging = history.nodesWithDrops.filter { failures[$0].map { $0.isLagging && !$0.isPresumed } ?? false }
         restored = Set(failures.values.flatMap(\.restored).map(\.address))
         for port in ports {
             for endpoint in port.endpoints
@@ -46,6 +49,11 @@ struct Judge {
     func avoided(in port: ServicePort) -> [Standing] {
         port.endpoints.compactMap { $0.condition == .notReady ? nil : standing(ofServing: $0, in: port) }
             + history.dropped(from: port).compactMap(standing(ofDropped:))
+    }
+
+    /// Whether kube-proxy may be behind for `port`. Even if a pod is listed again, it may then have no endpoint at all.
+    func isLagging(_ port: ServicePort) -> Bool {
+        history.nodesWithDrops(from: port.id).contains(where: lagging.contains)
     }
 
     private func standing(ofServing endpoint: ServicePort.Endpoint, in port: ServicePort) -> Standing? {

@@ -1,7 +1,7 @@
 import Wire
 
 /// Notices that a host has lost the link with its address, and replies by another: Linux answers ARP for any of its
-/// addresses on any interface, so a Pi without its cable replies by Wi-Fi. The pod network is usually bound to the cable.
+/// addresses on any interface, so a Pi without its cable replies by Wi-Fi. The pod network may still use the cable.
 struct Links {
     /// The MAC addresses that have replied while all was well.
     private var usual: Set<MACAddress> = []

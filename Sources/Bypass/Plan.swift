@@ -43,13 +43,11 @@ struct Plan: Sendable {
             let avoided = judge.avoided(in: port)
             for each in avoided { watch(each, of: port) }
             guard surroundings.hasKubeProxyRules else { continue }
-            add(port, avoiding: avoided.filter { failures[$0.node]?.isPresumed == false })
+            add(
+                port, avoiding: avoided.filter { failures[$0.node]?.isPresumed == false },
+                isLagging: judge.isLagging(port))
         }
-        for node in outcome.history.nodesWithDrops {
-            if let failure = self.failures[node], failure.isLagging, !failure.isPresumed {
-                outcome.awaited.insert(node)
-            }
-        }
+        outcome.awaited.formUnion(judge.lagging)
         for (destination, route) in table.routes where route.living.isEmpty {
             (table.routes[destination], table.dead[destination]) = (nil, nil)
         }
@@ -92,7 +90,7 @@ struct Plan: Sendable {
             ? others.filter { $0.condition == .draining } : doubtful.filter { $0.kind == .unrouted }.map(\.endpoint)
     }
 
-    private mutating func add(_ port: ServicePort, avoiding avoided: [Standing]) {
+    private mutating func add(_ port: ServicePort, avoiding avoided: [Standing], isLagging: Bool) {
         let living = Self.living(in: port, besides: avoided)
         let replacesPods = port.isIngressBackend && port.transport == .tcp
         guard !living.isEmpty else {
@@ -107,7 +105,7 @@ struct Plan: Sendable {
         }
         let livingAddresses = Set(living.map(\.address.address))
         let dead = avoided.filter { !livingAddresses.contains($0.endpoint.address.address) }
-        guard !dead.isEmpty else { return }
+        guard !dead.isEmpty || isLagging else { return }
         let suspects = dead.filter { $0.kind == .suspect }.map(\.endpoint)
         guard let transport = port.transport else {
             for endpoint in suspects { note(port, at: endpoint) { $0.exception = "lbd does not redirect SCTP" } }

@@ -155,7 +155,8 @@ extension World {
         else { return .failed }
         guard let pod else { return daemons[node].isAlive ? .accepted : .refused }
         if scenario.hasPolicy, node != daemon.index, address == pod.listedAddress { return .refused }
-        guard address == pod.address else { return .failed }
+        // lbd starts before the kubelet.
+        guard address == pod.address, node != daemon.index || pod.listens(at: now) else { return .failed }
         return pod.listens(at: now) ? .accepted : Bool.random(using: &rng) ? .refused : .failed
     }
 

@@ -96,7 +96,9 @@ extension World {
             let ready = machines[daemon.index].readySince[pod.address]
         else { return false }
         // Until the node's next daemon is heard, its last word may be that it shuts down.
-        return max(living, ready, host.daemonStartsAt).advanced(by: patience) <= now
+        // Under a policy only that daemon shows that a flap was no reboot, and the gossip may take it for dead.
+        let time = scenario.hasPolicy ? patience + Self.suspicionTime : patience
+        return max(living, ready, host.daemonStartsAt).advanced(by: time) <= now
     }
 
     /// Whether the daemon has had the evidence and the time to know that a listed address is dead. While its host replies, that

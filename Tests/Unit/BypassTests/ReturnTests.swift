@@ -9,7 +9,8 @@ import Wire
 
 /// A node comes back: after a reboot with new pods, or after a flap of its link with the old ones.
 @Suite struct ReturnTests {
-    private static let (others, old, new) = (["10.42.1.5", "10.42.3.5"], "10.42.2.5", "10.42.2.6")
+    static let others = ["10.42.1.5", "10.42.3.5"]
+    static let (old, new) = ("10.42.2.5", "10.42.2.6")
 
     /// pi2 has been off for ten seconds, and its new daemon is heard.
     private static func rebooted(_ change: (inout Rig) -> Void = { _ in }) -> Rig {
@@ -70,16 +71,19 @@ import Wire
     }
 
     /// Also after an outage so long that the old pod was dropped minutes ago.
-    @Test func theOnlyPodIsUsedBeforeKubeProxyKnowsIt() {
+    @Test(arguments: [old, new]) func theOnlyPodIsUsedBeforeKubeProxyKnowsIt(address: String) {
         var rig = Rig { $0.ports[0].endpoints.removeAll { $0.node != "pi2" } }
         rig.cutPower()
         rig.ports[0].endpoints[0].condition = .notReady
         rig.pass(.seconds(200))
         rig.isHostUp = true
         rig.pass(.seconds(20))
-        rig.ports[0].endpoints = [.init(address: socket("\(Self.new):8080"), node: "pi2")]
+        rig.ports[0].endpoints = [.init(address: socket("\(address):8080"), node: "pi2")]
         rig.pass(.milliseconds(10))
-        #expect(rig.living() == [Self.new])
+        #expect(rig.living() == [address])
+        rig.podResult = .accepted
+        rig.pass(.seconds(30))
+        #expect(rig.living() == [address])
     }
 
     @Test(arguments: [Destination.Transport.tcp, .udp]) func aRejectionShowsNoOldPod(transport: Destination.Transport) {
