@@ -8,8 +8,10 @@ struct Failure: Hashable, Sendable {
     var cause: Cause
     /// When the node failed, whatever the cause was then.
     var since: Instant
-    /// The process of its daemon at that time. If that is heard again, the host has not rebooted.
+    /// The process of its daemon when its pods were last known to be well.
     var daemon: UInt64?
+    /// Whether that process is heard again. Then the host has not rebooted, and has all its pods.
+    var isIntact = false
     /// Whether it has been unreachable long enough to reset established connections.
     var isOverdue = false
     /// Whether kube-proxy may still use endpoints that Kubernetes has dropped.

@@ -26,8 +26,7 @@ struct Host {
     /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
     /// be what refuses the probes.
     static let recoveryLimit = Duration.seconds(120)
-    /// How long kube-proxy and ingress controllers may take to hear of a change. After the API server has returned,
-    /// they wait for 30 s or more before they try again.
+    /// How long kube-proxy and ingress controllers may take to hear of a change.
     static let lagLimit = Duration.seconds(60)
     /// How long a shutdown may take. A host that still replies has probably rebooted without lbd.
     static let shutdownLimit = Duration.seconds(300)
@@ -74,15 +73,16 @@ struct Host {
 
     var nextDeadline: Instant? { [isToAsk ? askAt : nil, verdictAt, expiresAt, lagEndsAt].compactMap { $0 }.min() }
 
-    /// Follows what is known of the node `name`.
-    mutating func follow(_ name: String, in surroundings: Surroundings, at now: Instant) {
+    /// Follows what is known of the node `name`. Until `reconnectedAt`, kube-proxy may not have the API server back.
+    mutating func follow(_ name: String, in surroundings: Surroundings, reconnectedAt: Instant, at now: Instant) {
         if name != surroundings.nodeName { followDaemon(of: name, in: surroundings, at: now) }
         // Time without the API server does not count: Kubernetes learns nothing then.
         if failure?.cause == .recovering {
-            expiresAt = surroundings.isUpToDate ? expiresAt ?? now.advanced(by: Self.recoveryLimit) : nil
+            expiresAt =
+                surroundings.isUpToDate ? max(expiresAt ?? now.advanced(by: Self.recoveryLimit), reconnectedAt) : nil
         }
         let isLagging = failure?.isLagging == true && surroundings.isUpToDate
-        lagEndsAt = isLagging ? lagEndsAt ?? now.advanced(by: Self.lagLimit) : nil
+        lagEndsAt = isLagging ? max(lagEndsAt ?? now.advanced(by: Self.lagLimit), reconnectedAt) : nil
         // Nor does the time in which this node reaches nobody, since the fault may be its own; or in which only the
         // pods are silent, since that may be a NetworkPolicy.
         if failure?.cause == .unreachable, failure?.isOverdue == false {
@@ -107,8 +107,9 @@ struct Host {
             && !surroundings.unplugged.isDisjoint(with: [name, surroundings.nodeName])
         if isUnplugged != links.isUnplugged { (links.isUnplugged, askAt) = (isUnplugged, now) }
         if new != signal { follow(new, at: now) }
-        // Only its link was gone, so it has all its pods.
-        if failure?.cause == .recovering, signal == .alive, daemon != nil, daemon == failure?.daemon { recover() }
+        if failure?.cause == .recovering, signal == .alive, daemon != nil, daemon == failure?.daemon {
+            failure?.isIntact = true
+        }
         if wasPolled, !isPolled, surroundings.neighbours[name] != nil, surroundings.nodes.count <= Self.surveyLimit {
             isToSurvey = true
         }
@@ -235,6 +236,11 @@ struct Host {
         failure?.isLagging = true
         lagEndsAt = nil
         if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }
+    }
+
+    /// Notes that none of its listed endpoints is avoided, although kube-proxy may still be behind.
+    mutating func confirmPods() {
+        if failure?.isRouted == true, signal == .alive { failure?.daemon = daemon }
     }
 
     /// Ends the recovery: no endpoint is left to wait for.

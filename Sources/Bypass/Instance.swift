@@ -47,6 +47,9 @@ struct Instance {
     /// How long the API server may refuse lbd before its endpoints are too old to redirect to. A server that is
     /// starting refuses everybody for a moment.
     private static let refusalLimit = Duration.seconds(60)
+    /// How long kube-proxy may take to find a returned API server. client-go waits for up to a minute before it
+    /// watches again, and as long again before it lists.
+    private static let reconnectionLimit = Duration.seconds(130)
 
     private(set) var surroundings: Surroundings
     private var hosts: [String: Host]
@@ -64,6 +67,8 @@ struct Instance {
     private var replanAt: Instant?
     /// When the refusal has lasted too long.
     private var staleAt: Instant?
+    /// When kube-proxy will have the API server back after its last outage.
+    private var reconnectedAt = Instant.zero
     private var wakeAt: Instant?
 
     /// The instance of the node `nodeName`, which continues with what the previous daemon knew.
@@ -123,6 +128,7 @@ struct Instance {
             replanAt = now
         }
         (surroundings, report.isUpToDate) = (new, new.isUpToDate)
+        if new.isUpToDate, !old.isUpToDate { reconnectedAt = now.advanced(by: Self.reconnectionLimit) }
         staleAt = new.isRefused ? staleAt ?? now.advanced(by: Self.refusalLimit) : nil
         let before = hosts
         hosts = before.filter { $0.key == new.nodeName }
@@ -148,7 +154,8 @@ struct Instance {
         (probes.targets, history) = (outcome.targets, outcome.history)
         for name in outcome.newDrops { hosts[name]?.noteDrop(at: now) }
         for (name, failure) in requested where failure.cause == .recovering && !outcome.awaited.contains(name) {
-            if hosts[name]?.failure == failure { hosts[name]?.recover() }
+            guard hosts[name]?.failure == failure else { continue }
+            if outcome.lagging.contains(name) { hosts[name]?.confirmPods() } else { hosts[name]?.recover() }
         }
         return report.adopt(outcome, of: requested, writesEvents: isReporter)
     }
@@ -167,7 +174,7 @@ struct Instance {
         // After a boot, this node's pods are probed while kube-proxy starts.
         if problem(at: now) != nil { hosts = hosts.filter { $0.key == own && !isStale(at: now) } }
         for name in hosts.keys.sorted() {
-            hosts[name]?.follow(name, in: surroundings, at: now)
+            hosts[name]?.follow(name, in: surroundings, reconnectedAt: reconnectedAt, at: now)
             switch hosts[name]?.advance(to: now) {
             case .neighbour(let address): directives.append(.ask(address))
             case .connect(let address): directives.append(.connect(address))

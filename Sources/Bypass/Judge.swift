@@ -57,7 +57,7 @@ struct Judge {
     }
 
     private func standing(ofServing endpoint: ServicePort.Endpoint, in port: ServicePort) -> Standing? {
-        guard let node = endpoint.node, let failure = failures[node] else { return nil }
+        guard let node = endpoint.node, let failure = failures[node], !failure.isIntact else { return nil }
         var standing = Standing(endpoint: endpoint, kind: .suspect, node: node, cause: failure.cause)
         guard failure.cause == .recovering else { return standing }
         guard history.age(of: endpoint, in: port) == .old else {

@@ -30,8 +30,10 @@ struct Outcome: Sendable {
     var history = History()
     /// The nodes of which Kubernetes has dropped an endpoint since the last plan.
     var newDrops: Set<String> = []
-    /// The recovering nodes with an endpoint that is still waited for, or that kube-proxy may not have dropped yet.
+    /// The recovering nodes with an endpoint that is still waited for.
     var awaited: Set<String> = []
+    /// The nodes with an endpoint that kube-proxy may not have dropped yet.
+    var lagging: Set<String> = []
     /// How many connections were reset, by node.
     var resetCounts: [String: Int] = [:]
     /// Why the kernel refused the plan.

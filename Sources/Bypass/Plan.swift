@@ -47,7 +47,7 @@ struct Plan: Sendable {
                 port, avoiding: avoided.filter { failures[$0.node]?.isPresumed == false },
                 isLagging: judge.isLagging(port))
         }
-        outcome.awaited.formUnion(judge.lagging)
+        outcome.lagging = judge.lagging
         for (destination, route) in table.routes where route.living.isEmpty {
             (table.routes[destination], table.dead[destination]) = (nil, nil)
         }

@@ -11,7 +11,7 @@ import Wire
     private static let aimWithoutHeartbeats = Duration.milliseconds(1_800)
 
     /// From a host's boot until no table is left.
-    private static let recovery = Duration.seconds(80)
+    private static let recovery = Duration.seconds(145)
 
     /// Hosts lose power, reboot and lose their links, the control plane among them, while daemons fail too.
     @Test(arguments: Seeds.batches(of: .pods)) func theRulesHoldWhenHostsFail(seeds: Seeds) {

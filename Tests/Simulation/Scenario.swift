@@ -74,6 +74,6 @@ struct Scenario {
         weather = base
         weather?.faults = Fault.ofDaemons + [.restart, .unplug, .unplug]
         weather?.troubleInterval = .seconds(15)
-        (turmoil, peace, proxyLag) = (.seconds(80), .seconds(100), .seconds(25))
+        (turmoil, peace, proxyLag) = (.seconds(80), .seconds(160), .seconds(25))
     }
 }

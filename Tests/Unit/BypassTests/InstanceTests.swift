@@ -131,7 +131,7 @@ import Wire
         rig.isHostUp = true
         rig.pass(.seconds(600))
         rig.surroundings.isUpToDate = true
-        rig.pass(.seconds(119))
+        rig.pass(.seconds(129))
         #expect(rig.failure?.cause == .recovering)
         rig.pass(.seconds(2))
         #expect(rig.failure == nil)
@@ -251,7 +251,7 @@ import Wire
         let read = try #require(Handover(left.bytes, at: rig.now.advanced(by: .seconds(1))))
         #expect(read == left)
         var next = Instance(nodeName: "pi1", after: read, isRestart: true, at: rig.now)
-        #expect(next.handle(.surroundings(.home), at: rig.now).first == .apply(rig.instance.failures))
+        #expect(next.handle(.surroundings(rig.surroundings), at: rig.now).first == .apply(rig.instance.failures))
         #expect(next.history == rig.instance.history && next.history != History())
         #expect(Handover(left.bytes, at: rig.now.advanced(by: .seconds(61))) == nil)
         #expect(Handover(Array(left.bytes.dropLast()), at: rig.now) == nil)

@@ -47,8 +47,10 @@ import Wire
         rig.surroundings.isUpToDate = false
         rig.pass(.seconds(600))
         rig.surroundings.isUpToDate = true
-        rig.pass(.seconds(59))
+        rig.pass(.seconds(129))
         #expect(rig.living() == Self.others)
+        rig.pass(.seconds(2))
+        #expect(rig.failure == nil)
     }
 
     @Test func anEntryWithoutAReplyIsDeletedForADroppedEndpoint() {
@@ -148,6 +150,18 @@ import Wire
         rig.surroundings.signals["pi2"] = .alive
         rig.pass(.seconds(2))
         #expect(rig.living() == Self.others)
+    }
+
+    @Test func aFlapSoonAfterARebootKeepsTheNewPodAndStillAvoidsTheOldOne() {
+        var rig = Self.rebooted()
+        rig.ports[0].endpoints[1].address = socket("\(Self.new):8080")
+        rig.podResult = .refused
+        rig.pass(.seconds(2))
+        rig.cutPower()
+        rig.isHostUp = true
+        rig.surroundings.signals["pi2"] = .alive
+        rig.pass(.milliseconds(400))
+        #expect(rig.living() == ["10.42.1.5", Self.new, "10.42.3.5"])
     }
 
     @Test func aTerminatingPodDoesNotComeBeforeAReadyOneThatIgnoresProbes() {
