@@ -26,7 +26,11 @@ enum BypassCheck {
         let failing = bypasses.filter { $0.state != NodeStatus.Bypass.State.bypassed.rawValue }
         let working = bypasses.filter { $0.state == NodeStatus.Bypass.State.bypassed.rawValue }
         return (failing + working).prefix(limit).map { entry in
-            .warning(.bypass, entry.sentence, advice: "Check the power and network of node \"\(entry.node)\".")
+            let advice =
+                entry.cause == NodeStatus.Bypass.Cause.recovering.rawValue
+                ? "Node \"\(entry.node)\" is back. Wait for its pods to start; if they do not, check its kubelet or k3s."
+                : "Check the power and network of node \"\(entry.node)\"."
+            return .warning(.bypass, entry.sentence, advice: advice)
         }
     }
 }

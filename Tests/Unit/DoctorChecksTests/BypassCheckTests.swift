@@ -24,4 +24,13 @@ import Testing
         #expect(findings.count == 10 && findings.allSatisfy { $0.level == .warning })
         #expect("\(findings[0])".contains("default/app20 is down"))
     }
+
+    @Test func aNodeThatIsBackNeedsNoCheckOfItsPower() throws {
+        var status = try NodeStatus(json: NodeStatus.busyJSON)
+        status.bypasses = [
+            .init(service: "default/web", node: "pi2", cause: .recovering, state: .bypassed, reason: nil, seconds: 70)
+        ]
+        let text = "\(BypassCheck.findings(status, isEnabled: true))"
+        #expect(text.contains("Wait for its pods") && !text.contains("power"))
+    }
 }
