@@ -16,7 +16,7 @@ struct Failure: Hashable, Sendable {
     var isOverdue = false
     /// Whether kube-proxy may still use endpoints that Kubernetes has dropped.
     var isLagging = false
-    /// Whether this is only a suspicion: this node's daemon has started, and its pods have not been probed yet.
+    /// Whether this is only a suspicion: this node may have booted, and its pods have not been probed yet.
     var isPresumed = false
     /// Whether the pod network leads to it again, as a reply from any address of a pod shows.
     var isRouted = false

@@ -36,6 +36,8 @@ struct Host {
     private static let surveyLimit = 10
     /// How late a timer may be on a machine that is merely busy.
     private static let stallLimit = Duration.milliseconds(200)
+    /// How long a question takes at most.
+    private static let questionLimit = Duration.seconds(1)
     /// The pause between two questions while a change is expected.
     private static let shortPause = Duration.milliseconds(20)
 
@@ -56,6 +58,8 @@ struct Host {
     /// When it counts as unreachable unless it replies.
     private var verdictAt: Instant?
     private var missCount = 0
+    /// When the next question should have ended.
+    private var resultDueAt: Instant?
 
     /// A host that is first asked at `askAt`, unless its daemon is heard by then.
     init(askAt: Instant) { self.askAt = askAt }
@@ -118,8 +122,6 @@ struct Host {
     private mutating func follow(_ new: NodeSignal?, at now: Instant) {
         (signal, askAt, verdictAt) = (new, now, nil)
         switch (new, failure?.cause) {
-        // After a stall of this daemon, the host may have been back for a while, with new pods.
-        case (.alive, .unreachable): failure?.isOverdue = false
         case (_, .unreachable): break
         case (.shuttingDown, _): fail(.shuttingDown, at: now)
         case (.alive, .shuttingDown): fail(.recovering, at: now)
@@ -133,6 +135,11 @@ struct Host {
     /// Does what is due. Returns the question to ask now.
     mutating func advance(to now: Instant) -> Question? {
         if let due = verdictAt, due <= now { fail(.unreachable, at: now) }
+        // This process was stalled, and the host may be back by now, with new pods.
+        if let due = resultDueAt, due < now, failure?.isOverdue == true {
+            failure?.isOverdue = false
+            (resultDueAt, expiresAt) = (nil, now.advanced(by: Self.stallLimit * 2))
+        }
         if let due = lagEndsAt, due <= now {
             lagEndsAt = nil
             failure?.isLagging = false
@@ -140,7 +147,7 @@ struct Host {
         if let due = expiresAt, due <= now {
             expiresAt = nil
             switch failure?.cause {
-            // This process was stalled, and the host may be back by now.
+            // The same, before the first reset.
             case .unreachable where due.duration(to: now) > Self.stallLimit:
                 expiresAt = now.advanced(by: Self.stallLimit * 2)
             case .unreachable: failure?.isOverdue = true
@@ -210,6 +217,7 @@ struct Host {
         // A host that replies by another link may stay so for days.
         let isLasting = links.isUnplugged && missCount == 0
         askAt = askAt ?? now.advanced(by: isUnsettled && !isLasting ? Self.shortPause : period)
+        resultDueAt = askAt?.advanced(by: Self.questionLimit)
     }
 
     private mutating func succeed(at now: Instant) {

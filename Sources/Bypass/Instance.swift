@@ -56,8 +56,8 @@ struct Instance {
     private var probes = Probes()
     private(set) var report = Report()
     private(set) var history: History
-    /// Whether this node's own pods have yet to be probed, because the host may have booted.
-    private var mayHaveBooted: Bool
+    /// Whether this node's own pods have been suspected, which happens once after a boot.
+    private var hasSuspectedOwnPods = false
     /// The last `Directive.justBooted`.
     private var hasJustBooted = false
     /// The failures of the last `Directive.apply`.
@@ -72,10 +72,10 @@ struct Instance {
     private var wakeAt: Instant?
 
     /// The instance of the node `nodeName`, which continues with what the previous daemon knew.
-    init(nodeName: String, after handover: Handover? = nil, isRestart: Bool, at now: Instant) {
+    init(nodeName: String, after handover: Handover? = nil, at now: Instant) {
         surroundings = Surroundings(nodeName: nodeName)
         hosts = handover?.failures.mapValues { Host($0, at: now) } ?? [:]
-        (history, mayHaveBooted) = (handover?.history ?? History(), !isRestart && handover == nil)
+        history = handover?.history ?? History()
     }
 
     /// The failed nodes.
@@ -135,8 +135,8 @@ struct Instance {
         for name in new.nodes.keys where name != new.nodeName {
             hosts[name] = before[name] ?? Host(askAt: now.advanced(by: Self.pollPeriod))
         }
-        guard mayHaveBooted, new.hasKubeProxy else { return }
-        mayHaveBooted = false
+        guard new.mayHaveBooted, new.hasKubeProxy, !hasSuspectedOwnPods, hosts[new.nodeName] == nil else { return }
+        hasSuspectedOwnPods = true
         hosts[new.nodeName] = Host(Failure(cause: .recovering, since: now, isPresumed: true, isRouted: true), at: now)
     }
 

@@ -24,6 +24,8 @@ struct Surroundings: Hashable {
     var hasKubeProxy = true
     /// The same holds if another program replies to its health check.
     var hasKubeProxyRules = true
+    /// Whether this daemon has started before kube-proxy.
+    var mayHaveBooted = false
     /// Whether this node reaches nobody.
     var isCutOff = false
 }

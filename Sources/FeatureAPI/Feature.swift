@@ -43,6 +43,8 @@ package protocol FeatureHost: AnyObject {
     var view: any ClusterView { get }
     /// Whether Services are known to be rules in this node's netfilter. It changes with `ViewPart.kubeProxy`.
     var hasKubeProxyRules: Bool { get }
+    /// Whether this daemon has seen the node without them, as after a boot. No part reports its change.
+    var wereKubeProxyRulesMissing: Bool { get }
 
     /// Has the Ingresses listed and watched from now on. Call it once the view's phase is `current`.
     func watchIngresses()

@@ -119,7 +119,7 @@ package final class Daemon: FeatureHost {
             }
             if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
             if configuration.kubernetes.isEnabled, configuration.bypasses {
-                features.append(try Bypasser(host: self, inherited: tables, isRestart: handover != nil))
+                features.append(try Bypasser(host: self, inherited: tables))
             }
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
@@ -379,6 +379,7 @@ package final class Daemon: FeatureHost {
     package var view: any ClusterView { balancer.view }
 
     package var hasKubeProxyRules: Bool { proxyHealth?.rules?.areFound == true }
+    package var wereKubeProxyRulesMissing: Bool { proxyHealth?.rules?.wereMissing == true }
 
     package func watchIngresses() { cluster?.watchIngresses() }
 

@@ -10,6 +10,8 @@ final class ProxyRules {
 
     /// It stays true, since the rules outlast kube-proxy.
     private(set) var areFound = false
+    /// Whether they were missing before, as after a boot: lbd starts before Kubernetes.
+    private(set) var wereMissing = false
     private let loop: Loop
     private let port: UInt16
     private let onFound: () -> Void
@@ -34,7 +36,7 @@ final class ProxyRules {
         question = probe
         probe.wait(on: loop, timeout: .seconds(20)) { [unowned self] answer in
             question = nil
-            if (try? answer.get())?.hasSuffix(" 200") == true { conclude() }
+            if (try? answer.get())?.hasSuffix(" 200") == true { conclude() } else { wereMissing = true }
         }
     }
 

@@ -35,7 +35,7 @@ final class Machine {
     var proxyTargets: Set<SocketAddress> = []
     var proxyUpdates: [(at: Instant, targets: Set<SocketAddress>)] = []
     /// Whether its kube-proxy has listed the endpoints since the last boot.
-    var hasProxyListed = false
+    var hasProxyListed = true
     /// The addresses that its daemon had to know as dead while they were listed, with the daemon's process.
     var knownDead: [SocketAddress: Int] = [:]
     /// The bypass in its kernel.

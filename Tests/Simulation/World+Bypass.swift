@@ -14,6 +14,8 @@ final class BypassShell {
     }
 
     var instance: Bypass.Instance
+    /// Whether the daemon has started before kube-proxy.
+    let mayHaveBooted: Bool
     var events = Mailbox<Bypass.Instance.Event>()
     var resolver = Resolver()
     var handover: Bypass.Handover?
@@ -22,9 +24,9 @@ final class BypassShell {
     /// The addresses whose connections have been reset.
     var overdue: Set<IPAddress> = []
 
-    init(nodeName: String, handover: Bypass.Handover?, isRestart: Bool, at now: Instant) {
-        self.handover = handover
-        instance = Bypass.Instance(nodeName: nodeName, after: handover, isRestart: isRestart, at: now)
+    init(nodeName: String, handover: Bypass.Handover?, mayHaveBooted: Bool, at now: Instant) {
+        (self.handover, self.mayHaveBooted) = (handover, mayHaveBooted)
+        instance = Bypass.Instance(nodeName: nodeName, after: handover, at: now)
     }
 
     func ports(for failures: [String: Failure], in view: any ClusterView) -> [ServicePort] {
@@ -42,7 +44,7 @@ extension World {
         guard scenario.hasPods else { return }
         let handover = daemon.bypassHandover.take().flatMap { Bypass.Handover($0, at: now) }
         daemon.bypass = BypassShell(
-            nodeName: daemon.name, handover: handover, isRestart: daemon.handover != nil, at: now)
+            nodeName: daemon.name, handover: handover, mayHaveBooted: !machines[daemon.index].hasProxyListed, at: now)
         if handover == nil { machines[daemon.index].table = Plan.Table() }
     }
 
@@ -71,7 +73,8 @@ extension World {
         if isNewlyListed { (shell.listedSince, shell.handover) = (now, nil) }
         guard shell.listedSince != nil || shell.handover != nil && !view.interfaces.isEmpty else { return }
         if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
-            let surroundings = Surroundings(view, inherited: shell.handover?.nodes)
+            var surroundings = Surroundings(view, inherited: shell.handover?.nodes)
+            surroundings.mayHaveBooted = shell.mayHaveBooted
             if surroundings.signals != shell.instance.surroundings.signals {
                 Log.line("\(daemon.name) has the signals \(Self.text(surroundings.signals))", at: now)
             }

@@ -204,7 +204,7 @@ extension World {
     private func updateKubeProxies() {
         for (daemon, machine) in zip(daemons, machines) {
             // After a boot, kube-proxy begins with a fresh list. It starts after lbd.
-            if machine.onSince > .zero, !machine.hasProxyListed {
+            if !machine.hasProxyListed {
                 (machine.proxyTargets, machine.proxyUpdates) = (Set(machine.readySince.keys), [])
                 machine.hasProxyListed = daemon.bypass?.listedSince != nil
             }

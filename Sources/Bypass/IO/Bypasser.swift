@@ -27,16 +27,15 @@ package final class Bypasser: Feature {
     private var isKernelChecked = false
     private var kernelProblem: String?
 
-    /// Continues what the previous daemon left in the runtime folder. `inherited` has its tables. Unless this `isRestart`,
-    /// the host may have booted.
-    package init(host: any FeatureHost, inherited: NFTables?, isRestart: Bool) throws(Errno) {
+    /// Continues what the previous daemon left in the runtime folder. `inherited` has its tables.
+    package init(host: any FeatureHost, inherited: NFTables?) throws(Errno) {
         self.host = host
         let (loop, path) = (host.loop, Self.handoverPath(host))
         handover = (try? File.read(path, limit: AtomicFile.maximumLength)).flatMap { Handover($0, at: loop.now) }
         unlink(path)
         worker = try Worker(loop: loop)
         plane = DataPlane(inherited: handover == nil ? nil : inherited)
-        instance = Instance(nodeName: host.view.nodeName, after: handover, isRestart: isRestart, at: loop.now)
+        instance = Instance(nodeName: host.view.nodeName, after: handover, at: loop.now)
         timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
         resolver = try ResolverTransport(loop: loop) { [unowned self] in handle(.resolved($0)) }
         update([.networks])
@@ -52,6 +51,7 @@ package final class Bypasser: Feature {
         if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks, .kubeProxy]) {
             var surroundings = Surroundings(host.view, inherited: handover?.nodes)
             surroundings.hasKubeProxyRules = handover != nil || host.hasKubeProxyRules
+            surroundings.mayHaveBooted = host.wereKubeProxyRulesMissing
             if surroundings != instance.surroundings { handle(.surroundings(surroundings)) }
             checkKernel()
         }

@@ -92,6 +92,17 @@ import Wire
         #expect(!rig.hasReset && rig.failure?.cause == .recovering)
     }
 
+    @Test func aStalledDaemonDoesNotResetConnectionsToPodsThatHaveStartedMeanwhile() {
+        var rig = Rig()
+        rig.cutPower()
+        rig.pass(.seconds(10))
+        rig.now = rig.now.advanced(by: .seconds(60))
+        rig.ports[0].endpoints[1].address = socket("10.42.2.6:8080")
+        #expect(rig.plan?.overdue.isEmpty == true)
+        rig.pass(.seconds(1))
+        #expect(rig.plan?.overdue.contains(ip("10.42.2.6")) == true, "the host is still unreachable")
+    }
+
     @Test func aNodeWhoseOwnLinkIsBackAsksAtOnce() {
         var rig = Rig()
         rig.surroundings.neighbours = [:]
@@ -250,7 +261,7 @@ import Wire
             failures: rig.instance.failures, at: rig.now)
         let read = try #require(Handover(left.bytes, at: rig.now.advanced(by: .seconds(1))))
         #expect(read == left)
-        var next = Instance(nodeName: "pi1", after: read, isRestart: true, at: rig.now)
+        var next = Instance(nodeName: "pi1", after: read, at: rig.now)
         #expect(next.handle(.surroundings(rig.surroundings), at: rig.now).first == .apply(rig.instance.failures))
         #expect(next.history == rig.instance.history && next.history != History())
         #expect(Handover(left.bytes, at: rig.now.advanced(by: .seconds(61))) == nil)

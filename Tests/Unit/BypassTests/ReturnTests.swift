@@ -172,7 +172,7 @@ import Wire
     }
 
     @Test func aNodeThatHasBootedAvoidsItsOwnDeadPodsAndComesLast() {
-        var rig = Rig(isRestart: false) { ($0.ownPodResult, $0.surroundings.hasKubeProxyRules) = (.failed, false) }
+        var rig = Rig(mayHaveBooted: true) { ($0.ownPodResult, $0.surroundings.hasKubeProxyRules) = (.failed, false) }
         rig.pass(.seconds(1))
         #expect(rig.directives.contains(.justBooted(true)) && rig.living() == nil && rig.lines.isEmpty)
         rig.surroundings.hasKubeProxyRules = true
@@ -191,7 +191,9 @@ import Wire
     func aDaemonThatStartsBesideLivingPodsChangesNothing(
         result: ConnectOutcome, condition: ServicePort.Endpoint.Condition
     ) {
-        var rig = Rig(isRestart: false) { ($0.ownPodResult, $0.ports[0].endpoints[0].condition) = (result, condition) }
+        var rig = Rig(mayHaveBooted: true) {
+            ($0.ownPodResult, $0.ports[0].endpoints[0].condition) = (result, condition)
+        }
         rig.pass(.seconds(1))
         #expect(rig.instance.failures.isEmpty && rig.lines.isEmpty && !rig.directives.contains(.justBooted(true)))
     }

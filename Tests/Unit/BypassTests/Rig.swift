@@ -19,7 +19,7 @@ struct Rig: Clocked {
         get { ([timer] + replies.map(\.at)).compactMap { $0 }.min() }
         set {}
     }
-    var instance: Instance
+    var instance = Instance(nodeName: "pi1", at: .zero)
     var surroundings = Surroundings.home { didSet { send(.surroundings(surroundings)) } }
     var ports = [
         ServicePort(
@@ -37,18 +37,17 @@ struct Rig: Clocked {
     var kernelProblem: String?
     private(set) var directives: [Instance.Directive] = []
     private(set) var plan: Plan?
-    private var isStarted: Bool
+    private var isStarted = false
     private var timer: Instant?
     private var replies: [(at: Instant, event: Instance.Event)] = []
 
-    init(isRestart: Bool = true, _ change: (inout Rig) -> Void = { _ in }) {
-        instance = Instance(nodeName: "pi1", isRestart: isRestart, at: .zero)
-        isStarted = false
+    init(mayHaveBooted: Bool = false, _ change: (inout Rig) -> Void = { _ in }) {
+        surroundings.mayHaveBooted = mayHaveBooted
         change(&self)
         isStarted = true
         send(.surroundings(surroundings))
         pass(.milliseconds(100))
-        directives = isRestart ? [] : directives
+        if !mayHaveBooted { directives = [] }
     }
 
     /// The pods that the table has for a destination; nil if it is left to kube-proxy.

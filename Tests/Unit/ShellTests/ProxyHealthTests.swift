@@ -98,7 +98,7 @@ import Wire
         rules.look()
         let asked = metrics.requests.count
         try wait(loop) { server.requests.count >= 3 }
-        #expect(count == 1 && metrics.requests.count == asked)
+        #expect(count == 1 && metrics.requests.count == asked && rules.wereMissing == (asked > 0))
         withExtendedLifetime(health) {}
     }
 
