@@ -53,7 +53,7 @@ class Home:
         """The flows to `web` that do not depend on who owns its address."""
 
     def restore(self) -> None:
-        """Ends all faults, and waits until no bypass is left."""
+        """Ends all faults, and waits until no bypass is reported. A table may still wait for kube-proxy."""
         cluster = self.cluster
         cluster.control.start()
         for pod in cluster.echo_pods.values():
@@ -68,7 +68,7 @@ class Home:
             eventually(f"{name} sees all nodes", lambda: node.group() == others)
         cluster.wait_known("default")
         for name in NODES:
-            eventually(f"no bypass on {name}", lambda: not cluster.bypasses(name) and not cluster.tables(name))
+            eventually(f"no bypass on {name}", lambda: not cluster.bypasses(name))
         for flow in (self.balanced, *self.flows):
             wait_for_pods(flow, self.web)
         wait_for_pods(self.to_site, self.site)
@@ -164,6 +164,7 @@ def test_a_node_is_bypassed_only_if_its_host_is_unreachable(home: Home, ends: co
     marks = cluster.marks()
     for fault in (home.dead.freeze, home.dead.kill, home.dead.stop):
         home.restore()
+        eventually("no table", lambda: not cluster.tables(NEAR) and not cluster.tables(FAR))
         fault()
         until = time.monotonic() + RESET_SECONDS + 1
         while time.monotonic() < until:
@@ -225,8 +226,9 @@ def test_an_endpoint_is_bypassed_until_it_listens_or_is_dropped(home: Home) -> N
         assert home.to_site.pods() == {"site-far"}
     for pod in (home.site[0], home.single):
         cluster.set_ready(pod, False)
+    # The table stays for a minute, in case kube-proxy lags. test_return.py sees it go.
     for name in (NEAR, FAR):
-        eventually(f"no bypass on {name}", lambda: not cluster.bypasses(name) and not cluster.tables(name))
+        eventually(f"no bypass on {name}", lambda: not cluster.bypasses(name))
     home.near.wait_for_line(f'no longer bypassing node "{DEAD}"', since=mark)
     wait_for_pods(home.to_site, home.site[1:])
 
