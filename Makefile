@@ -34,9 +34,11 @@ DEMO_PROGRAM := .build-demo/$(if $(shell command -v swift),release,portable)/lbd
 WORKERS := 8
 # These look for gaps of tenths of a second, so they run when the others are done.
 UNDISTURBED := test_moving.py test_moving_page.py
-# What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass.
+# What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass,
+# a shutdown.
 ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_restart_moves_nothing_and_loses_nothing \
-  test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade
+  test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade \
+  test_unplugged.py::test_a_reboot_hands_over_before_k3s_ends_the_pod_network
 VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
 DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs/*.[58] kubernetes monitoring systemd)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
@@ -215,7 +217,7 @@ check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 mach
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
 	  $(PYTEST) --timeout=3600 arm64
 
-check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage; needs micromamba)
+check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage or returns; needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
 	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(SELECTION) --timeout=3600 kubeadm
 
@@ -268,7 +270,7 @@ packages-bench:
 bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass or names)
 	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
-bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests or outages; needs micromamba)
+bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/failover.md and docs/failover.svg (TRIALS=100; ONLY=requests, returns or outages; needs micromamba)
 	$(BENCH) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
 bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)

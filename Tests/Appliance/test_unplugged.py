@@ -66,6 +66,8 @@ def test_a_reboot_without_a_drain_loses_no_new_connection(served: Served, visito
         # A unit that stops after lbd. Meanwhile the host and its pod still answer, which must not end the bypass.
         slow = ("--property=Before=lbd.service", "--property=ExecStop=/bin/sleep 3", "--remain-after-exit")
         node.machine.run("systemd-run", *slow, "true")
+        # As while k3s is still starting, lbd.service has to announce the shutdown by itself.
+        node.systemctl("stop", "lbd-shutdown")
     since = time.monotonic()
     with shelf.sniffer.move():
         node.machine.halt("reboot")
