@@ -95,7 +95,7 @@ def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest
     new = report.page(old, {"requests": "| new requests |"}, samples, "bench-failover TRIALS=3")
     generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
     assert generated.sub("", new) == generated.sub("", old)
-    clients, faults, machine, outages, requests = sorted(" ".join(part.split()) for part in generated.findall(new))
+    clients, faults, machine, outages, requests, _ = sorted(" ".join(part.split()) for part in generated.findall(new))
     assert "another machine" in machine and "make bench-failover TRIALS=3" in machine
     assert "| new requests |" in requests and "another machine" in requests
     assert outages in " ".join(old.split()), "a part that was not measured stays"

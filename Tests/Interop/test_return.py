@@ -13,7 +13,7 @@ import pytest
 from lab import traefik
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
-from lab.load import Client, Load
+from lab.load import FAILOVER_SECONDS, Client, Load
 from lab.network_policies import Policy
 from lab.outages import GRACE_SECONDS, let_recover
 from lab.pod_cluster import UDP_PORTS, EchoPod, PodCluster, load_balancer_addresses, pod_cluster
@@ -24,7 +24,6 @@ NEAR, DEAD, FAR = NODES
 """The clients in the cluster, and Traefik, are on NEAR."""
 
 LAG_SECONDS = 25
-FAILOVER_SECONDS = 0.5
 LINGER_SECONDS = 60
 """For so long after Kubernetes has dropped a dead endpoint, lbd keeps redirecting its Service."""
 

@@ -14,11 +14,13 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
-from .requests import LOST_SECONDS
+from .requests import LATE_SECONDS, LOST_SECONDS
 from .scope import Scope, in_background
 from .traffic import Flow
 from .waiting import eventually
 
+FAILOVER_SECONDS = 0.5
+"""No request may be lost that begins so long after a power cut, or later."""
 AT_ONCE_SECONDS = 8
 """Enough for a busy machine, and well below kube-proxy's lag and the time for which lbd probes."""
 
@@ -54,6 +56,8 @@ class Request:
     pod: str = ""
     problem: str = ""
     """Why it is lost."""
+    is_late: bool = False
+    """It succeeded, but slowly, as after a retransmitted SYN."""
 
 
 class Load(Scope):
@@ -150,5 +154,6 @@ class Load(Scope):
     def _finish(self, key: selectors.SelectorKey, problem: str) -> None:
         request, opened = key.data
         request.problem = problem
+        request.is_late = not problem and time.monotonic() - request.begin > LATE_SECONDS
         self._pending.unregister(opened)
         opened.close()

@@ -1,10 +1,11 @@
 """Counts the requests that are lost and the open connections that survive when a node fails with its pods, or gives up
-its address, and the connections that survive a short outage. Then measures how long clients of several kinds and a
-newcomer lose an address, with lbd and with keepalived. Prints four tables.
+its address, the requests that are lost through a node's return, and the connections that survive a short outage. Then
+measures how long clients of several kinds and a newcomer lose an address, with lbd and with keepalived. Prints five
+tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of
 trials of each fault, 100 unless told otherwise. With --docs, a whole run writes failover.svg, and failover.md with new
-tables; --requests and --outages write only their own tables.
+tables; --requests, --returns and --outages write only their own tables.
 Exit status 0: all could be measured; no figure is judged.
 """
 
@@ -19,7 +20,7 @@ import shutil
 import sys
 from pathlib import Path
 
-from Bench.failover import outages, requests, run
+from Bench.failover import outages, requests, returns, run
 from Bench.failover.histogram import histogram
 from Bench.failover.report import page, tables
 from Bench.progress import say
@@ -33,6 +34,8 @@ def main() -> int:
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all samples here too")
     parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write failover.md and failover.svg here")
     parser.add_argument("--requests", action="store_true", help="only the table of lost requests")
+    parser.add_argument("--returns", action="store_true", help="only the table of power cuts and returns")
+    parser.add_argument("--short", action="store_true", help="end each return once kube-proxy has caught up")
     parser.add_argument("--outages", action="store_true", help="only the table of short outages")
     only = parser.add_mutually_exclusive_group()
     only.add_argument("--lbd", action="store_true", help="lbd on three nodes alone")
@@ -41,18 +44,22 @@ def main() -> int:
     options = parser.parse_args()
     if options.trials < 1:
         parser.error("there must be a trial at least")
+    if options.short and options.docs is not None:
+        parser.error("the docs describe whole returns: leave out --short or --docs")
     if os.geteuid() != 0:
         parser.error("network namespaces need root")
     if options.keepalived is None and not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    chosen = [name for name in ("requests", "outages") if getattr(options, name)]
+    chosen = [name for name in ("requests", "returns", "outages") if getattr(options, name)]
     is_whole = not (chosen or options.lbd or options.seven or options.keepalived is not None)
     if (is_whole or chosen or options.keepalived is not None) and shutil.which("keepalived") is None:
         parser.error("keepalived is missing: install Debian's package")
-    samples, counted, suffered = [], [], []
+    samples, counted, returned, suffered = [], [], [], []
     try:
         if is_whole or options.requests:
             counted = requests.measure(options.trials)
+        if is_whole or options.returns:
+            returned = returns.measure(0 if options.short else returns.AFTER_SECONDS)
         if is_whole or options.outages:
             suffered = outages.measure(options.trials)
         if is_whole:
@@ -67,17 +74,19 @@ def main() -> int:
         say("interrupted")
         return 130
     parts = {"requests": requests.table(counted)} if counted else {}
+    parts |= {"returns": returns.table(returned)} if returned else {}
     parts |= {"outages": outages.table(suffered)} if suffered else {}
     if options.json is not None:
         records = {
             "samples": [one.record() for one in samples], "requests": [*map(dataclasses.asdict, counted)],
-            "outages": [*map(dataclasses.asdict, suffered)],
+            "returns": [*map(dataclasses.asdict, returned)], "outages": [*map(dataclasses.asdict, suffered)],
         }
         options.json.write_text(json.dumps(records, indent=1) + "\n")
     if options.docs is not None and parts:
         text = (REPOSITORY / "docs/failover.md").read_text()
         selection = f" ONLY={shlex.quote(' '.join(chosen))}" if chosen else ""
-        command = f"bench-failover TRIALS={options.trials}{selection}"
+        trials = "" if chosen == ["returns"] else f" TRIALS={options.trials}"
+        command = f"bench-failover{trials}{selection}"
         (options.docs / "failover.md").write_text(page(text, parts, samples if is_whole else [], command))
         if is_whole:
             (options.docs / "failover.svg").write_text(histogram(samples))

@@ -2,7 +2,7 @@
 directly and through Traefik, with this program and with the last release.
 
 kube-proxy and Traefik are real. Kubernetes would drop the dead pod after about 50 s, long after a trial has ended, so
-no controller for that runs.
+no controller for that runs. `returns` counts on through the return of a node.
 """
 
 from __future__ import annotations
