@@ -14,7 +14,7 @@ containerd --config containerd.toml &>log/containerd &
 
 until [[ -e /var/lib/kubelet/config.yaml ]]; do sleep 0.2; done
 kube-proxy --kubeconfig=../gooseberry/kubernetes/admin.conf --cluster-cidr=10.244.0.0/16 --conntrack-max-per-core=0 \
-    &>log/kube-proxy &
+    &>>log/kube-proxy &
 # As kubeadm's unit for it does: it ends until kubeadm has written all of its files.
 for _ in {1..100}; do
     kubelet --config=/var/lib/kubelet/config.yaml --kubeconfig=/etc/kubernetes/kubelet.conf \

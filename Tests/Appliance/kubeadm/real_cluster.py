@@ -9,6 +9,7 @@ import json
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 from contextlib import suppress
@@ -21,7 +22,7 @@ from lab.lan import NODES, Host, Lan
 from lab.objects import Json
 from lab.process import Process
 from lab.scope import Scope
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 from rig.machine import Machine, base_root
 
 GREETING = "hello from"
@@ -63,11 +64,13 @@ class RealCluster(Scope):
         self._folder = folder
         self._programs = cached(_HERE / "programs.sh")
         self._environment = os.environ | {"PATH": f"{self._programs}:{os.environ['PATH']}"}
+        self._nodes: dict[str, subprocess.Popen[bytes]] = {}
         self._leaders: dict[str, str] = {}
         self.machines: dict[str, Machine] = {}
 
     def _begin(self) -> None:
-        self._open.callback(_remove_control_groups, _control_groups())
+        self._foreign_groups = _control_groups()
+        self._open.callback(_remove_control_groups, self._foreign_groups)
         for setting in (Path("/proc/sys", name) for name in _KERNEL):
             self._open.callback(setting.write_text, setting.read_text())
         version = subprocess.check_output([self._programs / "kubeadm", "version", "-o", "short"], text=True).strip()
@@ -75,10 +78,10 @@ class RealCluster(Scope):
         host = self._lan.nodes[NODES[0]]
         # kubeadm's own wants a newer etcd.
         argv = [str(self._programs / "etcd"), f"--data-dir={self._folder}/etcd"]
-        etcd = Process("etcd", host.namespace, argv, self._folder / "etcd.log")
-        self._open.callback(etcd.kill)
-        etcd.start()
-        self._boot(host)
+        self._etcd = Process("etcd", host.namespace, argv, self._folder / "etcd.log")
+        self._open.callback(self._etcd.kill)
+        self._etcd.start()
+        self._add(host)
         cluster = {
             "apiVersion": "kubeadm.k8s.io/v1beta4", "kind": "ClusterConfiguration", "kubernetesVersion": version,
             "imageRepository": "lab.invalid", "etcd": {"external": {"endpoints": ["http://127.0.0.1:2379"]}},
@@ -96,7 +99,7 @@ class RealCluster(Scope):
 
     def join(self, name: str) -> Machine:
         """One more node, as docs/install.md has it join."""
-        self._boot(self._lan.nodes[name])
+        self._add(self._lan.nodes[name])
         command = self.admin("kubeadm token create --print-join-command").strip()
         self._run(name, f"{command} --ignore-preflight-errors=all")
         self._wait_ready(name)
@@ -119,6 +122,31 @@ class RealCluster(Scope):
         self._run(node, f"{ctr} containers list --quiet '{labels}' | xargs -n1 {ctr} tasks kill --signal=KILL")
         eventually(f"{pod} is gone", lambda: not self.admin(f"kubectl get pod {pod} --ignore-not-found"), pause=1)
 
+    def power_off(self, name: str) -> None:
+        """Kills all that runs on an isolated node. Its network namespace outlasts that, so it is emptied here."""
+        self.machines[name].cut_power()
+        # Its parent ends when all of its descendants have.
+        os.kill(int(self._leaders[name]), signal.SIGKILL)
+        self._nodes[name].wait(HANG_SECONDS)
+        # The next kubelet would spend seconds on each.
+        _remove_control_groups(self._foreign_groups)
+        if name == NODES[0]:
+            self._etcd.kill()
+        namespace = self._lan.nodes[name].namespace
+        # A connection that has something to send keeps a dead Pod's namespace, whose kernel would still reply.
+        for link in json.loads(namespace.ip("-json", "link", "show", "master", "cni0")):
+            namespace.run("ip", "link", "delete", link["ifname"], check=False)
+        namespace.run("nft", "flush", "ruleset")
+        namespace.run("conntrack", "--flush")
+        namespace.ip("neighbour", "flush", "all")
+
+    def power_on(self, name: str) -> None:
+        """Boots a node after `power_off`. lbd starts first, and the kubelet gives the Pods new addresses."""
+        self.machines[name].boot()
+        if name == NODES[0]:
+            self._etcd.start()
+        self._start_kubernetes(self._lan.nodes[name])
+
     def _wait_ready(self, name: str) -> None:
         eventually(f"the Node {name}", lambda: self.admin(f"kubectl wait --for=condition=Ready node/{name}"), 120, 1)
 
@@ -134,7 +162,7 @@ class RealCluster(Scope):
         for name in ("kube-apiserver", "kube-controller-manager", "kube-scheduler"):
             pack(images / name, f"lab.invalid/{name}:{version}", self._programs / name)
 
-    def _boot(self, host: Host) -> None:
+    def _add(self, host: Host) -> None:
         own = self._folder / host.name
         for part in ("etc", "etc-work", "kubernetes", "log", "lib/cni.d", "lib/kubelet/pki"):
             (own / part).mkdir(parents=True)
@@ -143,14 +171,7 @@ class RealCluster(Scope):
         addresses = {"type": "host-local", "subnet": f"{host.pod_network}.0/24", "routes": [{"dst": "0.0.0.0/0"}]}
         network = {"cniVersion": "0.4.0", "name": "lab", "type": "bridge", "isGateway": True, "ipam": addresses}
         (own / "lib/cni.d/lab.conf").write_text(json.dumps(network))
-        # Not by `ip netns exec`, which hides the control groups.
-        enter = ["nsenter", f"--net=/run/netns/{host.namespace.name}", "unshare", "--mount-proc", "--uts", "--pid"]
-        node = subprocess.Popen([*enter, "--kill-child", _HERE / "node.sh", host.name], cwd=own, env=self._environment)
-        self._open.callback(node.wait)
-        self._open.callback(node.kill)
-        eventually("its mounts", (own / "log/containerd").exists)
-        self._leaders[host.name] = subprocess.check_output(["pgrep", "-P", str(node.pid)], text=True).strip()
-        eventually("containerd", lambda: self._run(host.name, "ctr version"), 30)
+        self._start_kubernetes(host)
         for image in (self._folder / "images").glob("*" if host.name == NODES[0] else "[pw]*"):
             self._run(host.name, f"ctr --namespace=k8s.io images import {image}")
 
@@ -160,6 +181,19 @@ class RealCluster(Scope):
         machine.write("/etc/hostname", f"{host.name}\n")
         machine.write("/etc/cloud/cloud-init.disabled", "")
         machine.boot()
+
+    def _start_kubernetes(self, host: Host) -> None:
+        own = self._folder / host.name
+        (own / "log/containerd").unlink(missing_ok=True)
+        # Not by `ip netns exec`, which hides the control groups.
+        enter = ["nsenter", f"--net=/run/netns/{host.namespace.name}", "unshare", "--mount-proc", "--uts", "--pid"]
+        node = subprocess.Popen([*enter, "--kill-child", _HERE / "node.sh", host.name], cwd=own, env=self._environment)
+        self._nodes[host.name] = node
+        self._open.callback(node.wait)
+        self._open.callback(node.kill)
+        eventually("its mounts", (own / "log/containerd").exists)
+        self._leaders[host.name] = subprocess.check_output(["pgrep", "-P", str(node.pid)], text=True).strip()
+        eventually("containerd", lambda: self._run(host.name, "ctr version"), 30)
 
     def _run(self, name: str, command: str) -> str:
         enter = ["nsenter", f"--target={self._leaders[name]}", "--mount", "--uts", "--pid", "--net"]

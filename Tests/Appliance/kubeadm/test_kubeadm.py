@@ -1,4 +1,4 @@
-"""docs/install.md on a cluster in which nothing is played; then nodes fail, a Pod moves, and cables are loose."""
+"""docs/install.md on a cluster in which nothing is played; nodes fail and return, a Pod moves, cables are loose."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import itertools
 import json
 import re
 import shlex
+import socket
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -14,12 +15,14 @@ from pathlib import Path
 import echo_pods
 import pytest
 import single_pod
-from echo_pods import EchoService
+from echo_pods import ECHO_PORT, EchoService
 from lab import logs
 from lab.dhcp import Dnsmasq
 from lab.lan import NODES, Host, Lan
+from lab.load import FAILOVER_SECONDS, Client, Load
 from lab.node import REPOSITORY
-from lab.outages import GRACE_SECONDS, Outage, matrix
+from lab.outages import GRACE_SECONDS, Outage, let_recover, matrix
+from lab.traffic import Flow
 from lab.waiting import HANG_SECONDS, eventually
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
 from rig.machine import Machine
@@ -28,6 +31,9 @@ from rig.visitor import Visitor, bypassed, has_table
 from single_pod import Clients
 
 _EXCLUSION = "node.kubernetes.io/exclude-from-external-load-balancers"
+_OFF_SECONDS = 10
+"""Longer than lbd waits before it resets connections, and too short for Kubernetes to notice."""
+_AFTER_RETURN_SECONDS = 60
 
 
 def _command(start: str) -> str:
@@ -174,6 +180,57 @@ def services(home: Home) -> dict[int, EchoService]:
     }
 
 
+@pytest.mark.parametrize("name", [NODES[1], NODES[0]], ids=["a worker", "the control plane"])
+def test_a_node_that_returns_loses_no_request(
+    home: Home, services: dict[int, EchoService], name: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The node's kubelet, kube-proxy and Pods end too. Clients are on the LAN, and on a node that stays."""
+    lan, cluster, service = home.lan, home.cluster, services[len(NODES)]
+    role = "the owner" if service.settle() == name else "not the owner"
+    cluster_ip = cluster.admin("kubectl get service three --output=jsonpath={.spec.clusterIP}")
+    outside, inside, address = lan.client.namespace, lan.nodes[NODES[2]].namespace, service.flows[0].address
+    pods = frozenset(service.pods)
+    clients = [
+        Client("TCP from the LAN", Flow(outside, address, ECHO_PORT), pods),
+        Client("TCP from the LAN, from reused ports", Flow(outside, address, ECHO_PORT), pods, reuses_ports=True),
+        Client("UDP from the LAN", Flow(outside, address, ECHO_PORT, socket.SOCK_DGRAM), pods),
+        Client("TCP to the cluster IP", Flow(inside, cluster_ip, ECHO_PORT), pods),
+        Client("UDP to the cluster IP", Flow(inside, cluster_ip, ECHO_PORT, socket.SOCK_DGRAM), pods),
+    ]
+    old = eventually("the Pod is ready", lambda: _ready_address(cluster, f"echo-{name}"))
+    cursors = {machine: machine.cursor() for machine in cluster.machines.values()}
+    with Load(clients) as load:
+        cut, clock = time.monotonic(), time.time()
+        lan.isolate(name)
+        let_recover(FAILOVER_SECONDS)
+        since = time.monotonic()
+        cluster.power_off(name)
+        time.sleep(_OFF_SECONDS)
+        booted = time.monotonic()
+        lan.rejoin(name)
+        cluster.power_on(name)
+        (new,) = eventually("a new address", lambda: {_ready_address(cluster, f"echo-{name}")} - {None, old}, 300, 1)
+        back = time.monotonic()
+        # A kube-proxy that has missed the API server tries again at intervals of up to a minute.
+        for host in lan.nodes.values():
+            rules = ("iptables-save", "--table=nat")
+            eventually(f"kube-proxy on {host.name}", lambda: f" {new}:" in host.namespace.run(*rules).stdout, 180, 1)
+        caught_up = time.monotonic()
+        time.sleep(max(5, back + _AFTER_RETURN_SECONDS - caught_up))
+
+    counted = [each for each in load.requests if each.begin >= since]
+    with capsys.disabled():
+        steps = f"counted from {since - cut:.1f} s, boot at {booted - cut:.0f} s, Pod ready at {back - cut:.0f} s"
+        steps += f", in each kube-proxy at {caught_up - cut:.0f} s"
+        lost, late = sum(bool(each.problem) for each in counted), sum(each.is_late for each in counted)
+        print(f"\n{name} ({role}): {steps}; {lost} of {len(counted)} requests lost, {late} late ", end="")
+    # The report of a failure shows this. The journals end with their machines.
+    print(f"the cut was at {clock:.3f}")
+    for machine, cursor in cursors.items():
+        print(machine.shell(f"journalctl --unit=lbd --output=short-unix --after-cursor='{cursor}'"))
+    assert not (losses := load.losses(since)), "\n".join(losses)
+
+
 @pytest.fixture(scope="module", params=["gateway", "silent"])
 def gateway(request: pytest.FixtureRequest, home: Home, services: dict[int, EchoService]) -> Iterator[str]:
     """The gateway replies or is silent. A daemon expects replies from one that has ever sent any, so all begin anew."""
@@ -202,6 +259,12 @@ def test_a_short_outage_breaks_no_connection(
     for machine, cursor in cursors.items():
         print(machine.shell(f"journalctl --unit=lbd --output=short-precise --after-cursor='{cursor}'"))
     result.assert_harmless()
+
+
+def _ready_address(cluster: RealCluster, pod: str) -> str | None:
+    status = json.loads(cluster.admin(f"kubectl get pod {pod} --output=json --request-timeout=5s"))["status"]
+    is_ready = any((each["type"], each["status"]) == ("Ready", "True") for each in status["conditions"])
+    return status.get("podIP") if is_ready else None
 
 
 @contextmanager
