@@ -3,11 +3,6 @@ import Wire
 
 /// Finds out whether the host of another node is reachable. Its daemon's silence is only the reason to ask: the
 /// evidence has to come from its kernel, which also replies while lbd is stopped, hung or not installed.
-///
-/// ```
-///  up ──► shuttingDown ──► unreachable ◄──► recovering ──► up
-///   └──────────────────────────┘
-/// ```
 struct Host {
     /// How to ask the host's kernel.
     enum Question: Hashable {
@@ -20,32 +15,17 @@ struct Host {
     }
 
     /// How long to wait for a reply once no node receives its heartbeats: time for two requests.
-    static let confirmationTime = Duration.milliseconds(80)
-    /// How long it may be unreachable before connections are reset. A cable that is back by then breaks nothing.
-    static let resetDelay = NodeSignal.graceTime
-    /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
-    /// be what refuses the probes.
-    static let recoveryLimit = Duration.seconds(120)
-    /// How long kube-proxy and ingress controllers may take to hear of a change.
-    static let lagLimit = Duration.seconds(60)
-    /// How long a shutdown may take. A host that still replies has probably rebooted without lbd.
-    static let shutdownLimit = Duration.seconds(300)
+    private static let confirmationTime = Duration.milliseconds(80)
     /// How many questions in a row must go unanswered without the evidence of the heartbeats.
     private static let missLimit = 2
     /// The largest cluster in which each host is asked once for its MAC addresses.
     private static let surveyLimit = 10
-    /// How late a timer may be on a machine that is merely busy.
-    private static let stallLimit = Duration.milliseconds(200)
     /// How long a question takes at most.
     private static let questionLimit = Duration.seconds(1)
     /// The pause between two questions while a change is expected.
     private static let shortPause = Duration.milliseconds(20)
 
-    private(set) var failure: Failure?
-    /// When the present cause has lasted too long.
-    private var expiresAt: Instant?
-    /// When kube-proxy will have caught up.
-    private var lagEndsAt: Instant?
+    var incident = Incident()
     private var signal: NodeSignal?
     private var daemon: UInt64?
     private var links = Links()
@@ -58,41 +38,33 @@ struct Host {
     /// When it counts as unreachable unless it replies.
     private var verdictAt: Instant?
     private var missCount = 0
-    /// When the next question should have ended.
+    /// When the next question will have ended, unless this process is stalled.
     private var resultDueAt: Instant?
 
     /// A host that is first asked at `askAt`, unless its daemon is heard by then.
     init(askAt: Instant) { self.askAt = askAt }
 
     /// A host that had failed when the previous daemon ended, or this node's own.
-    init(_ failure: Failure, at now: Instant) {
-        (self.failure, askAt) = (failure, now)
-        if !failure.isOverdue { expiresAt = now.advanced(by: Self.limit(of: failure.cause)) }
-    }
+    init(_ failure: Failure, at now: Instant) { (incident, askAt) = (Incident(failure, at: now), now) }
+
+    var failure: Failure? { incident.failure }
+
+    /// The process of its daemon, while that is heard.
+    var heardDaemon: UInt64? { signal == .alive ? daemon : nil }
 
     /// Whether nothing but questions shows that it is there.
     var isPolled: Bool { signal != .alive || links.isUnplugged || failure.map { $0.cause != .recovering } ?? false }
 
     private var isToAsk: Bool { (isPolled || isToSurvey) && open == nil && question != nil }
 
-    var nextDeadline: Instant? { [isToAsk ? askAt : nil, verdictAt, expiresAt, lagEndsAt].compactMap { $0 }.min() }
+    var nextDeadline: Instant? { [isToAsk ? askAt : nil, verdictAt, incident.nextDeadline].compactMap { $0 }.min() }
 
     /// Follows what is known of the node `name`. Until `reconnectedAt`, kube-proxy may not have the API server back.
     mutating func follow(_ name: String, in surroundings: Surroundings, reconnectedAt: Instant, at now: Instant) {
         if name != surroundings.nodeName { followDaemon(of: name, in: surroundings, at: now) }
-        // Time without the API server does not count: Kubernetes learns nothing then.
-        if failure?.cause == .recovering {
-            expiresAt =
-                surroundings.isUpToDate ? max(expiresAt ?? now.advanced(by: Self.recoveryLimit), reconnectedAt) : nil
-        }
-        let isLagging = failure?.isLagging == true && surroundings.isUpToDate
-        lagEndsAt = isLagging ? max(lagEndsAt ?? now.advanced(by: Self.lagLimit), reconnectedAt) : nil
-        // Nor does the time in which this node reaches nobody, since the fault may be its own; or in which only the
-        // pods are silent, since that may be a NetworkPolicy.
-        if failure?.cause == .unreachable, failure?.isOverdue == false {
-            let isUncertain = surroundings.isCutOff || signal == .alive && !links.answers.isEmpty
-            expiresAt = isUncertain ? nil : expiresAt ?? now.advanced(by: Self.resetDelay)
-        }
+        // If this node reaches nobody, the fault may be its own. If only pods are silent, it may be a NetworkPolicy.
+        let isUncertain = surroundings.isCutOff || links.isUnplugged && !links.answers.isEmpty
+        incident.follow(reconnectedAt: surroundings.isUpToDate ? reconnectedAt : nil, mayReset: !isUncertain, at: now)
     }
 
     private mutating func followDaemon(of name: String, in surroundings: Surroundings, at now: Instant) {
@@ -111,9 +83,7 @@ struct Host {
             && !surroundings.unplugged.isDisjoint(with: [name, surroundings.nodeName])
         if isUnplugged != links.isUnplugged { (links.isUnplugged, askAt) = (isUnplugged, now) }
         if new != signal { follow(new, at: now) }
-        if failure?.cause == .recovering, signal == .alive, daemon != nil, daemon == failure?.daemon {
-            failure?.isIntact = true
-        }
+        if let heardDaemon { incident.hear(daemon: heardDaemon) }
         if wasPolled, !isPolled, surroundings.neighbours[name] != nil, surroundings.nodes.count <= Self.surveyLimit {
             isToSurvey = true
         }
@@ -135,26 +105,11 @@ struct Host {
     /// Does what is due. Returns the question to ask now.
     mutating func advance(to now: Instant) -> Question? {
         if let due = verdictAt, due <= now { fail(.unreachable, at: now) }
-        // This process was stalled, and the host may be back by now, with new pods.
         if let due = resultDueAt, due < now, failure?.isOverdue == true {
-            failure?.isOverdue = false
-            (resultDueAt, expiresAt) = (nil, now.advanced(by: Self.stallLimit * 2))
+            resultDueAt = nil
+            incident.postponeResets(at: now)
         }
-        if let due = lagEndsAt, due <= now {
-            lagEndsAt = nil
-            failure?.isLagging = false
-        }
-        if let due = expiresAt, due <= now {
-            expiresAt = nil
-            switch failure?.cause {
-            // The same, before the first reset.
-            case .unreachable where due.duration(to: now) > Self.stallLimit:
-                expiresAt = now.advanced(by: Self.stallLimit * 2)
-            case .unreachable: failure?.isOverdue = true
-            case .shuttingDown: fail(.recovering, at: now)
-            case .recovering, nil: recover()
-            }
-        }
+        incident.advance(to: now)
         guard isToAsk, let due = askAt, due <= now else { return nil }
         (open, askAt, isToSurvey) = (question, nil, false)
         return question
@@ -225,49 +180,8 @@ struct Host {
         if failure?.cause == .unreachable { fail(.recovering, at: now) }
     }
 
-    /// Notes how the probe of an endpoint has ended.
-    mutating func hear(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
-        guard var changed = failure, changed.cause == .recovering else { return }
-        switch result {
-        // No NetworkPolicy keeps a node from its own pods, so this one is gone.
-        case .failed where changed.isPresumed: (changed.isPresumed, changed.restored) = (false, [])
-        case .failed: return
-        case .accepted, .refused:
-            if !target.isOnHostNetwork { changed.isRouted = true }
-            if result == .accepted || target.mayRefuse || changed.isPresumed { changed.restored.insert(endpoint) }
-        }
-        failure = changed
-    }
-
-    /// Notes that Kubernetes has dropped an endpoint.
-    mutating func noteDrop(at now: Instant) {
-        failure?.isLagging = true
-        lagEndsAt = nil
-        if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }
-    }
-
-    /// Notes that none of its listed endpoints is avoided, although kube-proxy may still be behind.
-    mutating func confirmPods() {
-        if failure?.isRouted == true, signal == .alive { failure?.daemon = daemon }
-    }
-
-    /// Ends the recovery: no endpoint is left to wait for.
-    mutating func recover() { (failure, expiresAt, lagEndsAt) = (nil, nil, nil) }
-
     private mutating func fail(_ cause: Failure.Cause, at now: Instant) {
-        // A node that returns replaces its endpoints, and may bring the API server back.
-        let isLagging = cause == .recovering || failure?.isLagging == true
-        failure = Failure(
-            cause: cause, since: failure?.since ?? now, daemon: failure.map(\.daemon) ?? daemon, isLagging: isLagging)
-        (expiresAt, verdictAt, missCount) = (now.advanced(by: Self.limit(of: cause)), nil, 0)
-        if cause == .recovering { lagEndsAt = now.advanced(by: Self.lagLimit) }
-    }
-
-    private static func limit(of cause: Failure.Cause) -> Duration {
-        switch cause {
-        case .unreachable: resetDelay
-        case .shuttingDown: shutdownLimit
-        case .recovering: recoveryLimit
-        }
+        incident.enter(cause, daemon: daemon, at: now)
+        (verdictAt, missCount) = (nil, 0)
     }
 }

@@ -111,7 +111,7 @@ struct Instance {
         case .connected(let address, let result):
             let period = period
             for name in hosts.keys { hosts[name]?.end(address, hasReplied: result != .failed, period: period, at: now) }
-            if let target = probes.finish(address) { hosts[target.node]?.hear(result, from: address, target) }
+            if let target = probes.finish(address) { hosts[target.node]?.incident.hear(result, from: address, target) }
         case .applied(let outcome):
             directives = finish(outcome, at: now)
         case .timer:
@@ -152,10 +152,14 @@ struct Instance {
         isApplying = false
         if outcome.problem != nil, !requested.isEmpty { replanAt = replanAt ?? now.advanced(by: Self.retryDelay) }
         (probes.targets, history) = (outcome.targets, outcome.history)
-        for name in outcome.newDrops { hosts[name]?.noteDrop(at: now) }
+        for name in outcome.newDrops { hosts[name]?.incident.noteDrop(at: now) }
         for (name, failure) in requested where failure.cause == .recovering && !outcome.awaited.contains(name) {
             guard hosts[name]?.failure == failure else { continue }
-            if outcome.lagging.contains(name) { hosts[name]?.confirmPods() } else { hosts[name]?.recover() }
+            if !outcome.lagging.contains(name) {
+                hosts[name]?.incident.end()
+            } else if let daemon = hosts[name]?.heardDaemon {
+                hosts[name]?.incident.confirm(daemon: daemon)
+            }
         }
         return report.adopt(outcome, of: requested, writesEvents: isReporter)
     }

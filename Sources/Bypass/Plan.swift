@@ -82,7 +82,7 @@ struct Plan: Sendable {
         let others = port.endpoints.filter { !addresses.contains($0.address) }
         let ready = others.filter { $0.condition == .ready }
         guard ready.isEmpty else { return ready }
-        // A probe without a reply proves nothing. So a terminating pod does not come before a ready one whose host is up.
+        // A probe without a reply proves nothing. So no terminating pod comes before a ready one whose host is up.
         let doubtful = avoided.filter {
             $0.cause == .recovering && $0.kind != .dropped && $0.endpoint.condition == .ready
         }

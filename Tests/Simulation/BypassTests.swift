@@ -41,8 +41,8 @@ import Wire
         }
     }
 
-    /// Requests are lost for a moment, and none while the node is off, boots and starts its pods, or until kube-proxy has
-    /// caught up.
+    /// Requests are lost for a moment, and none while the node is off, boots and starts its pods, or until
+    /// kube-proxy has caught up.
     @Test(arguments: Seeds.batches(of: .powerCuts)) func aPowerCutLosesRequestsBriefly(seeds: Seeds) {
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed, hasPolicy: seed % 2 == 1)

@@ -30,7 +30,7 @@ struct Scenario {
     var hasHostFaults = false
     /// How much later than lbd a node's kube-proxy may hear of a change.
     var proxyLag = Duration.zero
-    /// Whether a NetworkPolicy rejects probes from other nodes, for each listed address and whether its pod lives or not.
+    /// Whether a NetworkPolicy rejects probes from other nodes, for each listed address, even of a dead pod.
     var hasPolicy = false
     /// Whether the load balancers have few pods, which are replaced while nodes lose the API server.
     var hasRollouts = false

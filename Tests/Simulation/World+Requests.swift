@@ -11,8 +11,8 @@ struct Requests {
     var resetCount = 0
 }
 
-/// The rules of the bypass. A request may go to any target of its route, or else to any address that kube-proxy has heard
-/// of as ready, so all of them are judged each time.
+/// The rules of the bypass. A request may go to any target of its route, or else to any address that kube-proxy has
+/// heard of as ready, so all of them are judged each time.
 extension World {
     /// How long a daemon may take to notice that a host or a pod has gone or returned. The slowest case is a host
     /// without heartbeats: a second until it is asked, and two questions.
@@ -101,8 +101,8 @@ extension World {
         return max(living, ready, host.daemonStartsAt).advanced(by: time) <= now
     }
 
-    /// Whether the daemon has had the evidence and the time to know that a listed address is dead. While its host replies, that
-    /// takes an announced shutdown, or having seen the host without power.
+    /// Whether the daemon has had the evidence and the time to know that a listed address is dead. While its host
+    /// replies, that takes an announced shutdown, or having seen the host without power.
     private func isKnownDead(_ address: SocketAddress, on node: Int, to daemon: Daemon, watchingSince since: Instant)
         -> Bool
     {

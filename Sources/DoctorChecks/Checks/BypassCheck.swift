@@ -28,7 +28,7 @@ enum BypassCheck {
         return (failing + working).prefix(limit).map { entry in
             let advice =
                 entry.cause == NodeStatus.Bypass.Cause.recovering.rawValue
-                ? "Node \"\(entry.node)\" is back. Wait for its pods to start; if they do not, check its kubelet or k3s."
+                ? "Node \"\(entry.node)\" is back. Wait for its pods; if they do not start, check its kubelet."
                 : "Check the power and network of node \"\(entry.node)\"."
             return .warning(.bypass, entry.sentence, advice: advice)
         }

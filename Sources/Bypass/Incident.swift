@@ -1,0 +1,123 @@
+import Model
+import Wire
+
+/// The course of a node's failure, and the times at which it changes by itself.
+///
+/// ```
+///  up ──► shuttingDown ──► unreachable ◄──► recovering ──► up
+///   └──────────────────────────┘
+/// ```
+struct Incident {
+    /// How long a host may be unreachable before connections are reset. A cable that is back by then breaks nothing.
+    private static let resetDelay = NodeSignal.graceTime
+    /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
+    /// be what refuses the probes.
+    private static let recoveryLimit = Duration.seconds(120)
+    /// How long kube-proxy and ingress controllers may take to hear of a change.
+    private static let lagLimit = Duration.seconds(60)
+    /// How long a shutdown may take. A host that still replies has probably rebooted without lbd.
+    private static let shutdownLimit = Duration.seconds(300)
+    /// How late a timer may be on a machine that is merely busy.
+    private static let stallLimit = Duration.milliseconds(200)
+
+    /// nil while the node is up.
+    private(set) var failure: Failure?
+    /// When the present cause has lasted too long.
+    private var expiresAt: Instant?
+    /// When kube-proxy will have caught up.
+    private var lagEndsAt: Instant?
+
+    init() {}
+
+    init(_ failure: Failure, at now: Instant) {
+        self.failure = failure
+        if !failure.isOverdue { expiresAt = now.advanced(by: Self.limit(of: failure.cause)) }
+    }
+
+    var nextDeadline: Instant? { [expiresAt, lagEndsAt].compactMap { $0 }.min() }
+
+    /// Begins a failure, or changes its cause. `daemon` is the node's last known process.
+    mutating func enter(_ cause: Failure.Cause, daemon: UInt64?, at now: Instant) {
+        // A node that returns replaces its endpoints, and may bring the API server back.
+        let isLagging = cause == .recovering || failure?.isLagging == true
+        failure = Failure(
+            cause: cause, since: failure?.since ?? now, daemon: failure.map(\.daemon) ?? daemon, isLagging: isLagging)
+        expiresAt = now.advanced(by: Self.limit(of: cause))
+        if cause == .recovering { lagEndsAt = now.advanced(by: Self.lagLimit) }
+    }
+
+    /// Ends the recovery: no endpoint is left to wait for.
+    mutating func end() { self = Incident() }
+
+    /// Stops and starts the timers. Time without the API server does not count, since Kubernetes learns nothing then;
+    /// `reconnectedAt` is nil meanwhile, and otherwise when kube-proxy will have the server back.
+    mutating func follow(reconnectedAt: Instant?, mayReset: Bool, at now: Instant) {
+        func deadline(_ running: Instant?, _ limit: Duration) -> Instant? {
+            reconnectedAt.map { max($0, running ?? now.advanced(by: limit)) }
+        }
+        lagEndsAt = failure?.isLagging == true ? deadline(lagEndsAt, Self.lagLimit) : nil
+        if failure?.cause == .recovering { expiresAt = deadline(expiresAt, Self.recoveryLimit) }
+        if failure?.cause == .unreachable, failure?.isOverdue == false {
+            expiresAt = mayReset ? expiresAt ?? now.advanced(by: Self.resetDelay) : nil
+        }
+    }
+
+    /// Does what is due.
+    mutating func advance(to now: Instant) {
+        if let due = lagEndsAt, due <= now {
+            lagEndsAt = nil
+            failure?.isLagging = false
+        }
+        guard let due = expiresAt, due <= now else { return }
+        expiresAt = nil
+        switch failure?.cause {
+        case .unreachable where due.duration(to: now) > Self.stallLimit: postponeResets(at: now)
+        case .unreachable: failure?.isOverdue = true
+        case .shuttingDown: enter(.recovering, daemon: nil, at: now)
+        case .recovering, nil: end()
+        }
+    }
+
+    /// Leaves time for another question. This process was stalled, and the host may be back by now, with new pods.
+    mutating func postponeResets(at now: Instant) {
+        failure?.isOverdue = false
+        expiresAt = now.advanced(by: Self.stallLimit * 2)
+    }
+
+    /// Notes that this process is heard on the node.
+    mutating func hear(daemon: UInt64) {
+        if failure?.cause == .recovering, failure?.daemon == daemon { failure?.isIntact = true }
+    }
+
+    /// Notes that no listed endpoint is avoided any more while this process runs on the node.
+    mutating func confirm(daemon: UInt64) { if failure?.isRouted == true { failure?.daemon = daemon } }
+
+    /// Notes how the probe of an endpoint has ended.
+    mutating func hear(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
+        guard var changed = failure, changed.cause == .recovering else { return }
+        switch result {
+        // No NetworkPolicy keeps a node from its own pods, so this one is gone.
+        case .failed where changed.isPresumed: (changed.isPresumed, changed.restored) = (false, [])
+        case .failed: return
+        case .accepted, .refused:
+            if !target.isOnHostNetwork { changed.isRouted = true }
+            if result == .accepted || target.mayRefuse || changed.isPresumed { changed.restored.insert(endpoint) }
+        }
+        failure = changed
+    }
+
+    /// Notes that Kubernetes has dropped an endpoint.
+    mutating func noteDrop(at now: Instant) {
+        failure?.isLagging = true
+        lagEndsAt = nil
+        if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }
+    }
+
+    private static func limit(of cause: Failure.Cause) -> Duration {
+        switch cause {
+        case .unreachable: resetDelay
+        case .shuttingDown: shutdownLimit
+        case .recovering: recoveryLimit
+        }
+    }
+}
