@@ -217,6 +217,7 @@ def test_a_node_that_returns_loses_no_request(
             eventually(f"kube-proxy on {host.name}", lambda: f" {new}:" in host.namespace.run(*rules).stdout, 180, 1)
         caught_up = time.monotonic()
         time.sleep(max(5, back + _AFTER_RETURN_SECONDS - caught_up))
+        unused = load.unused(clients)
 
     counted = [each for each in load.requests if each.begin >= since]
     with capsys.disabled():
@@ -228,7 +229,7 @@ def test_a_node_that_returns_loses_no_request(
     print(f"the cut was at {clock:.3f}")
     for machine, cursor in cursors.items():
         print(machine.shell(f"journalctl --unit=lbd --output=short-unix --after-cursor='{cursor}'"))
-    assert not (losses := load.losses(since)), "\n".join(losses)
+    assert not (problems := load.losses(since) + unused), "\n".join(problems)
 
 
 @pytest.fixture(scope="module", params=["gateway", "silent"])
