@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import math
+import signal
 import socket
 import tempfile
 import time
@@ -20,7 +20,7 @@ from lab.network_policies import Policy
 from lab.node import lbd_binary
 from lab.outages import announcers
 from lab.pod_cluster import PORTS, UDP_PORTS, PodCluster, load_balancer_addresses, pod_cluster
-from lab.pod_target import restart, wait_until_calm
+from lab.pod_target import wait_until_calm
 from lab.scope import Scope
 from lab.traffic import Flow
 from lab.waiting import HANG_SECONDS, eventually
@@ -32,7 +32,7 @@ from ..table import aligned
 AFTER_SECONDS = 60
 """For so long after the boot, requests are counted."""
 
-*_FAILING, _SURVIVOR = NODES
+_OWNER, _WORKER, _SURVIVOR = NODES
 _BEFORE_SECONDS = 0.5
 _OFF_SECONDS = 8
 """Longer than lbd waits before it resets connections."""
@@ -42,8 +42,6 @@ _PODS_SECONDS = 5
 """For so long, k3s runs while the API lists the dead pods."""
 _CAUGHT_UP_SECONDS = 5
 """Requests are counted for at least so long after the last kube-proxy has the new addresses."""
-_RECOVERY_SECONDS = 65
-"""For a minute after its pods have returned, a node gets no new address."""
 _APPS = {"web": PORTS[0], "dns": UDP_PORTS[0]}
 """The only port of each."""
 _INGRESSES = "/apis/networking.k8s.io/v1/namespaces/default/ingresses"
@@ -87,7 +85,6 @@ class Site(Scope):
         self.cluster: PodCluster = self._open.enter_context(pod_cluster(folder))
         cluster = self.cluster
         self._numbers = itertools.count(1)
-        self._returned = dict.fromkeys(_FAILING, -math.inf)
         self._pods = {app: [cluster.add_pod(f"{app}-{node}", node) for node in NODES] for app in _APPS}
         self._proxy_pod = cluster.add_pod("traefik", _SURVIVOR)
         service = cluster.add_service("traefik", [self._proxy_pod], _SURVIVOR, ports=[{"port": traefik.PORT}])
@@ -95,17 +92,25 @@ class Site(Scope):
         self._proxy = traefik.process(cluster.control, cluster.lan, self._proxy_pod.host.pods["traefik"], folder)
         self._open.callback(self._proxy.kill)
 
+    def restart(self, program: Path) -> None:
+        """Starts daemons that know nothing of the last trial, whose node would get no address for minutes."""
+        for node in self.cluster.nodes.values():
+            node.process.argv[0] = str(program)
+            node.process.signal(signal.SIGUSR1)
+            node.process.wait()
+            Path(node.settings["runtime"], "bypass.json").unlink(missing_ok=True)
+            node.start()
+            wait_until_calm(self.cluster)
+
     def trial(self, program: str, fault: Fault, has_policy: bool, after: float) -> Sample:
         """Counts until `after` seconds after the boot, or longer if kube-proxy has not caught up by then."""
         cluster = self.cluster
         for app, port in _APPS.items():
             policy = Policy(ingress=(f"{port['protocol']}/{port['targetPort']}".lower(),))
             cluster.set_policy(policy if has_policy else None, self._pods[app])
-        owner, worker = sorted(_FAILING, key=lambda name: self._returned[name])
-        time.sleep(max(0, self._returned[owner] + _RECOVERY_SECONDS - time.monotonic()))
-        failing = owner if fault.is_server else worker
+        failing = _OWNER if fault.is_server else _WORKER
         cluster.server = failing if fault.is_server else None
-        with self._served(owner) as clients:
+        with self._served() as clients:
             marks = {node: node.process.mark() for node in cluster.nodes.values()}
             with Load(clients) as load:
                 time.sleep(_BEFORE_SECONDS)
@@ -142,25 +147,24 @@ class Site(Scope):
         for pod in returned:
             cluster.recreate(pod)
             cluster.set_ready(pod, True)
-        self._returned[node] = time.monotonic()
         yield "pods"
         cluster.wait_for_proxies(address for pod in returned for address in pod.addresses)
         yield "kube-proxy"
 
     @contextlib.contextmanager
-    def _served(self, owner: str) -> Iterator[list[Client]]:
-        """A client for each path. The Services are new, so that their addresses begin at `owner`. So is Traefik, which
+    def _served(self) -> Iterator[list[Client]]:
+        """A client for each path. The Services are new, so that their addresses begin at `_OWNER`. So is Traefik, which
         would keep the connections that the last bypass has led to other pods."""
         cluster, outside = self.cluster, self.cluster.lan.client.namespace
         cluster.wait_fit()
         number = next(self._numbers)
         names = {app: f"{app}{number}" for app in _APPS}
-        web, dns = (cluster.add_service(names[app], self._pods[app], owner, ports=[_APPS[app]]) for app in _APPS)
+        web, dns = (cluster.add_service(names[app], self._pods[app], _OWNER, ports=[_APPS[app]]) for app in _APPS)
         cluster.add_ingress(names["web"])
         self._proxy.start()
         cluster.wait_for_proxies(address for app in _APPS for pod in self._pods[app] for address in pod.addresses)
         for name in names.values():
-            eventually(f"{owner} announces {name}", lambda: self._owners(name) == {owner})
+            eventually(f"{_OWNER} announces {name}", lambda: self._owners(name) == {_OWNER})
         web_pods, dns_pods = (frozenset(pod.name for pod in self._pods[app]) for app in _APPS)
         clients = [
             Client("direct", Flow(outside, load_balancer_addresses(web)[0]), web_pods, is_http=True),
@@ -201,8 +205,8 @@ def measure(after: float = AFTER_SECONDS) -> list[Sample]:
     with Site() as site:
         for program, path in {"lbd": lbd_binary(), released_name(): released_program()}.items():
             say(f"power cuts and returns with {program}")
-            restart(site.cluster, dict.fromkeys(NODES, path))
             for fault, has_policy in itertools.product(FAULTS, (False, True)):
+                site.restart(path)
                 samples.append(site.trial(program, fault, has_policy, after))
     return samples
 
