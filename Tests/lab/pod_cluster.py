@@ -46,6 +46,10 @@ UDP_PORTS = [{"name": "udp", "protocol": "UDP", "port": 53, "targetPort": 8053}]
 """For a Service whose pods accept no TCP connection at its port."""
 
 
+def _slices_of(service: str) -> str:
+    return f"{_SLICES}?labelSelector=kubernetes.io/service-name%3D{service}"
+
+
 def _own_port(host: Host) -> int:
     return 9000 + host.number
 
@@ -208,11 +212,13 @@ class PodCluster(Cluster):
         path = f"{objects.SERVICES}/{name}"
         wanted = self.control.get(path)["metadata"].get("annotations", {}).get("metallb.io/loadBalancerIPs")
         self.control.api("DELETE", path)
+        # There is no garbage collector.
+        self.control.api("DELETE", _slices_of(name))
         for free, address in zip(self._free, wanted.split(",") if wanted else []):
             free.append(address)
 
     def _listed_families(self, service: str) -> set[str]:
-        slices = self.control.get(f"{_SLICES}?labelSelector=kubernetes.io/service-name%3D{service}")["items"]
+        slices = self.control.get(_slices_of(service))["items"]
         return {each["addressType"] for each in slices if each["endpoints"]}
 
     def add_ingress(self, service: str) -> None:
@@ -266,6 +272,8 @@ class PodCluster(Cluster):
         shutil.rmtree(runtime)
         runtime.mkdir()
         self.power_on(node)
+        # systemd starts k3s only after that.
+        eventually(f"lbd on {node} is ready", self.nodes[node].status)
 
     def start_k3s(self, node: str) -> None:
         """After `boot`: the API server if this is the server, then flannel, kube-proxy and the policies. They all
@@ -313,7 +321,8 @@ class PodCluster(Cluster):
         present, absent = set(present), set(absent)
 
         def has_caught_up(node: str) -> bool:
-            found = set(re.findall(r"10\.244\.\d+\.\d+|fd00:244:\d+::\d+", self.proxy_rules(node)))
+            # In nftables, the empty chain of an old endpoint stays for a while.
+            found = set(re.findall(r"(?i)dnat .*?(10\.244\.\d+\.\d+|fd00:244:\d+::\d+)", self.proxy_rules(node)))
             assert present <= found and not absent & found, found
             return True
 
