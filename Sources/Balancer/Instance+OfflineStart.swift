@@ -1,7 +1,7 @@
 import KubeWatch
 import Wire
 
-/// What this node does if it starts while the API server is away or refuses it: see `OfflineStart`. It takes part in
+/// What this node does if it starts while the API server is down or refuses it: see `OfflineStart`. It takes part in
 /// the elections for the remembered addresses that it could answer for. It does not lead, and writes nothing.
 extension Instance {
     /// Why this node serves from memory.

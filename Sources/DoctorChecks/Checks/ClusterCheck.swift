@@ -25,7 +25,7 @@ enum ClusterCheck {
             if case .reached = self { true } else { false }
         }
 
-        /// Whether the server is away or not ready, through no fault of the kubeconfig's.
+        /// Whether the server is down or not ready, through no fault of the kubeconfig's.
         var isAwaited: Bool {
             switch self {
             case .unreachable, .starting: true

@@ -20,7 +20,7 @@ enum KernelCheck {
         var needsIPv6 = false
         /// Whether the node answers for addresses outside the interfaces' own networks.
         var answersAnywhere = false
-        /// Whether this node has k3s, whose API server is away or not ready.
+        /// Whether this node has k3s, whose API server is down or not ready.
         var isK3sWaiting = false
     }
 

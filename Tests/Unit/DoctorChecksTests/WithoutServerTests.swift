@@ -6,7 +6,7 @@ import Wire
 
 @testable import DoctorChecks
 
-/// What the doctor says while the API server is away or starting.
+/// What the doctor says while the API server is down or starting.
 @Suite struct WithoutServerTests {
     @Test func whatNeedsTheClusterIsNotChecked() throws {
         var status = try NodeStatus(json: NodeStatus.busyJSON)
