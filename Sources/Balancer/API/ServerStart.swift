@@ -1,7 +1,7 @@
 import Wire
 
-/// Whether a refusal is likely to pass. An API server that is starting answers 401 or 403 until it has read its accounts
-/// and roles; k3s has done so for 21 s.
+/// Whether a refusal is likely to pass. An API server that is starting answers 401 or 403 until it has read its
+/// accounts and roles; k3s has done so for 21 s.
 enum ServerStart {
     /// The server answers, or nothing is known yet.
     case steady
