@@ -73,14 +73,14 @@ extension Instance {
     ]
 
     /// Whether nothing is due, and `event` is one of possibly thousands of items that need no decision before their
-    /// list ends: any item of a first list, or an unchanged Service in a new leader's. The end is an event too.
+    /// list ends: any item of a first list, or an unchanged Service in a later one. The end is an event too.
     func canDutiesWait(after event: Event, at now: Instant) -> Bool {
         guard case .change(let change) = event, case .upserted(let object) = change, lastWake.map({ now < $0 }) != false
         else { return false }
         if case .starting = knowledge {
             return (change.kind == .service || change.kind == .endpointSlice) && !cluster.isListed(change.kind)
         }
-        guard allocator.leadership.needsList, case .service(let service) = object else { return false }
+        guard allocator.needsList, case .service(let service) = object else { return false }
         // Any item confirms the view, which disputed addresses are waiting for.
         return cluster.services[service.metadata.key] == service && ownership.unconfirmed.disputed.isEmpty
     }

@@ -15,6 +15,10 @@ extension Instance {
             if let service = cluster.services[key] { turn.tell(service, .normal, reason, message) }
         case .store(let text, inLease: let name):
             api.store(text, inLease: name, in: &turn)
+        case .forwarded(let ports):
+            allocator.adopt(ports, at: turn.now)
+        case .listServices:
+            allocator.listWantedAt = turn.now
         case .diagnosis(let fault):
             nodes.dataPath.forwardingFault = fault
         case .justBooted(let hasJustBooted):
@@ -37,6 +41,7 @@ private final class Snapshot: ClusterView {
     var isRefused: Bool { instance.isLockedOut }
     var isOutdated: Bool { instance.nodes.freshness.isOutdated }
     var confirmedAt: Instant? { isUpToDate ? instance.nodes.membership.heardAt : nil }
+    var servicesListedAt: Instant? { instance.allocator.listedAt }
     var leases: [String: Lease] { instance.api.featureLeases.byName }
     var hasPools: Bool { instance.allocator.hasPools }
     var isLeader: Bool { instance.allocator.isLeader }

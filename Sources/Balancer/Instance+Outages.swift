@@ -100,7 +100,7 @@ extension Instance {
                         advice: "lbd doctor on the leader says which. \(advice)")
                 case .unleased(_, on: _, let isUnanswered):
                     .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
-                case .unproven: .init(.noAddress, state, cause: cause, advice: advice)
+                case _ where failure.isBrief: .init(.noAddress, state, cause: cause, advice: advice)
                 default: .init(.noAddress, cause: cause, advice: advice)
                 }
             return outage

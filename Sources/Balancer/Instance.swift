@@ -280,7 +280,7 @@ public struct Instance: Sendable {
         case .nodeLease:
             nodes.membership.finished(sent, outcome, in: &turn)
             if knowledge.phase == .current { noteOwnLease(sent, outcome, in: &turn) }
-        case .controllerLease, .bindings, .relist, .status:
+        case .controllerLease, .bindings, .relist, .forwardsList, .status:
             allocator.finished(sent, outcome, to: &cluster, in: &turn)
             if case .status(let key) = sent.errand, key == pools.blocker { considerPools(in: &turn) }
         case .secret, .resourceStatus, .event, .leaseList, .firstList, .feature: break

@@ -132,7 +132,7 @@ package struct Configuration: Hashable, Sendable {
     package var metrics: Metrics? = Metrics()
 
     /// The defaults for the host `hostname`.
-    init(hostname: String) {
+    package init(hostname: String) {
         node = hostname.lowercased()
     }
 

@@ -52,4 +52,6 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let trustsItself = Mutation(rawValue: 1 << 26)
     /// An address follows its pod despite session affinity.
     package static let ignoresAffinity = Mutation(rawValue: 1 << 27)
+    /// A leader trusts its watch to have shown all port forwards.
+    package static let trustsLeaseWatch = Mutation(rawValue: 1 << 28)
 }

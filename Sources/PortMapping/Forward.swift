@@ -24,6 +24,9 @@ struct Forward: Hashable, Comparable, Codable, Sendable {
     /// The external port for people.
     var port: String { "\(externalPort)/\(transport.rawValue)" }
 
+    /// What is reported after its removal.
+    var removalText: String { "port \(port) is no longer forwarded to \(service) at \(target)" }
+
     /// Whether both lead to the same port. PCP and NAT-PMP cannot tell such forwards apart when they remove one.
     func hasTarget(of other: Forward) -> Bool { target == other.target && transport == other.transport }
 
@@ -33,6 +36,9 @@ struct Forward: Hashable, Comparable, Codable, Sendable {
         return transport == other.transport && externalPort == other.externalPort
             && (areTranslated || target.address == other.target.address)
     }
+
+    /// Whether both are one Service's forward of one external port, perhaps to different addresses.
+    func continues(_ other: Forward) -> Bool { uid == other.uid && service == other.service && collides(with: other) }
 
     static func < (left: Forward, right: Forward) -> Bool {
         (left.service, left.externalPort, left.transport.number, left.target, left.uid)

@@ -2,6 +2,9 @@ import Reporting
 import Wire
 
 /// Decides when this node talks to the router, and reports the results. One `Round` runs at a time.
+///
+/// The Lease has an entry for each forward from before its first request until it is removed or has expired. Meanwhile
+/// the leader gives its target to no other Service.
 struct Instance {
     /// How long a forward stays while no node announces its address, so that it outlasts the restart of a pod.
     static let graceTime = Duration.seconds(60)
@@ -27,36 +30,27 @@ struct Instance {
         case run(Round)
         /// Write the Lease.
         case store(String)
-        /// Save these for a start without the API server.
-        case save([Entry])
+        /// Have the Services listed anew.
+        case listServices
+        /// Save this for a start without the API server, and for `lbd cleanup`.
+        case save(SavedForwards)
         case tell(News, service: String, String)
         /// The last failure that was told is over.
         case dismiss(String)
         case wake(at: Instant)
     }
 
-    /// An address that this node is responsible for.
-    private struct Duty {
-        var wanted: [Forward]
-        var isAnnounced: Bool
-        var changedAt: Instant
-        /// nil while its round runs.
-        var dueAt: Instant?
-        var ranAt: Instant?
-        var backoff = Backoff(first: shortestPause, longest: .seconds(30))
-
-        mutating func hasten(to instant: Instant) { dueAt = min(dueAt ?? instant, instant) }
-    }
-
     private(set) var ledger: Ledger
     private var duties: [IPAddress: Duty] = [:]
-    private var isBusy = false
-    private var saved: [Entry]
+    private var running: Round?
+    private var expiry = Expiry()
+    private var listRequestedAt: Instant?
+    private var saved: SavedForwards
     private var told: Set<Wishes.Mistake> = []
     private var lastFailure: String?
 
-    init(node: String, saved: [Entry]) {
-        ledger = Ledger(node: node, saved: saved)
+    init(node: String, saved: SavedForwards = SavedForwards()) {
+        ledger = Ledger(node: node, saved: saved.entries)
         self.saved = saved
     }
 
@@ -65,94 +59,161 @@ struct Instance {
 
     mutating func handle(_ event: Event, in situation: Situation, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
-        if situation.sources != nil { ledger.adopt(situation.lease) }
+        if situation.sources != nil {
+            ledger.adopt(situation.lease, renewed: Set(duties.values.flatMap(\.terms.recorded.keys)))
+        }
+        ledger.yield(where: situation.isOthers)
         switch event {
         case .look: break
         case .routerChanged:
-            for (address, duty) in duties where duty.isAnnounced {
+            for (address, duty) in duties where duty.terms.isAnnounced {
                 duties[address]?.hasten(to: duty.ranAt?.advanced(by: Self.shortestPause) ?? now)
             }
         case .finished(let result):
-            isBusy = false
-            directives += finish(result, in: situation, at: now)
+            if let round = running.take() { directives += finish(round, with: result, in: situation, at: now) }
         }
         let wishes = situation.wishes(ledger)
-        assignDuties(wishes.forwards, in: situation, at: now)
-        if situation.sources != nil { directives += publish(wishes, isLeader: situation.isLeader, at: now) }
+        if situation.sources != nil { prune(wishes, in: situation, at: now) }
+        assignDuties(situation.isAllowed ? wishes.forwards : [], in: situation, at: now)
+        if situation.sources != nil { directives += publish(wishes, in: situation, at: now) }
         for case .tell(.failed, _, let text) in directives { lastFailure = text }
-        if let text = lastFailure, !situation.status(ledger, isAllowed: true).contains(where: { $0.sentence == text }) {
+        if let text = lastFailure, !situation.status(ledger).contains(where: { $0.sentence == text }) {
             directives.append(.dismiss(text))
             lastFailure = nil
         }
-        if let round = takeRound(by: situation.node, at: now) { directives.append(.run(round)) }
-        let deadlines = (isBusy ? [] : duties.values.map(\.dueAt)) + [ledger.retryAt]
-        if let next = deadlines.compactMap({ $0 }).filter({ $0 > now }).min() { directives.append(.wake(at: next)) }
+        if running == nil { directives += startRound(in: situation, at: now) }
+        let due = running == nil ? duties.values.flatMap { [$0.dueAt, $0.patienceEnd] } : []
+        let deadlines = (due + [ledger.retryAt]).compactMap { $0 } + expiry.deadlines
+        if let next = deadlines.filter({ $0 > now }).min() { directives.append(.wake(at: next)) }
         return directives
+    }
+
+    /// Ends the entries that have expired, and deletes those that keep nothing. The leader does that for all nodes.
+    private mutating func prune(_ wishes: Wishes, in situation: Situation, at now: Instant) {
+        let entries = ledger.entries
+        // Without the API server, a node that has not heard of the end may still renew them.
+        let ending = situation.confirmedAt == nil ? [] : entries.filter { situation.isEnding($0, wishes, entries) }
+        expiry.note(ending, at: now)
+        for entry in entries {
+            let (forward, isOwn) = (entry.forward, situation.isResponsible(for: entry.address, entries))
+            guard isOwn || situation.isLeader, !entry.mayExist || expiry.isOver(forward, at: now) else { continue }
+            if isOwn && !situation.isAllowed || !wishes.needs(forward, among: entries) {
+                ledger[forward] = nil
+            } else if entry.mayExist {
+                ledger[forward] = .blank(forward, node: situation.node)
+            }
+        }
     }
 
     private mutating func assignDuties(_ forwards: [Forward], in situation: Situation, at now: Instant) {
-        let byAddress = Dictionary(grouping: forwards, by: \.target.address)
-        let own = Set(byAddress.keys).union(ledger.entries.map(\.address))
-            .filter { situation.isResponsible(for: $0, ledger[$0]) }
+        let entries = ledger.entries
+        let existing = entries.filter(\.mayExist).map(\.forward)
+        let own = Set(forwards.map(\.target.address)).filter(situation.announced.contains)
+            .union(existing.map(\.target.address)).filter { situation.isResponsible(for: $0, entries) }
         duties = duties.filter { own.contains($0.key) }
         for address in own {
-            let (wanted, isAnnounced) = (byAddress[address] ?? [], situation.announced.contains(address))
-            guard duties[address]?.wanted != wanted || duties[address]?.isAnnounced != isAnnounced else { continue }
-            let mayWait = !isAnnounced && ledger[address].allSatisfy { wanted.contains($0.forward) }
-            duties[address] = Duty(
-                wanted: wanted, isAnnounced: isAnnounced, changedAt: now,
-                dueAt: mayWait ? now.advanced(by: Self.graceTime) : now)
+            let wanted = forwards.filter { $0.target.address == address }
+            var terms = Duty.Terms(wanted: wanted, isAnnounced: situation.announced.contains(address))
+            if terms.isAnnounced {
+                for forward in wanted { terms.recorded[forward] = ledger.recorded(forward) }
+                terms.isBlocked = existing.contains {
+                    $0.target.address != address && wanted.contains(where: $0.collides)
+                }
+            }
+            guard duties[address]?.terms != terms else { continue }
+            let mayWait = existing.allSatisfy { $0.target.address != address || wanted.contains($0) }
+            let pause = !terms.isAnnounced ? Self.graceTime : terms.isBlocked ? Self.shortestPause : .zero
+            duties[address] = Duty(terms: terms, since: now, dueAt: mayWait ? now.advanced(by: pause) : now)
         }
     }
 
-    private mutating func takeRound(by node: String, at now: Instant) -> Round? {
-        guard !isBusy, let (address, duty) = duties.min(by: { ($0.1.dueAt ?? now, $0.0) < ($1.1.dueAt ?? now, $1.0) }),
-            duty.dueAt ?? now <= now
-        else { return nil }
-        isBusy = true
-        duties[address]?.dueAt = nil
-        duties[address]?.ranAt = now
-        return Round(
-            node: node, address: address, isAnnounced: duty.isAnnounced, wanted: duty.isAnnounced ? duty.wanted : [],
-            previous: ledger[address])
-    }
-
-    private mutating func finish(_ result: Round.Result, in situation: Situation, at now: Instant) -> [Directive] {
-        let address = result.address
-        // If the address has moved, so have the router's replies, and the new owner asks again.
-        guard !situation.announced.contains(address) || situation.receives(address) else { return [] }
-        let known = Set(ledger[address].map(\.status))
-        var directives = result.removed.map { forward in
-            Directive.tell(
-                .removed, service: forward.service,
-                "port \(forward.port) is no longer forwarded to \(forward.service) at \(forward.target)")
+    /// Starts the round that has been due for longest, of those that need not wait for a list of the Services.
+    private mutating func startRound(in situation: Situation, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        let due = duties.filter { $0.value.dueAt ?? now <= now }
+        for (address, var duty) in due.sorted(by: { ($0.1.dueAt ?? now, $0.0) < ($1.1.dueAt ?? now, $1.0) }) {
+            defer { duties[address] = duty }
+            let isVerified = duty.isVerified(in: situation, at: now)
+            duty.unverifiedSince = isVerified ? nil : duty.unverifiedSince ?? now
+            let isListing = listRequestedAt.map { duty.since <= $0 && $0 > situation.listedAt ?? .zero } ?? false
+            if !isVerified, !isListing, directives.isEmpty {
+                listRequestedAt = now
+                directives.append(.listServices)
+            }
+            guard duty.patienceEnd ?? now <= now else { continue }
+            (duty.dueAt, duty.ranAt) = (nil, now)
+            let round = round(for: duty.terms, at: address, isVerified: isVerified, in: situation, at: now)
+            running = round
+            return directives + [.run(round)]
         }
-        directives += result.wanted.map(\.status).filter { !known.contains($0) }.map(Self.tell)
-        let hasExpired = (duties[address]?.changedAt ?? now).duration(to: now) > .seconds(Forward.lifetimeSeconds)
-        if hasExpired { directives += result.unremoved.filter(\.isPermanent).map { Self.tell($0.closingStatus) } }
-        ledger[address] = result.wanted + (hasExpired ? [] : result.unremoved)
-        guard var duty = duties[address] else { return directives }
-        if result.isComplete { duty.backoff.reset() }
-        let pause = result.isComplete ? result.renewAfter : min(duty.backoff.next(), result.renewAfter)
-        duty.hasten(to: now.advanced(by: max(pause, Self.shortestPause)))
-        duties[address] = duty
         return directives
     }
 
-    private mutating func publish(_ wishes: Wishes, isLeader: Bool, at now: Instant) -> [Directive] {
+    private func round(
+        for terms: Duty.Terms, at address: IPAddress, isVerified: Bool, in situation: Situation, at now: Instant
+    ) -> Round {
+        let entries = ledger.entries
+        // No entry is ever dropped to make room.
+        let wanted = terms.wanted.filter { terms.isAnnounced && (ledger[$0] != nil || entries.count < Entry.limit) }
+        // UPnP removes a pinhole by requesting it again for some seconds, so the attempts end before the entry does.
+        let previous = entries.filter {
+            $0.address == address && (wanted.contains($0.forward) || !expiry.hasLapsed($0.forward, at: now))
+        }
+        // Other nodes count the forwards of an outdated one down.
+        let recorded = terms.recorded.filter { isVerified || !situation.isOutdated && ledger[$0.key]?.method != nil }
+        return Round(
+            node: situation.node, address: address, isAnnounced: terms.isAnnounced, wanted: wanted, previous: previous,
+            recorded: recorded)
+    }
+
+    private mutating func finish(_ round: Round, with result: Round.Result, in situation: Situation, at now: Instant)
+        -> [Directive]
+    {
         var directives: [Directive] = []
-        if isLeader {
+        var isComplete = result.isComplete
+        for var entry in result.wanted + result.unremoved + result.removed.map({ .blank($0, node: round.node) }) {
+            let (forward, old) = (entry.forward, ledger[entry.forward])
+            if entry.mayExist { entry.lease = situation.dhcpLease(of: forward) ?? entry.lease }
+            // If the address has moved, so have the router's replies, and the new owner asks again.
+            if !situation.isOthers(round.address), old == round.previous.first(where: { $0.forward == forward }) {
+                ledger[forward] = entry
+                directives += Self.news(from: old, to: entry, in: situation)
+            } else {
+                isComplete = false
+                // The request may have reached the router after another node's removal.
+                if result.requested.contains(forward), old?.mayExist != true { ledger[forward] = entry }
+            }
+        }
+        guard var duty = duties[round.address] else { return directives }
+        if isComplete { duty.backoff.reset() }
+        let pause = isComplete ? result.renewAfter : min(duty.backoff.next(), result.renewAfter)
+        duty.hasten(to: now.advanced(by: max(pause, Self.shortestPause)))
+        duties[round.address] = duty
+        return directives
+    }
+
+    private mutating func publish(_ wishes: Wishes, in situation: Situation, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        if situation.isLeader, situation.isAllowed {
             directives = wishes.mistakes.filter { !told.contains($0) }.map { Self.tell($0.status) }
             told = Set(wishes.mistakes)
         }
         if let text = ledger.takeWrite(at: now) { directives.append(.store(text)) }
-        let wanted = Set(wishes.forwards)
-        let open = ledger.entries.filter { $0.method != nil && wanted.contains($0.forward) }
-        if open != saved {
-            saved = open
-            directives.append(.save(open))
+        let current = SavedForwards(ledger.entries, wanted: wishes.forwards)
+        if current != saved {
+            saved = current
+            directives.append(.save(current))
         }
         return directives
+    }
+
+    private static func news(from old: Entry?, to new: Entry, in situation: Situation) -> [Directive] {
+        if new.isClosing == true {
+            return new.isPermanent && old?.isClosing != true ? [tell(new.closingStatus(in: situation.lease))] : []
+        }
+        guard new.problem == Entry.unasked else { return new.status == old?.status ? [] : [tell(new.status)] }
+        let isRemoved = old?.method != nil && !new.mayExist
+        return isRemoved ? [.tell(.removed, service: new.forward.service, new.forward.removalText)] : []
     }
 
     private static func tell(_ status: NodeStatus.Forward) -> Directive {

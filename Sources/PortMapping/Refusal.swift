@@ -15,6 +15,8 @@ enum Refusal: Error, Hashable {
     case other(String)
     /// This node cannot send the request: the cause and the cure.
     case local(String)
+    /// The router takes this request, but it was not sent: the Lease has to cover it first.
+    case unrecorded(Entry.Method, isPermanent: Bool)
 
     /// The cause and the cure.
     func text(for forward: Forward) -> String {
@@ -41,6 +43,7 @@ enum Refusal: Error, Hashable {
                 + getPublic
         case .other(let error): "the router replies with \(error): see its log, or add the forward by hand"
         case .local(let text): text
+        case .unrecorded: Entry.unasked
         }
     }
 }

@@ -13,6 +13,8 @@ struct Round: Equatable, Sendable {
         var wanted: [Entry] = []
         var removed: [Forward] = []
         var unremoved: [Entry] = []
+        /// The forwards for which a request was sent.
+        var requested: Set<Forward> = []
         var renewAfter = renewalPeriod
 
         /// Whether the router has done all that was asked.
@@ -25,37 +27,55 @@ struct Round: Equatable, Sendable {
     var isAnnounced = true
     var wanted: [Forward]
     var previous: [Entry]
+    /// The only requests that may be sent.
+    var recorded: [Forward: Entry.Scope] = [:]
 
     /// Takes as long as `link` waits for replies.
     func run(over link: any Link) -> Result {
-        var router = Router(link: link, wanted: wanted)
+        var router = Router(link: link, for: self)
         var result = Result(address: address)
-        let unwanted = previous.filter { $0.method != nil && !wanted.contains($0.forward) }
-        for var entry in unwanted {
-            entry.node = node
-            // The router may remove any forward with this target. Those that are still wanted are added again below.
-            let count = entry.method == .upnp ? 1 : previous.count { $0.forward.hasTarget(of: entry.forward) }
-            let isRemoved = (0..<count).allSatisfy { _ in router.remove(entry) }
-            if isRemoved { result.removed.append(entry.forward) } else { result.unremoved.append(entry) }
+        let existing = previous.filter(\.mayExist)
+        for var entry in existing where !wanted.contains(entry.forward) {
+            if router.remove(entry, among: existing) {
+                result.removed.append(entry.forward)
+            } else {
+                (entry.node, entry.isClosing) = (node, true)
+                result.unremoved.append(entry)
+            }
         }
-        let entries = wanted.map { forward in
-            previous.first { $0.forward == forward } ?? Entry(forward: forward, node: node)
-        }
+        let entries = wanted.map { forward in previous.first { $0.forward == forward } ?? .blank(forward, node: node) }
         // Renewals first: a request that stalls the router must not let the others expire.
         for var entry in entries.filter({ $0.method != nil }) + entries.filter({ $0.method == nil }) {
-            let forward = entry.forward
-            entry.node = node
+            (entry.node, entry.isClosing) = (node, nil)
             do throws(Refusal) {
-                let (method, grant) = try router.add(forward, preferring: entry.method)
-                let external = grant.external.address
-                (entry.method, entry.externalAddress, entry.isPermanent) = (method, external, grant.lifetime == nil)
-                entry.problem = external.isPrivate ? Refusal.notPublic(external).text(for: forward) : nil
+                let (method, grant) = try router.add(entry)
+                entry.note(grant, by: method)
                 if let lifetime = grant.lifetime { result.renewAfter = min(result.renewAfter, lifetime / 2) }
             } catch {
-                (entry.externalAddress, entry.problem) = (nil, error.text(for: forward))
+                entry.note(error)
             }
             result.wanted.append(entry)
         }
+        result.requested = router.requested
         return result
+    }
+}
+
+extension Entry {
+    fileprivate mutating func note(_ grant: Grant, by method: Method) {
+        let external = grant.external.address
+        (self.method, externalAddress, isPermanent) = (method, external, grant.lifetime == nil)
+        problem = external.isPrivate ? Refusal.notPublic(external).text(for: forward) : nil
+        let seconds = grant.lifetime?.components.seconds ?? 0
+        if seconds > lifetimeSeconds ?? Forward.lifetimeSeconds { lifetimeSeconds = UInt32(clamping: seconds) }
+    }
+
+    fileprivate mutating func note(_ refusal: Refusal) {
+        guard case .unrecorded(let method, let isPermanent) = refusal else {
+            (externalAddress, problem) = (nil, refusal.text(for: forward))
+            return
+        }
+        asked = Method.allCases.filter { $0 == method || scope.methods.contains($0) }
+        self.isPermanent = self.isPermanent || isPermanent
     }
 }

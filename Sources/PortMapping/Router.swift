@@ -3,52 +3,69 @@ import Wire
 /// The router during one `Round`: which protocols it speaks, and the choice between them.
 struct Router {
     private let link: any Link
-    private let wanted: [Forward]
+    private let round: Round
     /// A protocol that has failed to reply is not tried again, which bounds the time of a round.
     private var clients: [Entry.Method: Result<any Client, Refusal>] = [:]
     private var added: [(forward: Forward, method: Entry.Method)] = []
+    /// The forwards for which a request was sent.
+    private(set) var requested: Set<Forward> = []
 
-    init(link: any Link, wanted: [Forward]) {
-        (self.link, self.wanted) = (link, wanted)
+    init(link: any Link, for round: Round) {
+        (self.link, self.round) = (link, round)
     }
 
     /// Tries each protocol in turn. One may be switched off by refusing everything, and UPnP names causes best.
-    mutating func add(_ forward: Forward, preferring first: Entry.Method?) throws(Refusal) -> (Entry.Method, Grant) {
+    mutating func add(_ entry: Entry) throws(Refusal) -> (Entry.Method, Grant) {
         var refusal = Refusal.silent
-        for method in (first.map { [$0] } ?? []) + Entry.Method.allCases.filter({ $0 != first }) {
+        let rank = { (method: Entry.Method) in method == entry.method ? 0 : entry.scope.methods.contains(method) ? 1 : 2
+        }
+        for method in Entry.Method.allCases.sorted(by: { rank($0) < rank($1) }) {
             // NAT-PMP has no IPv6, and adds nothing to PCP.
             if method == .natPMP, link.source.family == .ipv6 || refusal != .silent { continue }
             do throws(Refusal) {
-                return (method, try add(forward, by: method))
+                return (method, try add(entry.forward, by: method))
             } catch {
-                if case .notPublic = error { throw error }
-                if error == .silent { clients[method] = .failure(error) } else { refusal = error }
+                switch error {
+                case .notPublic, .unrecorded: throw error
+                case .silent: clients[method] = .failure(error)
+                default: refusal = error
+                }
             }
         }
         throw refusal
     }
 
-    /// Returns whether the router has confirmed it.
-    mutating func remove(_ entry: Entry) -> Bool {
-        guard let method = entry.method else { return true }
+    /// Removes the forward by each protocol that may have made it. Returns whether the router has confirmed that.
+    mutating func remove(_ entry: Entry, among existing: [Entry]) -> Bool {
+        // PCP and NAT-PMP may remove any forward with this target. The round adds the wanted ones again.
+        let alike = existing.count { $0.forward.hasTarget(of: entry.forward) }
+        return entry.scope.methods.count { !remove(entry, by: $0, times: $0 == .upnp ? 1 : alike) } == 0
+    }
+
+    private mutating func remove(_ entry: Entry, by method: Entry.Method, times: Int) -> Bool {
         do throws(Refusal) {
-            try client(method).remove(entry.forward)
+            for _ in 0..<times { try client(method).remove(entry.forward) }
             return true
         } catch {
             if error == .silent { clients[method] = .failure(error) }
-            return false
+            // A protocol that refuses all requests has made no forward.
+            return error == .forbidden && method != entry.method && !entry.isUnanswered
         }
     }
 
     private mutating func add(_ forward: Forward, by method: Entry.Method) throws(Refusal) -> Grant {
         let client = try client(method)
+        guard round.recorded[forward]?.methods.contains(method) == true else {
+            throw .unrecorded(method, isPermanent: false)
+        }
+        requested.insert(forward)
         let grant = try client.add(forward)
         if grant.external.port == forward.externalPort {
             added.append((forward, method))
             return grant
         }
         // A router that allows one forward for each target names the existing one. Any other port must not stay open.
-        let alike = wanted.filter(forward.hasTarget)
+        let alike = round.wanted.filter(forward.hasTarget)
         if !alike.contains(where: { $0.externalPort == grant.external.port }) {
             for each in alike { try client.remove(each) }
             for each in added where each.method == method && alike.contains(each.forward) {
@@ -66,7 +83,11 @@ struct Router {
             case .pcp: client = try PCP(link)
             case .natPMP: client = try NATPMP(link)
             case .upnp where link.source.family == .ipv6: client = try IGDFirewall(link)
-            case .upnp: client = try IGDConnection(link)
+            case .upnp:
+                var connection = try IGDConnection(link)
+                connection.permanent = Set(round.recorded.filter(\.value.isPermanent).keys)
+                connection.unconfirmed = Set(round.previous.filter { $0.method != .upnp }.map(\.forward))
+                client = connection
             }
             clients[method] = .success(client)
             return client

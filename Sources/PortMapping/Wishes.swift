@@ -25,18 +25,29 @@ struct Wishes: Sendable {
 
     var forwards: [Forward] = []
     var mistakes: [Mistake] = []
+    /// The former forwards of Services that wait for an IPv4 address, and keep their external ports meanwhile.
+    var parked: [Forward] = []
+
+    /// Whether an entry for `forward` is of use: it is wanted, or keeps the external port until its successor has one.
+    func needs(_ forward: Forward, among entries: [Entry]) -> Bool {
+        guard let next = (forwards + parked).first(where: forward.continues) else { return false }
+        return next == forward || !entries.contains { $0.forward == next }
+    }
 }
 
 extension Wishes {
-    /// A contested port stays with the forward that is `granted`, and otherwise goes to the oldest Service.
-    init(_ sources: [Source], granted: Set<Forward>) {
+    /// A contested port stays with the Service that has one of the `entries` for it, and otherwise goes to the oldest.
+    init(_ sources: [Source], entries: [Entry]) {
         let oldestFirst = sources.sorted {
             ($0.service.createdAt, $0.service.metadata.key) < ($1.service.createdAt, $1.service.metadata.key)
         }
         let tooMany = "the limit is \(Self.limit) forwards in all: remove some, or add them by hand"
-        let all = oldestFirst.prefix(Self.limit).flatMap { read($0) }
+        let all = oldestFirst.prefix(Self.limit).flatMap { read($0, entries) } + parked
+        let rank = { (forward: Forward) in
+            entries.filter { $0.forward.continues(forward) }.map { $0.method == nil ? 1 : 0 }.min() ?? 2
+        }
         for source in oldestFirst.dropFirst(Self.limit) { note(tooMany, source.service.metadata.key.description) }
-        for forward in all.filter(granted.contains) + all.filter({ !granted.contains($0) }) {
+        for (_, forward) in all.map({ (rank($0), $0) }).sorted(by: { $0.0 < $1.0 }) {
             if forwards.count == Self.limit {
                 note(tooMany, forward.service)
             } else if let other = forwards.first(where: forward.collides) {
@@ -47,7 +58,8 @@ extension Wishes {
                 forwards.append(forward)
             }
         }
-        forwards.sort()
+        parked = parked.filter(forwards.contains)
+        forwards = forwards.filter { !parked.contains($0) }.sorted()
     }
 
     private mutating func note(_ text: String, _ service: String) {
@@ -55,10 +67,17 @@ extension Wishes {
         if mistakes.count < Self.limit, !mistakes.contains(mistake) { mistakes.append(mistake) }
     }
 
-    private mutating func read(_ source: Source) -> [Forward] {
+    private mutating func read(_ source: Source, _ entries: [Entry]) -> [Forward] {
         let (name, uid) = (source.service.metadata.key.description, source.service.metadata.uid)
         let items = items(of: source.service)
-        guard !items.isEmpty, let first = source.addresses.first, !source.service.isBeingDeleted else { return [] }
+        guard !items.isEmpty, !source.service.isBeingDeleted else { return [] }
+        if !source.addresses.contains(where: { $0.family == .ipv4 }), source.service.ipFamilies != ["IPv6"] {
+            let former = entries.map(\.forward).filter { $0.uid == uid && $0.target.address.family == .ipv4 }
+            parked += items.compactMap { item in
+                former.first { $0.transport == item.transport && $0.externalPort == item.externalPort }
+            }
+        }
+        guard let first = source.addresses.first else { return [] }
         guard source.isLayer2 else {
             note("\(first) is announced only by BGP: use a layer 2 pool, or add the forward by hand", name)
             return []

@@ -240,7 +240,7 @@ package final class Daemon: FeatureHost {
         if configuration.publishesNames {
             features.append(try NamePublisher(host: self, leaseNamespace: balancer.settings.leaseNamespace))
         }
-        features.append(configuration.forwardsPorts ? try PortMapper(host: self) : DisabledPortMapper(host: self))
+        features.append(try PortMapper(host: self, isAllowed: configuration.forwardsPorts))
     }
 
     /// SIGHUP: reads all files again. Of the settings only `interfaces` takes effect at once, and the others at the

@@ -18,6 +18,8 @@ enum Arguments: Hashable {
     case enroll(
         configuration: String?, kubeconfig: String?, server: String?, removesWebhook: Bool = false,
         keepsMetalLB: Bool = false, usesDHCP: Bool = false, joins: Bool = true)
+    /// `lbd cleanup [--config FILE]`
+    case cleanup(configuration: String?)
     /// `lbd mirror`, which only the service manager runs
     case mirror
     /// `lbd join`, which only the service manager runs
@@ -64,6 +66,7 @@ enum Arguments: Hashable {
             "enroll",
             ["config", "kubeconfig", "server", "remove-metallb-webhook", "keep-metallb", "dhcp", "no-join"]
         ),
+        ("cleanup", ["config"]),
     ]
 
     /// Parses `words`, the command line with the program's name in front.
@@ -117,9 +120,10 @@ enum Arguments: Hashable {
                 configuration: given["config"], kubeconfig: given["kubeconfig"], server: given["server"],
                 removesWebhook: given["remove-metallb-webhook"] != nil, keepsMetalLB: given["keep-metallb"] != nil,
                 usesDHCP: given["dhcp"] != nil, joins: given["no-join"] == nil)
+        case ("cleanup", 1): return .cleanup(configuration: given["config"])
         case ("mirror", 1): return .mirror
         case ("join", 1): return .join
-        case ("run", _), ("status", _), ("doctor", _), ("enroll", _), ("version", _):
+        case ("run", _), ("status", _), ("doctor", _), ("enroll", _), ("cleanup", _), ("version", _):
             throw UsageError(message: "\(operands[0]) takes no \(quoted(operands[1]))")
         case (let unknown?, _):
             let nearest = Spelling.nearest(to: unknown, among: commands.map(\.name) + ["help", "version"])

@@ -16,6 +16,7 @@ enum Help {
           status [--history]   show Services, addresses and nodes, or recent events
           doctor               find problems with this node, the network and the cluster
           enroll [--dhcp]      set up the cluster for lbd; run it on a control plane node
+          cleanup              remove a stopped daemon's port forwards and nftables tables
 
         Options:
           -c, --config FILE    the settings file (default: /etc/lbd/lbd.yaml)
@@ -94,6 +95,17 @@ enum Help {
         Over ssh or in Ansible, --dhcp or 2>&1 gives the summary and no token.
 
         Exit status: 0 success, 1 failure.
+        """,
+        "cleanup": """
+        Usage: lbd cleanup [--config FILE]
+
+        Remove what a stopped daemon has left: its nftables tables, and the port forwards to addresses that no
+        other node announces. Run it as root. Removing the package does this for you.
+
+        Options:
+          \(config)
+
+        Exit status: 0 nothing remains, 1 failure, 78 invalid FILE.
         """,
     ]
 }

@@ -25,6 +25,7 @@ enum Main {
                     configuration: configuration, kubeconfig: kubeconfig, server: server,
                     removesWebhook: removesWebhook, keepsMetalLB: keepsMetalLB, usesDHCP: usesDHCP,
                     joins: joins)
+            case .cleanup(let configuration): return CleanupCommand.run(configuration: configuration)
             case .mirror: return MirrorService.run()
             case .join: return JoinService.run()
             case .run(let configuration): return Run.run(configuration: configuration)

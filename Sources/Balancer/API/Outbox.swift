@@ -11,6 +11,8 @@ enum Errand: Hashable {
     case relist
     /// A quorum list of the Leases.
     case leaseList
+    /// The same for the `ForwardedPorts`.
+    case forwardsList
     /// The status of a Service.
     case status(ObjectKey)
     /// The Lease `lbd-bindings`.
@@ -97,7 +99,9 @@ struct Outbox {
         case .status: statusCount += step
         case .event: eventCount += step
         case .relist: isRelisting = step > 0
-        case .controllerLease, .nodeLease, .leaseList, .bindings, .feature, .secret, .firstList, .resourceStatus: break
+        case .controllerLease, .nodeLease, .leaseList, .forwardsList, .bindings, .feature, .secret, .firstList,
+            .resourceStatus:
+            break
         }
     }
 }

@@ -21,7 +21,7 @@ struct Refusals {
             case .event: self = .events
             case .resourceStatus: self = .resourceStatuses
             // The same refusal meets the other Leases or the watches, and is reported for those.
-            case .bindings, .feature, .relist, .leaseList, .firstList: return nil
+            case .bindings, .feature, .relist, .leaseList, .forwardsList, .firstList: return nil
             }
         }
 

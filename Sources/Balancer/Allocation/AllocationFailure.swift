@@ -11,6 +11,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case inUse(IPAddress, by: Occupant)
     case barred(IPAddress, Obstacle)
     case usedElsewhere(IPAddress, by: MACAddress)
+    /// The router may forward a port of the Service at this address, for another Service.
+    case forwarded(ForwardedPort)
     /// It is not known yet whether other hosts use these addresses.
     case unproven([IPAddress])
     /// No DHCP server has given the Service an address of this pool yet. The leader asks on this interface.
@@ -50,6 +52,15 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
+    /// Whether it ends within seconds, so that a Service waits for the address that it prefers.
+    var isBrief: Bool {
+        switch self {
+        case .unproven: true
+        case .forwarded(let port): !port.isStuck
+        default: false
+        }
+    }
+
     /// What is wrong.
     var cause: String {
         switch self {
@@ -68,6 +79,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "\(address) is \(obstacle)"
         case .usedElsewhere(let address, by: let station):
             "\(address) is used by another host, \(station)"
+        case .forwarded(let port):
+            port.cause
         case .unproven:
             "lbd is checking whether another host uses the address, which takes some seconds"
         case .unleased(let pool, on: _, isUnanswered: false):
@@ -127,6 +140,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "request another address"
         case .usedElsewhere:
             "give that host another address, or request another one"
+        case .forwarded(let port):
+            port.cure
         case .unproven:
             "check the leader's network link, and its journal"
         case .unleased:
@@ -157,6 +172,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         let sentence = cure.prefix(1).uppercased() + cure.dropFirst()
         return switch self {
         case .inUse(_, let occupant) where !occupant.finalizers.isEmpty:
+            Advice(sentence)
+        case .forwarded:
             Advice(sentence)
         case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .barred, .duplicate, .usedElsewhere, .unknownPool,
             .noPool:

@@ -46,7 +46,7 @@ extension Allocator {
         var barred: AllocationFailure?
         var isFull = false
         var closed: AllocationFailure?
-        var unleased: AllocationFailure?
+        var awaited: AllocationFailure?
         for index in book.order where pools.pools[index].isAutoAssigned {
             let pool = pools.pools[index]
             guard request.mayUse(pool) else {
@@ -61,7 +61,8 @@ extension Allocator {
             } catch {
                 switch error {
                 case .unproven, .unleased(_, on: _, isUnanswered: false): throw error
-                case .unleased: unleased = unleased ?? error
+                case .forwarded where error.isBrief: throw error
+                case .unleased, .forwarded: awaited = awaited ?? error
                 case .noNetwork: networkless = networkless ?? error
                 case .outOfReach: unreached = unreached ?? error
                 case .exhausted(_, _, let reasons):
@@ -81,7 +82,7 @@ extension Allocator {
             }
         }
         if let half { return half }
-        if let unleased { throw unleased }
+        if let awaited { throw awaited }
         if let networkless { throw networkless }
         if let unreached, !isReached { throw unreached }
         if hasFamilies, let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
@@ -108,6 +109,9 @@ extension Allocator {
                 guard request.isSecondOptional, isUnanswered else {
                     throw .unleased(pools.pools[index].name, on: dhcpLeases.interface, isUnanswered: isUnanswered)
                 }
+                lacking.append(family)
+            case .forwarded(let port):
+                guard request.isSecondOptional, port.isStuck else { throw .forwarded(port) }
                 lacking.append(family)
             case .nothing: lacking.append(family)
             }
@@ -168,6 +172,9 @@ extension Allocator {
         {
             throw .inUse(address, by: occupant)
         }
+        if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+            throw .forwarded(port)
+        }
         guard pool.announcementProtocol == .bgp || book.subnets.contains(address) else {
             throw .outOfReach(address.description, pool: pool.name)
         }
@@ -192,7 +199,7 @@ extension Allocator {
                 try check(address, for: request, of: key)
                 found.append(address)
             } catch {
-                if case .unproven = error { throw error }
+                if error.isBrief { throw error }
             }
         }
         return found
@@ -205,6 +212,8 @@ extension Allocator {
         case unproven(IPAddress)
         /// No DHCP server has given one yet.
         case unleased(isUnanswered: Bool)
+        /// The only free addresses have forwards such as this one.
+        case forwarded(ForwardedPort)
         case nothing
     }
 
@@ -218,10 +227,15 @@ extension Allocator {
             (pool.ranges.firstIndex { $0.contains(address) } ?? .max, address.rawValue)
         }
         var unproven: [IPAddress] = []
-        let conflictDetection = conflictDetection
+        var forwarded: ForwardedPort?
+        let (conflictDetection, forwardedPorts) = (conflictDetection, forwardedPorts)
         let promises = assignments.swaps.promises
         let isProven = { (address: IPAddress) -> Bool in
             guard promises.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
+            if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+                forwarded = forwarded ?? port
+                return false
+            }
             guard pool.isProbed, !conflictDetection.isFree(address) else { return true }
             if conflictDetection.user(of: address) == nil { unproven.append(address) }
             return false
@@ -233,7 +247,8 @@ extension Allocator {
         if let shared { return .found(shared) }
         if pool.isLeased, family == .ipv4 {
             switch lease(of: pool.name, for: request, of: key) {
-            case .has(let address): return isProven(address) ? .found(address) : .unproven(address)
+            case .has(let address):
+                return isProven(address) ? .found(address) : forwarded.map(Search.forwarded) ?? .unproven(address)
             case .awaited: return .unleased(isUnanswered: false)
             case .refused: return .unleased(isUnanswered: true)
             }
@@ -244,6 +259,6 @@ extension Allocator {
         if let free { return .found(free) }
         if let address = unproven.first, sparesRemembered { return .unproven(address) }
         if let address = book.remembered(inPoolAt: index, of: family).first(where: isProven) { return .found(address) }
-        return unproven.first.map(Search.unproven) ?? .nothing
+        return unproven.first.map(Search.unproven) ?? forwarded.map(Search.forwarded) ?? .nothing
     }
 }

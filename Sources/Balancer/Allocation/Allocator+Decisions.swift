@@ -187,12 +187,17 @@ extension Allocator {
         let key = service.metadata.key
         let holdings = standing(of: service).holdings
         let old = (book.entries[key]?.reserved ?? []) + holdings.current + service.ingressAddresses
+        let mayKeep = { [forwardedPorts] (address: IPAddress) -> Bool in
+            let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address)
+            return port.map { !$0.isStuck && holdings.current.contains(address) } ?? true
+        }
         var kept: [IPAddress] = []
         for family in request.families {
             var address = old.first { address in
                 address.family == family && request.allows(address, in: pools)
                     && book.obstacles[address]?.isFinal != true
                     && book.rival(of: key, at: address, sharing: request.sharing) == nil
+                    && mayKeep(address)
                     && kept.allSatisfy { pools.pool(holding: $0)?.contains(address) ?? false }
             }
             if address == nil, family == .ipv6 { address = try heir(for: request, of: service, beside: kept) }
@@ -205,7 +210,7 @@ extension Allocator {
                 return try choose(for: request, keeping: kept + preferred, of: key)
             } catch {
                 // That address's pool may lack the other family. What the Service asks for matters more.
-                if case .unproven = error { throw error }
+                if error.isBrief { throw error }
             }
         }
         guard !kept.isEmpty, request.families.count > 1 else { return try choose(for: request, keeping: kept, of: key) }
@@ -220,13 +225,13 @@ extension Allocator {
         let beside = attempt(request, keeping: kept, of: key)
         switch beside {
         case .success(let addresses) where addresses.count == request.families.count: return addresses
-        case .failure(.unproven): return try beside.get()
+        case .failure(let error) where error.isBrief: throw error
         case .success, .failure: break
         }
         let anew = attempt(request, keeping: [], of: key)
         switch anew {
         case .success(let addresses) where addresses.count == request.families.count: return addresses
-        case .failure(.unproven): return try anew.get()
+        case .failure(let error) where error.isBrief: throw error
         case .success, .failure: return try beside.get()
         }
     }
@@ -246,12 +251,16 @@ extension Allocator {
         keepLeases(holdings, of: service, in: &turn)
         let addresses = holdings.current
         for address in addresses {
+            // A Service that shares an address adds ports without lbd's consent.
+            if let port = forwardedPorts.exposing(service.metadata.uid, service.ports, at: address), port.isStuck {
+                return repair(service, address, of: addresses, because: .forwarded(port), in: &turn)
+            }
             guard let elder = book.elder(of: key, at: address) else { continue }
             if let end = book.graceEnd(of: key, beside: elder, at: turn.now) {
                 assignments.revisit(key, at: end)
                 continue
             }
-            return repair(service, address, of: addresses, elder: elder, in: &turn)
+            return repair(service, address, of: addresses, because: .duplicate(address, of: elder), in: &turn)
         }
         guard case .success(let request) = service.wish(in: pools) else { return fail(service, in: &turn) }
         review(holdings.gone, at: turn.now)
@@ -294,13 +303,13 @@ extension Allocator {
         return isOpen
     }
 
-    /// Two Services have one address and may not share it. `service` had it later, so it gets another, or none if no
+    /// `address`, or one of its ports, was another Service's first. So `service` gets another address, or none if no
     /// other is free.
     private mutating func repair(
-        _ service: Service, _ address: IPAddress, of held: [IPAddress], elder: ObjectKey, in turn: inout Turn
+        _ service: Service, _ address: IPAddress, of held: [IPAddress], because reason: AllocationFailure,
+        in turn: inout Turn
     ) {
         let key = service.metadata.key
-        let reason = AllocationFailure.duplicate(address, of: elder)
         assignments.reasons[key] = reason
         let message = "\(reason.cause): \"\(key)\" gets another address"
         if assignments.failures.updateValue(message, forKey: key) != message {
@@ -330,7 +339,8 @@ extension Allocator {
         let message = "Failed to allocate IP for \"\(key)\": \(failure)"
         guard assignments.failures.updateValue(message, forKey: key) != message else { return }
         turn.record(.warning, .allocationFailed, message, service: key)
-        turn.tell(service, .warning, "AllocationFailed", message)
+        let reason = if case .forwarded = failure { "WaitingForRouter" } else { "AllocationFailed" }
+        turn.tell(service, .warning, reason, message)
     }
 
     /// Reports that `service` has got `addresses`, and which parts of its request were ignored.

@@ -23,7 +23,7 @@ extension Allocator {
                     try check(heir, for: request, of: key)
                     return heir
                 } catch {
-                    if case .unproven = error { throw error }
+                    if error.isBrief { throw error }
                 }
             }
         }

@@ -24,8 +24,13 @@ extension Allocator {
             )
         }
         for address in book.sharableAddresses(for: key, sharing: request.sharing).sorted(by: { rank($0) < rank($1) })
-        where fits(address, kept + found) && (try? check(address, for: request, of: key)) != nil {
-            found.append(address)
+        where fits(address, kept + found) {
+            do throws(AllocationFailure) {
+                try check(address, for: request, of: key)
+                found.append(address)
+            } catch {
+                if error.isBrief { throw error }
+            }
         }
         guard request.addresses.isEmpty else { return found }
         let awaited = assignments.awaitingSharers.values.filter { $0.sharing.isCompatible(with: request.sharing) }

@@ -145,6 +145,8 @@ extension Allocator {
     private func satisfied(among moves: [Move]) -> [Move] {
         var copy = self
         copy.assignments = Assignments()
+        // A forward is removed once its Service has released the address.
+        copy.forwardedPorts = ForwardedPorts()
         for move in moves {
             let kept = move.service.ingressAddresses.filter { !move.leaving.contains($0) }
             _ = copy.book.remove(move.key)

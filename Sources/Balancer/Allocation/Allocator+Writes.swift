@@ -15,6 +15,9 @@ extension Allocator {
             bindingsLease.finished(sent, outcome, at: turn.now)
         case (.relist, _):
             listed(sent, outcome, of: cluster, in: &turn)
+        case (.forwardsList, _):
+            forwardedPorts.listed(outcome)
+            if !outcome.isDone { pauseLists(in: &turn) }
         case (.status(let key), .serviceStatus(let base, let ingress, let pool, let lease)):
             statusWritten(key, base: base, ingress: ingress, (pool, lease), outcome, to: &cluster, in: &turn)
         default:
@@ -97,26 +100,39 @@ extension Allocator {
 
     // MARK: The list of the Services
 
-    /// Asks for a quorum list of the Services if one is due: for a new leader, or to learn what became of writes.
-    mutating func relist(through outbox: inout Outbox, in turn: inout Turn) {
-        guard !outbox.isRelisting else { return }
+    /// Whether a new leader or a feature waits for a list of the Services.
+    var needsList: Bool { leadership.needsList || listWantedAt != nil }
+
+    /// Asks for the quorum lists that are due: of the Leases for the `forwardedPorts`, and of the Services for a new
+    /// leader, for a feature while the server `isReachable`, or to learn what became of writes.
+    mutating func relist(isReachable: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         if let relistPause, turn.now < relistPause { return }
         relistPause = nil
+        if isLeader { forwardedPorts.list(through: &outbox, in: &turn) }
         let isDue = isLeader && assignments.listDue.map { $0 <= turn.now } ?? false
-        guard leadership.needsList || isDue else { return }
+        guard !outbox.isRelisting, leadership.needsList || isDue || listWantedAt != nil && isReachable else { return }
         outbox.send(.relist(.service), for: .relist, in: &turn)
+    }
+
+    private mutating func pauseLists(in turn: inout Turn) {
+        relistPause = turn.now.advanced(by: turn.rng.jittered(.seconds(1), by: 0.2))
     }
 
     /// The list has ended; `cluster` has what it showed.
     private mutating func listed(_ sent: Outbox.Sent, _ outcome: Outcome, of cluster: Cluster, in turn: inout Turn) {
-        guard outcome.isDone else {
-            relistPause = turn.now.advanced(by: turn.rng.jittered(.seconds(1), by: 0.2))
-            return
+        guard outcome.isDone else { return pauseLists(in: &turn) }
+        if let listWantedAt, listWantedAt <= sent.sentAt {
+            (self.listWantedAt, listedAt) = (nil, sent.sentAt)
+            turn.changes.insert(.services)
         }
         for key in assignments.settled(byListSentAt: sent.sentAt) {
             if let service = cluster.services[key] { settle(service, in: &turn) }
         }
-        if leadership.listed(sentAt: sent.sentAt) { queueAll(cluster) }
+        if leadership.listed(sentAt: sent.sentAt) {
+            // A Service may have come and gone unseen.
+            forwardedPorts.doubt()
+            queueAll(cluster)
+        }
         assignments.planList(notBefore: turn.now.advanced(by: .seconds(1)))
     }
 

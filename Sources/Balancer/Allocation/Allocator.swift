@@ -23,8 +23,13 @@ struct Allocator {
     var forsaken: [ObjectKey: Instant] = [:]
     var renumbering = Renumbering()
     var dhcpLeases = DHCPLeases()
+    var forwardedPorts = ForwardedPorts()
     var bindingsLease: BindingsLease
-    /// After a list of the Services that failed: the earliest time to ask for another.
+    /// When a feature has asked for a list of the Services; nil once it has one.
+    var listWantedAt: Instant?
+    /// When the last such list that succeeded was requested.
+    var listedAt: Instant?
+    /// After a list that failed: the earliest time to ask for another.
     var relistPause: Instant?
     /// Whether any pools have come into force.
     private(set) var hasPools = false
@@ -156,6 +161,7 @@ struct Allocator {
     /// again.
     mutating func giveUp(_ addresses: [IPAddress], in turn: inout Turn) {
         for address in book.takeVacated() { conflictDetection.release(address, at: turn.now) }
+        if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.doubt() }
         for address in addresses {
             turn.mark(address)
             wakeServices(waitingFor: address)
@@ -264,7 +270,7 @@ struct Allocator {
 
     /// Gives the Services their addresses, if this node leads.
     mutating func act(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        relist(through: &outbox, in: &turn)
+        relist(isReachable: cluster.isLive(.service), through: &outbox, in: &turn)
         noteSlowWrite(among: outbox, in: &turn)
         if mayAssign, !cluster.isBetweenHistories { assign(cluster, through: &outbox, in: &turn) }
         dhcpLeases.sendRequests(in: &turn)
@@ -273,7 +279,9 @@ struct Allocator {
 
     /// Whether this node may give addresses now. It may not while the watch on Pods is broken: MetalLB's controller may
     /// have started unseen.
-    private var mayAssign: Bool { isLeader && hasPools && (settings.allocation != .auto || metalLB.isCurrent) }
+    private var mayAssign: Bool {
+        isLeader && hasPools && (settings.allocation != .auto || metalLB.isCurrent) && forwardedPorts.isComplete
+    }
 
     /// Begins the probes that are due: for the addresses that are asked for, and on the leader for those that are given
     /// next.

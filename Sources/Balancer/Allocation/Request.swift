@@ -46,6 +46,8 @@ struct Request: Hashable {
     var isSecondOptional: Bool
     /// On what terms the address may be shared.
     var sharing: Sharing
+    /// The Service's UID.
+    var uid: String
     /// The pools whose `serviceAllocation` is for other Services.
     var closedPools: Set<String> = []
     /// The pools of which that is not known yet: the Service keeps an address of theirs, and gets no new one.
@@ -82,6 +84,7 @@ struct Request: Hashable {
         isSecondOptional = families.count > 1 && service.ipFamilyPolicy == .preferDual
         pool = service.annotation(Annotation.pool)
         sharing = Sharing(service)
+        uid = service.metadata.uid
         unheeded = service.misspeltAnnotations.map(Unheeded.misspelt)
         for index in pools.pools.indices {
             guard let allocation = pools.pools[index].allocation else { continue }

@@ -54,11 +54,13 @@ extension Allocator {
         dhcpLeases.ask(for: key, as: holder ?? key.description, pool: pool.name, of: address)
     }
 
-    /// Gives back the leases that no Service needs. Returns whether the leased addresses are others now.
+    /// Gives back the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
     mutating func releaseLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
-        guard isLeader else { return false }
+        guard isLeader, forwardedPorts.isComplete else { return false }
+        var hasChanged = keepForwardedLeases()
+        let forwarded = Set(forwardedPorts.all.compactMap { dhcpLeases.holder(of: $0.address) ?? $0.lease })
         let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
-        var hasChanged = dhcpLeases.release(in: &turn) { key, entry in
+        let hasReleased = dhcpLeases.release(keeping: forwarded, in: &turn) { key, entry in
             guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted else {
                 return false
             }
@@ -74,7 +76,7 @@ extension Allocator {
             }
             for key in keys.sorted() { assignments.queue.append(key) }
         }
-        return hasChanged
+        return hasChanged || hasReleased
     }
 
     /// Whether a leased address would be what `service` asks for.

@@ -231,7 +231,7 @@ struct DHCPLeases {
     /// Gives back the leases that no Service needs, if it is time to look. Returns whether there was one, or an address
     /// that a server has replaced is over.
     mutating func release(
-        in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
+        keeping kept: Set<Holder>, in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
     ) -> Bool {
         guard let due = reviewDue, due <= turn.now else { return false }
         takenNames = []
@@ -241,7 +241,7 @@ struct DHCPLeases {
             requests += [.lease(identity, of: address), .release(identity)]
         }
         var hasChanged = false
-        for (holder, entry) in entries.sorted(by: { $0.key < $1.key }) {
+        for (holder, entry) in entries.sorted(by: { $0.key < $1.key }) where !kept.contains(holder) {
             let services = entry.services.filter { isNeeded($0, entry) }
             entries[holder]?.services = services
             guard services.isEmpty else { continue }

@@ -9,6 +9,8 @@ import Wire
 /// Finds out whether this node forwards its clients' traffic: it takes the readings for `Instance`, and carries out its
 /// directives.
 package final class ForwardingWatch: Feature {
+    /// The name of its nftables table, which outlives the process.
+    package static let tableName = Observer.tableName
     /// How much later a reading may be taken, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
     private static let parts: Set<ViewPart> = [

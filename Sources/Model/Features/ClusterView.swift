@@ -20,6 +20,8 @@ package protocol ClusterView: AnyObject, Sendable {
     /// When the watches last proved to be alive, which they do every few seconds; nil while one is broken. No part
     /// reports its changes.
     var confirmedAt: Instant? { get }
+    /// When the last successful list for `FeatureReport.listServices` was sent. Part of `services`.
+    var servicesListedAt: Instant? { get }
     /// The Leases in which features share text between the nodes, by name. Each is a part of its own.
     var leases: [String: Lease] { get }
     /// Whether pools are loaded. Until then no Service has `addresses`. No part reports its changes.

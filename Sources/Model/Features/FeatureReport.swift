@@ -8,6 +8,10 @@ public enum FeatureReport: Hashable, Sendable {
     case notice(about: ObjectKey, reason: String, message: String)
     /// Try once to write this text into a Lease, whose name begins with `lbd-`. The view shows the result.
     case store(String, inLease: String)
+    /// The ports that the router may forward, after each change of their Lease and before the next event.
+    case forwarded([ForwardedPort])
+    /// List the Services anew, until that succeeds. The view's `servicesListedAt` shows the result.
+    case listServices
     /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
     case diagnosis(Diagnosis?)
     /// Whether this node has just booted and lost its pods, after each change. Meanwhile other nodes come first.

@@ -11,6 +11,8 @@ import Wire
 /// The feature that makes announced addresses answer ping: it keeps the `Table` up to date. The kernel answers, so no
 /// request reaches the daemon.
 package final class PingResponder: Feature {
+    /// The name of its nftables table, which outlives the process.
+    package static let tableName = Table.name
     /// How often it checks that the table is still there.
     private static let checkPeriod = Duration.seconds(5)
     /// How long the previous daemon's addresses stay, so that this one has time to list the Services.

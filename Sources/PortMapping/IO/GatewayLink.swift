@@ -1,6 +1,7 @@
 import ARP
 internal import CLinux
 internal import Glibc
+import NetLink
 import Netfilter
 import System
 import Wire
@@ -11,6 +12,13 @@ final class GatewayLink: Link {
     struct Path: Sendable {
         var gateway: ScopedAddress
         var station: Resolver.Station
+
+        /// The path by the interface `index`, which is in the network of `address`; nil if there is none.
+        init?(on index: UInt32?, among stations: [UInt32: Resolver.Station], to address: IPAddress) {
+            guard let index, let station = stations[index], let gateway = try? Routes.gateway(address.family, on: index)
+            else { return nil }
+            (self.gateway, self.station) = (ScopedAddress(gateway, on: index), station)
+        }
     }
 
     /// The waits after each try of a datagram.
@@ -19,11 +27,12 @@ final class GatewayLink: Link {
 
     let source: IPAddress
     private let path: Path?
-    private let isAnnounced: Bool
+    /// Whether the router's replies are expected to come to this node.
+    private var isClaimed: Bool
     /// The kernel removes it when the round ends.
     private let table = KernelTable("lbd-forward", isOwned: true)
 
-    init(for round: Round, path: Path?) { (source, isAnnounced, self.path) = (round.address, round.isAnnounced, path) }
+    init(for round: Round, path: Path?) { (source, isClaimed, self.path) = (round.address, round.isAnnounced, path) }
 
     func exchange<Reply>(_ request: [UInt8], decode: ([UInt8]) -> Reply?) throws(Refusal) -> Reply {
         let gateway = try prepare()
@@ -83,13 +92,20 @@ final class GatewayLink: Link {
         } catch {
             throw .local("\(error): port forwarding needs CAP_NET_ADMIN, and Linux 5.13 or newer with nftables and NAT")
         }
-        // If this fails, the router may still know the MAC address.
-        if !isAnnounced { try? attractReplies(path) }
+        _ = claimAddress()
         return path.gateway
     }
 
-    /// Has the router learn this node's MAC address for the Service's former address, unless a host has that by now.
-    private func attractReplies(_ path: Path) throws(Errno) {
+    /// Has the router learn this node's MAC address for an address that no node announces. Returns false, and does
+    /// nothing, if another host answers for it.
+    func claimAddress() -> Bool {
+        guard !isClaimed, let path else { return true }
+        isClaimed = true
+        // If this fails, the router may still know the MAC address.
+        return (try? attractReplies(path)) ?? true
+    }
+
+    private func attractReplies(_ path: Path) throws(Errno) -> Bool {
         let socket = try PacketSocket(
             etherType: source.family.etherType, interfaceIndex: path.gateway.interfaceIndex,
             filter: Filter.answers(of: source.family).instructions)
@@ -105,11 +121,12 @@ final class GatewayLink: Link {
             let deadline = Self.now + wait
             while Self.isReadable(socket.rawValue, before: deadline) {
                 guard let count = try socket.receive(into: &buffer)?.count else { continue }
-                if (try? Frame(buffer.prefix(count)))?.answer(to: own)?.address == source { return }
+                if (try? Frame(buffer.prefix(count)))?.answer(to: own)?.address == source { return false }
             }
         }
         let addresses = Prefix(source, length: 0).map { [$0] } ?? []
         try socket.send(question(who: path.gateway.address, from: Resolver.Station(own, addresses: addresses)))
+        return true
     }
 
     private func open(on interfaceIndex: UInt32, fromService: Bool) throws(Errno) -> UDPSocket {

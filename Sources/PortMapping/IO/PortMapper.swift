@@ -1,52 +1,60 @@
-import ARP
 import EventLoop
 import FeatureAPI
 import KubeWatch
 import Model
-import NetLink
 import Reporting
 import System
 import Wire
 
 /// The feature that has the router forward ports from the Internet: it has the timer and the worker of an `Instance`.
 package final class PortMapper: Feature {
-    static let stateKey = "forwards"
-    /// The parts of the view that can change which node is responsible for an address.
-    static let parts: Set<ViewPart> = [.phase, .leadership, .liveNodes, .announced, .owned, .lease(Ledger.leaseName)]
+    /// The parts of the view that can change which node asks for which forward.
+    static let parts: Set<ViewPart> = [
+        .phase, .leadership, .liveNodes, .services, .announced, .owned, .lease(Ledger.leaseName),
+    ]
     /// Collects changes, and lets a failover finish first.
-    private static let delay = Duration.milliseconds(300)
+    static let delay = Duration.milliseconds(300)
     /// How often it checks which node has the router as its client at a shared address, since nothing reports that.
     private static let sharePeriod = Duration.seconds(5)
 
     private unowned let host: any FeatureHost
+    private let isAllowed: Bool
     private var instance: Instance
+    /// Whether the Lease has any. Without them, a node with the setting off has no timer.
+    private var hasEntries = false
     private let worker: Worker
     private var timer: Timer?
     private var wakeAt: Instant?
     private var listeners: [ScopedAddress: RestartListener] = [:]
 
-    /// Sends nothing until a Service asks for a forward.
-    package init(host: any FeatureHost) throws(Errno) {
-        self.host = host
-        let saved = Entry.decode(host.savedTable(Self.stateKey)["open"]?.first)
-        instance = Instance(node: host.view.nodeName, saved: saved)
+    /// Sends nothing until a Service asks for a forward. Unless it `isAllowed`, it only removes those of earlier times.
+    package init(host: any FeatureHost, isAllowed: Bool) throws(Errno) {
+        (self.host, self.isAllowed) = (host, isAllowed)
+        instance = Instance(node: host.view.nodeName, saved: SavedForwards(table: host.savedTable(SavedForwards.key)))
         worker = try Worker(loop: host.loop)
         timer = try host.loop.timer { [unowned self] in
             wakeAt = nil
             handle(.look)
         }
+        if isAllowed { host.tell(.forwarded([])) }
         update([.phase])
     }
 
     /// Looks at the cluster soon.
     package func update(_ changes: Set<ViewPart>) {
-        guard changes.contains(.services) || !changes.isDisjoint(with: Self.parts) else { return }
+        if changes.contains(.lease(Ledger.leaseName)) {
+            let lease = host.view.leases[Ledger.leaseName]
+            hasEntries = !Entry.decode(lease?.addresses).isEmpty
+            host.tell(.forwarded(Entry.forwardedPorts(in: lease)))
+        }
+        guard isAllowed || !instance.ledger.isEmpty || hasEntries else { return }
+        guard !changes.isDisjoint(with: Self.parts) else { return }
         wake(at: host.loop.now.advanced(by: Self.delay))
     }
 
     /// Adds the forwards of all nodes.
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
-        Situation.statusPart(host.view, instance.ledger, isAllowed: true)
+        Situation.statusPart(host.view, instance.ledger, isAllowed: isAllowed)
     }
 
     /// Leaves the forwards to the next owner, or to expire.
@@ -63,7 +71,8 @@ package final class PortMapper: Feature {
             switch directive {
             case .wake(at: let instant): wake(at: instant)
             case .store(let text): host.tell(.store(text, inLease: Ledger.leaseName))
-            case .save(let open): host.save(open.isEmpty ? [:] : ["open": [Entry.encode(open)]], as: Self.stateKey)
+            case .listServices: host.tell(.listServices)
+            case .save(let saved): host.save(saved.table, as: SavedForwards.key)
             case .tell(let news, let service, let text): tell(news, service, text)
             case .dismiss(let text): host.report.dismiss(text)
             case .run(let round):
@@ -80,7 +89,14 @@ package final class PortMapper: Feature {
     }
 
     private func readSituation() -> Situation {
-        let (view, situation) = (host.view, host.situation)
+        let view = host.view
+        var situation = Situation(view, isAllowed: isAllowed)
+        // With `lbd.io/share`, the router's packets need not go to the owner.
+        situation.receives = { [host] address in
+            guard view.phase == .starting || view.phase == .current else { return false }
+            guard view.isShared(address), let path = view.path(from: address) else { return view.owns(address) }
+            return host.carries(path.gateway.address, at: address) ?? view.owns(address)
+        }
         let addresses = (situation.sources ?? []).flatMap(\.addresses) + instance.ledger.entries.map(\.address)
         if addresses.contains(where: view.isShared) { wake(at: host.loop.now.advanced(by: Self.sharePeriod)) }
         return situation
@@ -110,25 +126,8 @@ package final class PortMapper: Feature {
     }
 }
 
-extension FeatureHost {
-    /// With `lbd.io/share`, the router's packets need not go to the owner.
-    var situation: Situation {
-        let view = view
-        var situation = Situation(view)
-        situation.receives = { address in
-            guard view.phase == .starting || view.phase == .current else { return false }
-            guard view.isShared(address), let path = view.path(from: address) else { return view.owns(address) }
-            return self.carries(path.gateway.address, at: address) ?? view.owns(address)
-        }
-        return situation
-    }
-}
-
 extension ClusterView {
     fileprivate func path(from address: IPAddress) -> GatewayLink.Path? {
-        guard let index = interface(near: address), let station = interfaces[index],
-            let gateway = try? Routes.gateway(address.family, on: index)
-        else { return nil }
-        return GatewayLink.Path(gateway: ScopedAddress(gateway, on: index), station: station)
+        GatewayLink.Path(on: interface(near: address), among: interfaces, to: address)
     }
 }

@@ -11,6 +11,10 @@ struct IGDConnection: Client {
     private let service: SOAPService
     /// A router without one can still remove forwards.
     private let externalAddress: IPAddress?
+    /// The forwards that may be requested without a lifetime.
+    var permanent: Set<Forward> = []
+    /// The forwards that UPnP has not granted. One like them may have been made by hand.
+    var unconfirmed: Set<Forward> = []
 
     init(_ link: any Link) throws(Refusal) {
         let services = try SOAPService.find(Self.types, over: link)
@@ -33,15 +37,14 @@ struct IGDConnection: Client {
         var seconds = Forward.lifetimeSeconds
         var reply = try request(forward, leaseSeconds: seconds)
         if reply == .fault(Self.onlyPermanentLeases) {
+            guard permanent.contains(forward) else { throw .unrecorded(.upnp, isPermanent: true) }
             seconds = 0
             reply = try request(forward, leaseSeconds: seconds)
         }
         if reply == .fault(Self.conflict), case .done(let existing) = try lookUp(forward),
             let target = Self.target(of: existing)
         {
-            let isOurs =
-                target == forward.target && existing["NewPortMappingDescription"]?.hasPrefix(Self.label) == true
-            guard isOurs else { throw .taken(by: target) }
+            guard target == forward.target, Self.hasLabel(existing) else { throw .taken(by: target) }
             // This router does not renew.
             try remove(forward)
             reply = try request(forward, leaseSeconds: seconds)
@@ -55,7 +58,7 @@ struct IGDConnection: Client {
     func remove(_ forward: Forward) throws(Refusal) {
         // Another host may have the port by now, and not every router protects it.
         if case .done(let existing) = try lookUp(forward), let target = Self.target(of: existing),
-            target != forward.target
+            target != forward.target || unconfirmed.contains(forward) && !Self.hasLabel(existing)
         {
             return
         }
@@ -74,6 +77,10 @@ struct IGDConnection: Client {
 
     private func lookUp(_ forward: Forward) throws(Refusal) -> SOAPService.Reply {
         try service.call("GetSpecificPortMappingEntry", Self.key(forward))
+    }
+
+    private static func hasLabel(_ mapping: Element) -> Bool {
+        mapping["NewPortMappingDescription"]?.hasPrefix(label) == true
     }
 
     private static func target(of mapping: Element) -> SocketAddress? {

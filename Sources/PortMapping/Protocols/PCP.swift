@@ -50,7 +50,8 @@ struct PCP: Client {
     func remove(_ forward: Forward) throws(Refusal) {
         let code = try map(forward, lifetimeSeconds: 0).code
         // miniupnpd says NO_RESOURCES if it does not have the forward.
-        guard [.success, .noResources].contains(Code(rawValue: code)) else { throw .other("PCP result \(code)") }
+        if [.success, .noResources].contains(Code(rawValue: code)) { return }
+        throw Code(rawValue: code) == .notAuthorized ? .forbidden : .other("PCP result \(code)")
     }
 
     private func map(_ forward: Forward, lifetimeSeconds: UInt32, options: [UInt8] = []) throws(Refusal) -> Reply {

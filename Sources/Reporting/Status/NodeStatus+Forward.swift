@@ -48,7 +48,7 @@ extension NodeStatus {
             return switch State(rawValue: state) {
             case .open: "\(from) is open to the Internet, and forwarded to \(to)"
             case .doubleNAT: "\(from) is forwarded to \(to), but may be unreachable from the Internet"
-            case .closing: "\(from) may still be forwarded to \(target), which \(service) no longer asks for"
+            case .closing: "\(from) may still be forwarded to \(target), as requested for \(service)"
             case .failed, .pending, .off, nil: "\(from) is not forwarded to \(to)"
             }
         }

@@ -110,10 +110,10 @@ import Testing
         #expect(imports.contains("Balancer") && !imports.contains("Shell"))
     }
 
-    /// A feature can be added or removed without a change to anything but the `Daemon`.
+    /// A feature can be added or removed without a change to anything but the `Daemon`, and the `Cleanup` after it.
     @Test func onlyTheDaemonImportsAFeature() {
         let importers = Self.allFiles.filter { !Self.features.isDisjoint(with: $0.imports) }
-        #expect(importers.map(\.path) == ["Sources/Shell/Daemon.swift"])
+        #expect(importers.map(\.path).sorted() == ["Sources/Shell/Cleanup.swift", "Sources/Shell/Daemon.swift"])
     }
 
     /// A feature's Lease and table are named in its own target.

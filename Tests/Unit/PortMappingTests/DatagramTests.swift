@@ -99,6 +99,37 @@ import Wire
         #expect(throws: Refusal.forbidden) { try NATPMP(link).add(forward()) }
     }
 
+    @Test func aProtocolIsRecordedBeforeItIsUsed() {
+        let link = Script(announcement, reply())
+        let result = Round(node: "a", address: four, wanted: [forward()], previous: []).run(over: link)
+        #expect(link.sent.count == 1 && result.requested.isEmpty)
+        #expect(result.wanted.map(\.asked) == [[.pcp]] && result.wanted.map(\.status.state) == ["pending"])
+    }
+
+    @Test func aRouterThatSpeaksNoProtocolNeedsNoRecord() {
+        let result = Round(node: "a", address: four, wanted: [forward()], previous: []).run(over: Script())
+        #expect(result.wanted.map(\.mayExist) == [false])
+    }
+
+    @Test func aRequestWithoutAReplyIsRemovedLikeAGrant() {
+        let intent = Entry(forward: forward(), node: "b", asked: [.pcp], problem: Entry.unasked)
+        let lost = Script(announcement).run(forward(), previous: [intent]).wanted
+        #expect(Script().run(previous: lost).unremoved.map(\.isClosing) == [true])
+        #expect(Script(announcement, reply("02")).run(previous: lost).removed.isEmpty)
+        #expect(Script(announcement, reply()).run(previous: lost).removed == [forward()])
+    }
+
+    @Test func aProtocolThatRefusesEverythingHasNothingToRemove() {
+        let intent = Entry(forward: forward(), node: "b", asked: [.pcp], problem: Entry.unasked)
+        let refused = Script(announcement, reply("02")).run(forward(), previous: [intent]).wanted
+        #expect(Script(announcement, reply("02")).run(previous: refused).removed == [forward()])
+    }
+
+    @Test func aLongerLifetimeIsRecorded() {
+        let link = Script(unsupportedVersion, addressReply, "00820000 00000009 01bb20fb 00000e10")
+        #expect(link.run(forward()).wanted.map(\.lifetime) == [.seconds(3_600)])
+    }
+
     @Test func aSilentRouterIsAskedOncePerProtocolAndGrantsAreRemembered() {
         let link = Script()
         let result = link.run(forward(443), forward(), previous: [Entry(forward: forward(), node: "b", method: .pcp)])

@@ -5,16 +5,23 @@ import Wire
 @testable import PortMapping
 
 @Suite final class InstanceTests {
-    var instance = Instance(node: "a", saved: [])
+    var instance = Instance(node: "a")
     var situation = Situation(
         node: "a", liveNodes: ["a", "b"], sources: [source("8443:443")], announced: [four], receives: { _ in true })
-    let open = Entry(forward: forward(), node: "a", method: .pcp, externalAddress: external)
+    /// Whether the watches are alive, and lists succeed at once.
+    var (isOnline, lists) = (true, true)
+    let intent = Entry(forward: forward(), node: "a", asked: [.pcp], problem: Entry.unasked)
+    let open = Entry(forward: forward(), node: "a", asked: [.pcp], method: .pcp, externalAddress: external)
     let others = Entry(forward: forward(), node: "b", method: .pcp, externalAddress: external)
+
+    var states: [String] { situation.status(instance.ledger).map(\.state) }
 
     func time(_ seconds: Int) -> Instant { Instant.zero.advanced(by: .seconds(seconds)) }
 
     @discardableResult func handle(_ event: Instance.Event = .look, at seconds: Int = 0) -> [Instance.Directive] {
-        instance.handle(event, in: situation, at: time(seconds))
+        situation.confirmedAt = isOnline ? time(seconds) : nil
+        if isOnline, lists { situation.listedAt = time(seconds) }
+        return instance.handle(event, in: situation, at: time(seconds))
     }
 
     func round(at seconds: Int = 0) -> Round? {
@@ -28,9 +35,16 @@ import Wire
     }
 
     @discardableResult func grant() -> [Instance.Directive] {
+        store(intent)
         handle()
         defer { store(open) }
         return handle(.finished(.init(address: four, wanted: [open])))
+    }
+
+    /// Runs the round that is due with a silent router, and has its result stored.
+    func fail(at seconds: Int) throws {
+        let result = try #require(round(at: seconds)).run(over: Script())
+        for case .store(let text) in handle(.finished(result), at: seconds) { situation.lease?.addresses = text }
     }
 
     @Test func withoutAnnotationsThereIsNoTimer() {
@@ -39,18 +53,37 @@ import Wire
     }
 
     @Test func withTheSettingOffNoAnnotationIsAProblem() {
-        situation.sources = [source("443, 22")]
-        #expect(situation.status(instance.ledger, isAllowed: false).map(\.state) == ["off", "off"])
+        (situation.sources, situation.isAllowed) = ([source("443, 22")], false)
+        #expect(states == ["off", "off"] && handle() == [])
+    }
+
+    @Test func aRequestWaitsForItsRecordAndThenForAListOfTheServices() {
+        lists = false
+        #expect(round()?.recorded == [:])
+        #expect(handle(.finished(.init(address: four, wanted: [intent]))).contains(.store(Entry.encode([intent]))))
+        situation.listedAt = time(0)
+        #expect(round(at: 1) == nil)
+        store(intent)
+        #expect(handle(at: 2) == [.listServices, .wake(at: time(17))] && states == ["pending"])
+        situation.listedAt = time(2)
+        #expect(round(at: 3)?.recorded == [forward(): intent.scope])
+    }
+
+    @Test func aFirstRequestIsNeverSentWithoutThatList() {
+        lists = false
+        store(intent)
+        #expect(round() == nil && round(at: 15)?.recorded == [:])
     }
 
     @Test func aGrantIsToldAndStoredOnceAndRenewedEachMinute() {
         let text = """
-            [{"externalAddress":"203.0.113.7","forward":{"externalPort":8443,"service":"default/web",\
+            [{"asked":["PCP"],"externalAddress":"203.0.113.7","forward":{"externalPort":8443,"service":"default/web",\
             "target":"192.168.2.128:443","transport":"tcp","uid":"uid"},"isPermanent":false,"method":"PCP","node":"a"}]
             """
         let told = Instance.Directive.tell(.opened, service: "default/web", open.status.sentence)
-        #expect(grant() == [told, .store(text), .save([open]), .wake(at: time(1))] && Entry.decode(text) == [open])
-        #expect(round(at: 59) == nil && round(at: 60)?.previous == [open])
+        #expect(grant() == [told, .store(text), .save(SavedForwards(open: [open])), .wake(at: time(1))])
+        lists = false
+        #expect(Entry.decode(text) == [open] && round(at: 59) == nil && round(at: 60)?.previous == [open])
         #expect(handle(.finished(.init(address: four, wanted: [open])), at: 60) == [.wake(at: time(120))])
     }
 
@@ -64,9 +97,12 @@ import Wire
         situation.announced = []
         #expect(round(at: 50) == nil && round(at: 109) == nil)
         #expect(round(at: 110) == Round(node: "a", address: four, isAnnounced: false, wanted: [], previous: [open]))
+        handle(.finished(.init(address: four, removed: [forward()])), at: 110)
+        #expect(instance.ledger.entries == [.blank(forward(), node: "a")] && states == ["pending"])
     }
 
     @Test func aChangeDuringARoundGetsTheNextOne() {
+        store(intent)
         handle()
         situation.sources = []
         #expect(round() == nil)
@@ -80,28 +116,76 @@ import Wire
         #expect(handle(.finished(result)) == [])
     }
 
+    @Test func aRequestThatHasOutlivedItsRecordIsRecordedAgain() {
+        store(intent)
+        handle()
+        (situation.sources, situation.announced) = ([], [])
+        store()
+        handle(.finished(.init(address: four, wanted: [open], requested: [forward()])))
+        #expect(states == ["closing"])
+    }
+
     @Test func theLeaderRemovesWhatADeadNodeHasLeftAndGivesUpOnceItHasExpired() throws {
         store(others)
         (situation.sources, situation.announced, situation.isLeader) = ([], [], true)
         #expect(round() == nil)
         situation.liveNodes = ["a"]
-        for (seconds, states) in [(0, ["closing"]), (500, ["closing"]), (601, [])] {
-            handle(.finished(try #require(round(at: seconds)).run(over: Script())), at: seconds)
-            #expect(situation.status(instance.ledger, isAllowed: true).map(\.state) == states)
-        }
-        #expect(instance.isIdle)
+        try fail(at: 0)
+        try fail(at: 659)
+        #expect(states == ["closing"] && Entry.forwardedPorts(in: situation.lease).map(\.isStuck) == [true])
+        #expect(handle(at: 660).contains(.store("[]")) && instance.isIdle)
     }
 
-    @Test func savedForwardsAreRenewedButNotWrittenWithoutTheAPIServer() {
-        (instance, situation.sources) = (Instance(node: "a", saved: [others]), nil)
-        #expect(round()?.wanted == [forward()])
-        #expect(handle(.finished(.init(address: four, wanted: [open]))) == [.wake(at: time(60))])
+    @Test func expiryIsCountedAnewAfterAnOutageOfTheAPIServer() {
+        store(others)
+        (situation.sources, situation.announced, situation.isLeader) = ([], [], true)
+        for (seconds, isOnline) in [(0, true), (100, false), (200, true), (859, true)] {
+            self.isOnline = isOnline
+            #expect(!handle(at: seconds).contains(.store("[]")))
+        }
+        #expect(handle(at: 860).contains(.store("[]")))
+    }
+
+    @Test func aPermanentForwardStaysUntilTheLeaseIsDeleted() throws {
+        store(Entry(forward: forward(), node: "a", method: .upnp, isPermanent: true, externalAddress: external))
+        (situation.sources, situation.announced) = ([], [])
+        try fail(at: 0)
+        try fail(at: 100_000)
+        let command = "kubectl -n lbd-system delete lease lbd-forwards"
+        #expect(Entry.forwardedPorts(in: situation.lease).map { $0.cure.hasSuffix(command) } == [true])
+        situation.lease = nil
+        handle(at: 100_001)
+        #expect(instance.ledger.isEmpty)
+    }
+
+    @Test func anOpenForwardIsWrittenAgainAfterTheLeaseIsDeleted() {
+        grant()
+        handle(at: 1)
+        situation.lease = nil
+        #expect(handle(at: 2).contains(.store(Entry.encode([open]))))
+    }
+
+    @Test func withTheSettingOffAForwardIsClosingUntilItIsRemoved() throws {
+        store(others)
+        situation.isAllowed = false
+        #expect(states == ["closing"])
+        try fail(at: 0)
+        #expect(states == ["closing"] && round(at: 5)?.wanted == [])
+        #expect(handle(.finished(.init(address: four, removed: [forward()])), at: 5).contains(.store("[]")))
+        #expect(states == ["off"])
+    }
+
+    @Test(arguments: [false, true]) func savedForwardsAreRenewedWithoutTheAPIServerUnless(isOutdated: Bool) {
+        instance = Instance(node: "a", saved: SavedForwards(open: [others]))
+        (situation.sources, situation.isOutdated, isOnline) = (nil, isOutdated, false)
+        #expect(round() == nil && round(at: 15)?.recorded == (isOutdated ? [:] : [forward(): others.scope]))
+        #expect(handle(.finished(.init(address: four, wanted: [open])), at: 15) == [.wake(at: time(75))])
     }
 
     @Test func anUnwrittenResultYieldsToTheNextOwners() {
         grant()
         store(others)
         situation.receives = { _ in false }
-        #expect(handle(at: 10) == [.save([others])])
+        #expect(handle(at: 10) == [.save(SavedForwards(open: [others]))])
     }
 }

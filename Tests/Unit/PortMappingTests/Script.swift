@@ -54,6 +54,8 @@ final class Script: Link {
     }
 
     func run(_ wanted: Forward..., previous: [Entry] = []) -> Round.Result {
-        Round(node: "a", address: source, wanted: wanted, previous: previous).run(over: self)
+        let scope = Entry.Scope(methods: Entry.Method.allCases, isPermanent: true)
+        let recorded = Dictionary(uniqueKeysWithValues: wanted.map { ($0, scope) })
+        return Round(node: "a", address: source, wanted: wanted, previous: previous, recorded: recorded).run(over: self)
     }
 }

@@ -88,6 +88,21 @@ import XMLReader
         #expect(link.posted.last?.body.contains("<NewLeaseDuration>0<") == true)
     }
 
+    @Test func aPermanentForwardIsRecordedAsSuchBeforeItIsRequested() {
+        let entry = Entry(forward: forward(), node: "a", asked: [.upnp], problem: Entry.unasked)
+        let round = Round(
+            node: "a", address: four, wanted: [forward()], previous: [entry], recorded: [forward(): entry.scope])
+        let link = router(fault(725), done("AddPortMapping"))
+        #expect(round.run(over: link).wanted.map(\.isPermanent) == [true] && link.documents.count == 1)
+    }
+
+    @Test(arguments: [("by hand", false), ("lbd default/web", true)])
+    func anUnconfirmedForwardIsDeletedOnlyIfItHasTheLabel(description: String, isDeleted: Bool) {
+        let link = router(mapping(to: "192.168.2.128", description), done("DeletePortMapping"))
+        #expect(link.run(previous: [Entry(forward: forward(), node: "a", asked: [.upnp])]).removed == [forward()])
+        #expect(link.actions.contains("DeletePortMapping") == isDeleted)
+    }
+
     @Test func aRouterThatDoesNotRenewGetsTheForwardAnew() {
         let own = mapping(to: "192.168.2.128", "lbd default/web")
         #expect(

@@ -6,7 +6,7 @@ import Wire
 
 @Suite struct WishesTests {
     func lines(_ source: Wishes.Source) -> [String] {
-        let wishes = Wishes([source], granted: [])
+        let wishes = Wishes([source], entries: [])
         return wishes.forwards.map { "\($0.port) \($0.target)" } + wishes.mistakes.map(\.text)
     }
 
@@ -19,7 +19,7 @@ import Wire
         "true", "0:443", "65536:443", ":443", "443:", "1:2:443", "443/", "9/sctp", "22", "51820", "8443: 443",
     ])
     func aMistakeOpensNothing(text: String) {
-        let wishes = Wishes([source(text)], granted: [])
+        let wishes = Wishes([source(text)], entries: [])
         #expect(wishes.forwards.isEmpty && wishes.mistakes.map { $0.text.hasPrefix("\"\(text)\" in ") } == [true])
     }
 
@@ -52,13 +52,27 @@ import Wire
 
     @Test func aGrantedPortStaysWithItsService() throws {
         let sources = [source("443"), source("443", name: "app", at: [try #require(IPAddress("192.168.2.129"))])]
-        #expect(Wishes(sources, granted: []).forwards.map(\.service) == ["default/app"])
-        #expect(Wishes(sources, granted: [forward(443)]).forwards == [forward(443)])
+        #expect(Wishes(sources, entries: []).forwards.map(\.service) == ["default/app"])
+        #expect(
+            Wishes(sources, entries: [Entry(forward: forward(443), node: "a", method: .pcp)]).forwards == [forward(443)]
+        )
+    }
+
+    @Test(arguments: [[], ["192.168.2.130"]]) func aPortStaysWhileTheAddressChanges(addresses: [String]) {
+        let moved = source("443", at: addresses.compactMap { IPAddress($0) })
+        let older = source("443", name: "app", at: ["192.168.2.129"].compactMap { IPAddress($0) })
+        let former = [Entry.blank(forward(443), node: "a")]
+        let wishes = Wishes([moved, older], entries: former)
+        #expect(wishes.forwards.map(\.target.address.description) == addresses)
+        #expect(wishes.mistakes.map(\.service) == ["default/app"] && wishes.needs(forward(443), among: former))
+        let successors = wishes.forwards.map { Entry.blank($0, node: "b") }
+        #expect(wishes.needs(forward(443), among: former + successors) == addresses.isEmpty)
+        #expect(Wishes([source(""), older], entries: former).forwards.map(\.service) == ["default/app"])
     }
 
     @Test func limits() {
         #expect(lines(source(String(repeating: "443,", count: 33))).map { $0.contains("limit is 32") } == [true])
-        let wishes = Wishes((1...500).map { source("\($0):443, \($0):51820/udp", name: "s\($0)") }, granted: [])
+        let wishes = Wishes((1...500).map { source("\($0):443, \($0):51820/udp", name: "s\($0)") }, entries: [])
         #expect(wishes.forwards.count == 128 && wishes.mistakes.count == 128)
     }
 }

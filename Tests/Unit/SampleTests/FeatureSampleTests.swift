@@ -19,7 +19,7 @@ import Wire
     }
 
     @Test(arguments: Release.since("0.4")) func thePortForwardsOpen(_ release: Release) throws {
-        let saved = try leaves(ofJSON: release.bytes("state/saved.json"))[".\(PortMapper.stateKey).open[0]"]
+        let saved = try leaves(ofJSON: release.bytes("state/saved.json"))[".\(SavedForwards.key).open[0]"]
         for text in [saved, try release.leases()["lbd-forwards"]?.addresses] {
             let entries = Entry.decode(text)
             let shown = entries.map { "\($0.forward.service) \($0.forward.port) \($0.forward.target) \($0.node)" }
@@ -27,6 +27,8 @@ import Wire
             #expect(entries.first?.method == .pcp)
             try expectJSON(Entry.encode(entries).utf8, contains: Array((text ?? "").utf8))
         }
+        let ports = Entry.forwardedPorts(in: try release.leases()["lbd-forwards"])
+        #expect(ports.map { "\($0.service) \($0.address) \($0.port.number)" } == ["default/web 192.168.2.130 80"])
     }
 
     @Test(arguments: Release.since("0.4")) func aBypassContinues(_ release: Release) throws {

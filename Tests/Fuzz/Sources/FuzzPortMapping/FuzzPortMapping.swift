@@ -34,12 +34,14 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let text = String(decoding: bytes, as: UTF8.self)
     let entries = Entry.decode(text)
     precondition(Entry.decode(Entry.encode(entries)).count == entries.count, "entries are lost")
+    _ = Entry.forwardedPorts(
+        in: Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "a", name: "b")), addresses: text))
 
     let addresses = ["192.168.2.128", "2001:db8::80"].compactMap { IPAddress($0) }
     let service = Service(
         metadata: ObjectMeta(key: ObjectKey(namespace: "a", name: "b")), annotations: [Service.forwardAnnotation: text],
         ports: [.init(.tcp, 443)])
-    for forward in Wishes([.init(service: service, addresses: addresses)], granted: []).forwards {
+    for forward in Wishes([.init(service: service, addresses: addresses)], entries: entries).forwards {
         precondition(forward.target.port == 443 && forward.transport == .tcp, "not a port of the Service")
     }
 
@@ -49,7 +51,8 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
         for method in Entry.Method.allCases {
             for wanted in [[forward], []] {
                 let previous = [Entry(forward: forward, node: "a", method: method)]
-                let result = Round(node: "a", address: address, wanted: wanted, previous: previous)
+                let recorded = [forward: Entry.Scope(methods: Entry.Method.allCases, isPermanent: true)]
+                let result = Round(node: "a", address: address, wanted: wanted, previous: previous, recorded: recorded)
                     .run(over: InputLink(bytes, source: address))
                 precondition(result.wanted.count + result.removed.count + result.unremoved.count == 1, "one is lost")
                 precondition(Entry.encode(result.wanted).utf8.count < 600, "too long for the Lease")

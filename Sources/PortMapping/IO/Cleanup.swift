@@ -1,0 +1,28 @@
+import Model
+import Reporting
+import Wire
+
+extension PortMapper {
+    /// Removes the forwards that a stopped daemon has saved in `tables`, unless another host answers for their address.
+    /// It blocks, and prints each result. Returns whether none remains.
+    package static func removeSaved(in tables: [String: [String: [String]]], on networks: LocalNetworks) -> Bool {
+        let entries = SavedForwards(table: tables[SavedForwards.key] ?? [:]).entries
+        var failures = 0
+        for (address, previous) in Dictionary(grouping: entries, by: \.address).sorted(by: { $0.key < $1.key }) {
+            let round = Round(node: "", address: address, isAnnounced: false, wanted: [], previous: previous)
+            let index = networks.neighbouringInterface(of: address)
+            let link = GatewayLink(for: round, path: GatewayLink.Path(on: index, among: networks.stations, to: address))
+            guard link.claimAddress() else { continue }
+            // A silent router takes seconds for each address, and the package's removal waits.
+            let result = failures < 2 ? round.run(over: link) : Round.Result(address: address, unremoved: previous)
+            if !result.isComplete { failures += 1 }
+            for forward in result.removed { Console.print(forward.removalText) }
+            for entry in result.unremoved {
+                let status = entry.closingStatus(in: nil)
+                let cure = "the router has not confirmed its removal, and it does not expire: delete it on the router"
+                Console.error("lbd: " + (entry.isPermanent ? "\(status.summary): \(cure)" : status.sentence))
+            }
+        }
+        return failures == 0
+    }
+}

@@ -1,0 +1,34 @@
+import Config
+internal import Glibc
+import Reporting
+import Shell
+
+/// `lbd cleanup`, which the package runs before it is removed.
+enum CleanupCommand {
+    /// Returns the exit status.
+    static func run(configuration path: String?) -> Int32 {
+        guard geteuid() == 0 else {
+            Console.error("lbd: only root can clean up: run `sudo lbd cleanup`")
+            return ExitStatus.failed
+        }
+        let configuration: Configuration
+        do {
+            configuration = try Configuration.load(path)
+        } catch {
+            // A daemon that cannot start on its settings leaves the most behind.
+            guard path == nil else {
+                Console.error(error)
+                return ExitStatus.badConfiguration
+            }
+            configuration = Configuration(hostname: "")
+        }
+        do {
+            return try Cleanup.run(configuration) ? ExitStatus.done : ExitStatus.failed
+        } catch {
+            var text = "\(error)"
+            if case .alreadyRunning = error { text = "the daemon is running: stop it with `sudo systemctl stop lbd`" }
+            Console.error("lbd: \(text)")
+            return ExitStatus.failed
+        }
+    }
+}
