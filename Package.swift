@@ -233,7 +233,7 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
-                "Balancer", "Reporting", "Bypass", "Connections",
+                "Balancer", "Reporting", "Bypass", "Connections", "PortMapping",
             ],
             swiftSettings: optimized),
     ],

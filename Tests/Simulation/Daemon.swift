@@ -3,12 +3,14 @@ import BGP
 import DHCP
 import Heartbeat
 import KubeWatch
+import Model
 import NetLink
 import SWIM
 import Wire
 
 @testable import Balancer
 @testable import Discovery
+@testable import PortMapping
 
 /// One node: its daemon, which is the Balancer, its part in the gossip, its beats and its ARP announcer, and what the
 /// Shell and the connections of that daemon would know.
@@ -29,6 +31,7 @@ final class Daemon {
         case dhcp(DHCP.Client.Event)
         case bypass(BypassShell.Completion)
         case mover(MoverShell.Event)
+        case forwards(MapperShell.Talk)
     }
 
     /// A datagram that has come to the gossip's port.
@@ -51,6 +54,7 @@ final class Daemon {
         case hostResolver
         case bypass
         case mover
+        case mapper
     }
 
     /// The port of the gossip.
@@ -125,6 +129,8 @@ final class Daemon {
     var bypass: BypassShell?
     /// nil without a cluster.
     var mover: MoverShell?
+    /// nil unless the scenario has port forwards.
+    var mapper: MapperShell?
     /// Whether it has taken over from the process before it.
     var hasInherited = false
     /// What it answers for, and since when.
@@ -148,6 +154,7 @@ final class Daemon {
 
     /// What it keeps on its disk.
     var saved: Saved?
+    var savedForwards = SavedForwards()
     var remembered: [String: SocketAddress] = [:]
     var filePools: Pools?
     var keptClients: [ARP.Client] = []
@@ -170,6 +177,7 @@ final class Daemon {
         name = old.name
         process = old.process + 1
         saved = old.saved
+        savedForwards = old.savedForwards
         remembered = old.remembered
         filePools = old.filePools
         keptClients = old.keptClients
@@ -192,9 +200,9 @@ final class Daemon {
         .v4(IPv4Address(rawValue: 0xC0A8_010B + UInt32(index)))
     }
 
-    var links: [Link] {
+    var links: [Model.Link] {
         [
-            Link(
+            Model.Link(
                 Interface(
                     index: Self.interfaceIndex, name: "eth0", macAddress: hardwareAddress, isUp: isLinkUp,
                     addresses: interfaceAddresses),
@@ -227,6 +235,7 @@ final class Daemon {
     /// Empties the state folder.
     func forget() {
         saved = nil
+        savedForwards = SavedForwards()
         remembered = [:]
     }
 }

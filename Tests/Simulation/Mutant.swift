@@ -71,6 +71,18 @@ struct Mutant: CustomTestStringConvertible {
             $0.restartsAll = true
             $0.mutations.balancer = .needsConfigMap
         },
+        Mutant(name: "the leader does not hear of port forwards") {
+            $0.useForwards()
+            $0.mutations.hidesForwards = true
+        },
+        Mutant(name: "a leader gives an address away without listing the Leases") {
+            $0.useForwards()
+            $0.mutations.balancer = .trustsLeaseWatch
+        },
+        Mutant(name: "a node asks the router without listing the Services") {
+            $0.useForwards()
+            $0.mutations.trustsServiceWatch = true
+        },
         Mutant(name: "that a link is down is not heeded") { $0.mutations.balancer = .ignoresLinks },
         Mutant(name: "gossip and beats are not heeded", place: .failover) {
             $0.mutations.balancer = .trustsLeasesAlone

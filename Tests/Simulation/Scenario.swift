@@ -19,6 +19,8 @@ struct Scenario {
     var hasRouter = false
     /// Whether the router's DHCP server gives the addresses of the pool.
     var hasDHCP = false
+    /// Whether Services ask for port forwards, of a router that loses packets, hangs and restarts.
+    var hasForwards = false
     /// Whether nodes have kube-proxies, which die and come back.
     var hasKubeProxies = false
     /// Whether there are Services with pods and requests for them, and the daemons run the bypass.
@@ -61,6 +63,9 @@ struct Scenario {
         hasDHCP = true
         peace = DHCPServer.leaseTime + .seconds(60)
     }
+
+    /// Adds port forwards, and waits until those without pods are removed and all others are renewed.
+    mutating func useForwards() { (hasForwards, turmoil, peace) = (true, .seconds(60), .seconds(120)) }
 
     /// Adds rollouts and outages of the API server to `base`, and waits until the last rollout has settled.
     mutating func useRollouts(_ base: Weather?) {

@@ -126,6 +126,7 @@ extension World {
         checker.checkWrite(outgoing.write, before: server, isMetalLBAtWork: metalLB == .atWork)
         let (outcome, event) = server.apply(outgoing.write)
         if let event { publish(event) }
+        if case .serviceStatus = outgoing.write { checkForwards() }
         guard isAnswered, isListening else { return }
         schedule.add(.answer(index, process: process, outgoing.id, outcome), at: now.advanced(by: latency()))
     }

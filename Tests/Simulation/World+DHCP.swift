@@ -34,6 +34,7 @@ extension World {
     mutating func take(_ step: DHCPStep) {
         switch step {
         case .question(let message):
+            defer { checkForwards() }
             guard let frame = dhcpServer?.answer(message, at: now) else { return }
             Log.line("the DHCP server sends \(frame.message.yourAddress) to \(message.clientHardwareAddress)", at: now)
             var writer = ByteWriter()

@@ -38,6 +38,7 @@ extension World {
         respond(to: .clients(daemon.keptClients), by: daemon)
         deliver(.started(saved: daemon.saved, handover: daemon.handover), to: daemon)
         daemon.handover = nil
+        startMapper(of: daemon)
         deliver(.links(daemon.links), to: daemon)
         tellKubeProxy(of: daemon)
         tellHostCheck(of: daemon)
@@ -97,6 +98,7 @@ extension World {
             case .dhcp(let event): lease(event, by: daemon)
             case .bypass(let completion): complete(completion, of: daemon)
             case .mover(let event): move(event, by: daemon)
+            case .forwards(let talk): goOn(with: talk, by: daemon)
             }
         }
         readSocket(of: daemon)
@@ -155,6 +157,8 @@ extension World {
             ringBypass(of: daemon)
         case .mover:
             ringMover(of: daemon)
+        case .mapper:
+            ringMapper(of: daemon)
         }
     }
 
@@ -180,6 +184,7 @@ extension World {
         }
         updateBypass(changes, of: daemon)
         updateMover(changes, of: daemon)
+        updateMapper(changes, of: daemon)
         // First the Balancer, so that the group hears of this node when its network is known.
         if case .links = event { linksChanged(of: daemon) }
     }

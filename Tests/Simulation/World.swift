@@ -56,6 +56,7 @@ struct World {
         case bypass(Int, process: Int, BypassShell.Completion)
         /// The kernel has done its part of a handover.
         case mover(Int, process: Int, MoverShell.Event)
+        case forwards(ForwardStep)
         case rollout(RolloutStep)
         case restart(RestartStep)
     }
@@ -95,6 +96,10 @@ struct World {
     var routerStreams: [Int: RouterStream] = [:]
     /// nil unless the pool's addresses are leased.
     var dhcpServer: DHCPServer?
+    /// nil unless Services ask for port forwards.
+    var natRouter: NATRouter?
+    /// The setting `portForwarding` of the daemons that start next.
+    var allowsForwards = true
     /// Whether each node's kube-proxy is healthy; empty where there is none.
     var kubeProxies: [Bool] = []
     /// Whether the check of the host address passes on each node; empty where there is none.
@@ -161,6 +166,7 @@ struct World {
         startHostChecks()
         startPods()
         startRollouts()
+        startForwards()
     }
 
     /// The address ranges that the ConfigMap has had by now; they only grow.
@@ -189,6 +195,7 @@ struct World {
         checkHostAddress()
         checkRoutes()
         checkLeases()
+        checkOpenForwards()
         checkTables()
         checkFitness()
         if !scenario.hasShares { checker.checkBeliefs(of: client, about: daemons, at: now) }
@@ -302,6 +309,7 @@ struct World {
             if daemons[index].process == process { complete(completion, of: daemons[index]) }
         case .mover(let index, let process, let event):
             if daemons[index].process == process { move(event, by: daemons[index]) }
+        case .forwards(let step): take(step)
         case .rollout(let step): take(step)
         case .restart(let step): take(step)
         case .start(let index): start(index)
