@@ -10,7 +10,7 @@ struct Failure: Hashable, Sendable {
     var since: Instant
     /// The process of its daemon when its pods were last known to be well.
     var daemon: UInt64?
-    /// Whether that process is heard again. Then the host has not rebooted, and has all its pods.
+    /// Whether that process is heard again, and the link has settled. Then the host has all its pods, within reach.
     var isIntact = false
     /// Whether it has been unreachable long enough to reset established connections.
     var isOverdue = false

@@ -83,7 +83,7 @@ struct Host {
             && !surroundings.unplugged.isDisjoint(with: [name, surroundings.nodeName])
         if isUnplugged != links.isUnplugged { (links.isUnplugged, askAt) = (isUnplugged, now) }
         if new != signal { follow(new, at: now) }
-        if let heardDaemon { incident.hear(daemon: heardDaemon) }
+        if let heardDaemon { incident.hear(daemon: heardDaemon, at: now) }
         if wasPolled, !isPolled, surroundings.neighbours[name] != nil, surroundings.nodes.count <= Self.surveyLimit {
             isToSurvey = true
         }

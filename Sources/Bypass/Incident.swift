@@ -17,6 +17,10 @@ struct Incident {
     private static let lagLimit = Duration.seconds(60)
     /// How long a shutdown may take. A host that still replies has probably rebooted without lbd.
     private static let shutdownLimit = Duration.seconds(300)
+    /// How long either kernel may still drop packets after a link is back. One that has sent its last ARP or NDP
+    /// request in vain waits for a second, and then discards all that it has queued for that neighbour. lbd's own
+    /// question ends this only for one address family.
+    private static let neighbourLimit = Duration.milliseconds(1_500)
     /// How late a timer may be on a machine that is merely busy.
     private static let stallLimit = Duration.milliseconds(200)
 
@@ -26,6 +30,8 @@ struct Incident {
     private var expiresAt: Instant?
     /// When kube-proxy will have caught up.
     private var lagEndsAt: Instant?
+    /// Until when only a probe shows that an endpoint can be reached, even if the host has not rebooted.
+    private var settlesAt: Instant?
 
     init() {}
 
@@ -34,10 +40,11 @@ struct Incident {
         if !failure.isOverdue { expiresAt = now.advanced(by: Self.limit(of: failure.cause)) }
     }
 
-    var nextDeadline: Instant? { [expiresAt, lagEndsAt].compactMap { $0 }.min() }
+    var nextDeadline: Instant? { [expiresAt, lagEndsAt, settlesAt].compactMap { $0 }.min() }
 
     /// Begins a failure, or changes its cause. `daemon` is the node's last known process.
     mutating func enter(_ cause: Failure.Cause, daemon: UInt64?, at now: Instant) {
+        settlesAt = cause == .recovering && failure?.cause == .unreachable ? now.advanced(by: Self.neighbourLimit) : nil
         // A node that returns replaces its endpoints, and may bring the API server back.
         let isLagging = cause == .recovering || failure?.isLagging == true
         failure = Failure(
@@ -64,6 +71,7 @@ struct Incident {
 
     /// Does what is due.
     mutating func advance(to now: Instant) {
+        if let due = settlesAt, due <= now { settlesAt = nil }
         if let due = lagEndsAt, due <= now {
             lagEndsAt = nil
             failure?.isLagging = false
@@ -85,7 +93,8 @@ struct Incident {
     }
 
     /// Notes that this process is heard on the node.
-    mutating func hear(daemon: UInt64) {
+    mutating func hear(daemon: UInt64, at now: Instant) {
+        if let due = settlesAt, now < due { return }
         if failure?.cause == .recovering, failure?.daemon == daemon { failure?.isIntact = true }
     }
 

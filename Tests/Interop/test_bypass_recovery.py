@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from lab.fixtures import folder_of, use
+from lab.flannel import lan_addresses
 from lab.lan import NODES
 from lab.load import AT_ONCE_SECONDS, Client, Load
 from lab.namespace import Namespace
@@ -244,6 +245,15 @@ def test_a_link_that_flapped_is_no_reboot(home: Home, link: str) -> None:
     assert_none(problems + load.losses() + later.losses())
 
 
+def exhaust_solicitations(cluster: PodCluster) -> None:
+    """Lets DEAD, without its cable, send all three solicitations for NEAR's IPv6 address. That is the worst moment for
+    the cable to return: a second after the last one, the kernel discards all that it has queued for NEAR."""
+    namespace, address = cluster.lan.nodes[DEAD].namespace, lan_addresses(cluster.lan.nodes[NEAR])[1]
+    namespace.ip("neighbour", "flush", "to", address)
+    namespace.ip("neighbour", "replace", address, "dev", "eth0", "use")
+    time.sleep(2.2)
+
+
 @pytest.mark.parametrize("reach", ["arp", "host"])
 def test_a_node_that_replies_only_by_radio_is_bypassed_until_its_cable_is_back(home: Home, reach: str) -> None:
     """By default its routes stay with the cable, and the radio only replies to ARP. If they fall back, the host can be
@@ -260,7 +270,8 @@ def test_a_node_that_replies_only_by_radio_is_bypassed_until_its_cable_is_back(h
         time.sleep(1)
         let_recover()
         counted = time.monotonic()
-        time.sleep(GRACE_SECONDS + 1)
+        time.sleep(GRACE_SECONDS - 1)
+        exhaust_solicitations(cluster)
         cluster.lan.set_cable(DEAD, True)
         cluster.lan.wait_for_carrier(DEAD)
         problems = load.unused(home.clients(web))

@@ -139,7 +139,21 @@ import Wire
         rig.pass(.seconds(8))
         rig.isHostUp = true
         rig.surroundings.signals["pi2"] = .alive
+        rig.pass(.seconds(2))
+        #expect(rig.failure == nil && rig.living() == nil)
+    }
+
+    /// The daemon is heard by IPv4, while a kernel may still be giving up on its IPv6 neighbour.
+    @Test func justAfterAFlapAPodIsUsedOnlyOnceItAccepts() {
+        var rig = Rig { $0.surroundings.daemons["pi2"] = 1 }
+        rig.cutPower()
+        rig.pass(.seconds(8))
+        rig.isHostUp = true
+        rig.surroundings.signals["pi2"] = .alive
         rig.pass(.milliseconds(400))
+        #expect(rig.failure?.cause == .recovering && rig.living() == Self.others)
+        rig.podResult = .accepted
+        rig.pass(.milliseconds(900))
         #expect(rig.failure == nil && rig.living() == nil)
     }
 
@@ -160,7 +174,7 @@ import Wire
         rig.cutPower()
         rig.isHostUp = true
         rig.surroundings.signals["pi2"] = .alive
-        rig.pass(.milliseconds(400))
+        rig.pass(.seconds(2))
         #expect(rig.living() == ["10.42.1.5", Self.new, "10.42.3.5"])
     }
 

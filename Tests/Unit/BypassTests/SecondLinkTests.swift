@@ -18,7 +18,7 @@ import Wire
         #expect(rig.failure?.isOverdue == true)
         rig.links = [Rig.cable, Rig.radio]
         rig.surroundings.signals["pi2"] = .alive
-        rig.pass(.seconds(1))
+        rig.pass(.seconds(3))
         #expect(rig.failure == nil)
     }
 
