@@ -35,6 +35,8 @@ struct Host {
     private var askAt: Instant?
     /// Whether to ask once although all is well, to learn its MAC addresses.
     private var isToSurvey = false
+    /// Whether it was polled when it was last followed. A reply may have ended that since.
+    private var wasPolled = true
     /// When it counts as unreachable unless it replies.
     private var verdictAt: Instant?
     private var missCount = 0
@@ -68,7 +70,7 @@ struct Host {
     }
 
     private mutating func followDaemon(of name: String, in surroundings: Surroundings, at now: Instant) {
-        let (new, wasPolled) = (surroundings.signals[name], isPolled)
+        let new = surroundings.signals[name]
         // Only where lbd has run is its port known to be open in the firewall.
         let address = new != nil || failure != nil ? surroundings.nodes[name]?.first : nil
         let old = question
@@ -85,8 +87,9 @@ struct Host {
         if new != signal { follow(new, at: now) }
         if let heardDaemon { incident.hear(daemon: heardDaemon, at: now) }
         if wasPolled, !isPolled, surroundings.neighbours[name] != nil, surroundings.nodes.count <= Self.surveyLimit {
-            isToSurvey = true
+            (isToSurvey, askAt) = (true, now)
         }
+        wasPolled = isPolled
     }
 
     private mutating func follow(_ new: NodeSignal?, at now: Instant) {

@@ -22,6 +22,23 @@ import Wire
         #expect(rig.failure == nil)
     }
 
+    /// The cable returns after only the radio has replied to ARP, and before the connection attempt that follows.
+    @Test mutating func aCableThatIsPulledAgainIsMissedAgain() {
+        (rig.links, rig.podResult) = ([Rig.radio], .failed)
+        rig.surroundings.signals["pi2"] = .silent
+        rig.pass(.seconds(10))
+        let count = rig.questionCount
+        for _ in 0..<200 where rig.questionCount == count { rig.pass(.milliseconds(10)) }
+        rig.links = [Rig.cable, Rig.radio]
+        rig.surroundings.signals["pi2"] = .alive
+        rig.pass(.seconds(5))
+        #expect(rig.failure == nil)
+        rig.links = [Rig.radio]
+        rig.surroundings.signals["pi2"] = .silent
+        rig.pass(.milliseconds(1_300))
+        #expect(rig.failure?.cause == .unreachable)
+    }
+
     @Test(arguments: [ConnectOutcome.accepted, .refused]) mutating func podsThatReplyAreKept(result: ConnectOutcome) {
         (rig.links, rig.podResult) = ([Rig.radio], result)
         rig.surroundings.unplugged = ["pi2"]
