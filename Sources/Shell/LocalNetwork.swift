@@ -108,7 +108,7 @@ final class LocalNetwork {
         }
         resolver.update(interfaces: Dictionary(stations) { $1 })
         prober.update(interfaces: Dictionary(stations) { $1 }.mapValues(\.hardwareAddress))
-        deliver(.links(links))
+        deliver(.links(links.withoutDeadRoutes))
         onLinks(links)
     }
 

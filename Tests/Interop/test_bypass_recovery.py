@@ -278,6 +278,20 @@ def test_a_node_that_replies_only_by_radio_is_bypassed_until_its_cable_is_back(h
     assert_none(problems + load.losses(counted))
 
 
+def test_a_node_whose_routes_stay_with_its_cable_announces_nothing_by_radio(home: Home) -> None:
+    """It hears the gateway, and after 10 s would take its address back from nodes that it cannot reach."""
+    cluster = home.cluster
+    home.add_radio(falls_back=False)
+    owned = home.app("owned", (DEAD, FAR), DEAD)
+    with Load(owned.clients(home.outside, owned.balanced[:1])) as load:
+        cluster.lan.set_cable(DEAD, False)
+        time.sleep(1)
+        let_recover()
+        counted = time.monotonic()
+        time.sleep(13)
+    assert_none(load.losses(counted))
+
+
 def assert_used_by_radio(home: Home) -> None:
     """Once the other nodes' kernels have the radio's MAC. Only for IPv4 does Linux reply on another link."""
     home.add_radio(falls_back=True)
