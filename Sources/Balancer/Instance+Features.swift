@@ -78,6 +78,7 @@ private final class Snapshot: ClusterView {
     }
 
     func addresses(of service: Service) -> [IPAddress] { instance.allocator.standing(of: service).holdings.current }
+    func exclusiveSince(_ service: Service) -> Instant? { instance.allocator.exclusiveSince(service) }
     func isLayer2(_ address: IPAddress) -> Bool { instance.isAnswerable(address) }
     func owns(_ address: IPAddress) -> Bool { instance.announcer.current[address] != nil }
     func isShared(_ address: IPAddress) -> Bool { instance.announcer.shares.current[address] != nil }

@@ -19,6 +19,8 @@ struct Duty {
 
     let terms: Terms
     let since: Instant
+    /// Since when each renewal has been granted by the same protocol.
+    var steadySince: Instant
     /// nil while its round runs.
     var dueAt: Instant?
     var ranAt: Instant?

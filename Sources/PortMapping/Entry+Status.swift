@@ -31,7 +31,7 @@ extension Entry {
                 "the router may still forward port \(forward.port) to \(forward.target), as requested for \"\(service)\""
             port.cure =
                 entry.lifetime.map {
-                    "wait until it is removed or has expired, at most \(minutes($0 + Expiry.margin)) minutes, or "
+                    "wait until it is removed or has expired, at most \(minutes($0)) minutes, or "
                         + "request another address"
                 } ?? release(in: lease)
             return port
@@ -44,7 +44,10 @@ extension Entry {
             + "kubectl\(namespace) delete lease \(Ledger.leaseName)"
     }
 
-    private static func minutes(_ time: Duration) -> Int64 { (time.components.seconds + 59) / 60 }
+    /// How long an entry with this `lifetime` outlasts the last renewal.
+    private static func minutes(_ lifetime: Duration) -> Int64 {
+        ((lifetime + Expiry.margin).components.seconds + 59) / 60
+    }
 
     private func status(_ state: NodeStatus.Forward.State, _ reason: String?) -> NodeStatus.Forward {
         var status = forward.status(state, reason)

@@ -83,7 +83,8 @@ struct Instance {
         }
         if running == nil { directives += startRound(in: situation, at: now) }
         let due = running == nil ? duties.values.flatMap { [$0.dueAt, $0.patienceEnd] } : []
-        let deadlines = (due + [ledger.retryAt]).compactMap { $0 } + expiry.deadlines
+        let safe = duties.values.flatMap(\.terms.wanted).map(situation.safeFrom)
+        let deadlines = (due + safe + [ledger.retryAt]).compactMap { $0 } + expiry.deadlines
         if let next = deadlines.filter({ $0 > now }).min() { directives.append(.wake(at: next)) }
         return directives
     }
@@ -115,7 +116,10 @@ struct Instance {
             let wanted = forwards.filter { $0.target.address == address }
             var terms = Duty.Terms(wanted: wanted, isAnnounced: situation.announced.contains(address))
             if terms.isAnnounced {
-                for forward in wanted { terms.recorded[forward] = ledger.recorded(forward) }
+                for forward in wanted
+                where ledger[forward]?.method != nil || situation.safeFrom(forward).map({ $0 <= now }) == true {
+                    terms.recorded[forward] = ledger.recorded(forward)
+                }
                 terms.isBlocked = existing.contains {
                     $0.target.address != address && wanted.contains(where: $0.collides)
                 }
@@ -123,7 +127,8 @@ struct Instance {
             guard duties[address]?.terms != terms else { continue }
             let mayWait = existing.allSatisfy { $0.target.address != address || wanted.contains($0) }
             let pause = !terms.isAnnounced ? Self.graceTime : terms.isBlocked ? Self.shortestPause : .zero
-            duties[address] = Duty(terms: terms, since: now, dueAt: mayWait ? now.advanced(by: pause) : now)
+            duties[address] = Duty(
+                terms: terms, since: now, steadySince: now, dueAt: mayWait ? now.advanced(by: pause) : now)
         }
     }
 
@@ -173,6 +178,13 @@ struct Instance {
         var isComplete = result.isComplete
         for var entry in result.wanted + result.unremoved + result.removed.map({ .blank($0, node: round.node) }) {
             let (forward, old) = (entry.forward, ledger[entry.forward])
+            if old?.method != entry.method || !result.isComplete { duties[round.address]?.steadySince = now }
+            // What other protocols may have made has expired by now, so they need not confirm the removal.
+            if let steadySince = duties[round.address]?.steadySince, let lifetime = entry.lifetime,
+                steadySince.duration(to: now) > lifetime + Expiry.margin
+            {
+                entry.asked = entry.method.map { [$0] }
+            }
             if entry.mayExist { entry.lease = situation.dhcpLease(of: forward) ?? entry.lease }
             // If the address has moved, so have the router's replies, and the new owner asks again.
             if !situation.isOthers(round.address), old == round.previous.first(where: { $0.forward == forward }) {

@@ -5,6 +5,9 @@ import Wire
 
 /// What port forwarding needs to know of the cluster at one moment.
 struct Situation {
+    /// How long kube-proxy may go on sending a port to the Service that has given it up. It can take 25 s on k3s.
+    static let proxyLag = Duration.seconds(30)
+
     var node: String
     /// The setting `portForwarding`. Without it, this node only removes forwards.
     var isAllowed = true
@@ -37,6 +40,12 @@ struct Situation {
         entry.mayExist
             && (entry.isClosing == true || !wishes.forwards.contains(entry.forward)
                 || !isAllowed && isResponsible(for: entry.address, entries))
+    }
+
+    /// From when on `forward` cannot lead to another Service that had its target; nil while one has it.
+    func safeFrom(_ forward: Forward) -> Instant? {
+        let source = sources?.first { $0.service.metadata.key.description == forward.service }
+        return source?.exclusiveSince.map { $0 == .zero ? $0 : $0.advanced(by: Self.proxyLag) }
     }
 
     /// The name in which the address of `forward` is leased, if any. Users can write it, so its length is limited.
@@ -87,7 +96,9 @@ extension Situation {
         guard view.phase == .current, view.hasPools else { return }
         sources = view.services(annotatedWith: Wishes.annotations).map { service in
             let addresses = view.addresses(of: service)
-            return Wishes.Source(service: service, addresses: addresses, isLayer2: addresses.allSatisfy(view.isLayer2))
+            return Wishes.Source(
+                service: service, addresses: addresses, isLayer2: addresses.allSatisfy(view.isLayer2),
+                exclusiveSince: view.exclusiveSince(service))
         }
     }
 

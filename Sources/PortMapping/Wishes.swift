@@ -19,6 +19,8 @@ struct Wishes: Sendable {
         var addresses: [IPAddress]
         /// Whether they are announced by ARP or NDP.
         var isLayer2 = true
+        /// See `ClusterView.exclusiveSince`.
+        var exclusiveSince: Instant? = .zero
     }
 
     private typealias Item = (transport: Forward.Transport, externalPort: UInt16, port: UInt16)

@@ -65,7 +65,7 @@ struct Scenario {
     }
 
     /// Adds port forwards, and waits until those without pods are removed and all others are renewed.
-    mutating func useForwards() { (hasForwards, turmoil, peace) = (true, .seconds(60), .seconds(120)) }
+    mutating func useForwards() { (hasForwards, turmoil, peace) = (true, .seconds(90), .seconds(120)) }
 
     /// Adds rollouts and outages of the API server to `base`, and waits until the last rollout has settled.
     mutating func useRollouts(_ base: Weather?) {

@@ -7,6 +7,7 @@ extension Allocator {
     /// Remembers the addresses that a Service had in its version `old` and has no longer in `new`. Either is nil if the
     /// Service did not exist.
     mutating func noteLosses(from old: Service?, to new: Service?, at now: Instant) {
+        forwardedPorts.noteReleases(from: old, to: new, at: now)
         guard old?.ingress != new?.ingress else { return }
         let held = new?.ingressAddresses ?? []
         var hasChanged = false

@@ -252,11 +252,12 @@ extension Allocator {
         let addresses = holdings.current
         for address in addresses {
             // A Service that shares an address adds ports without lbd's consent.
-            if let port = forwardedPorts.exposing(service.metadata.uid, service.ports, at: address), port.isStuck {
-                return repair(service, address, of: addresses, because: .forwarded(port), in: &turn)
+            let forward = forwardedPorts.exposing(service.metadata.uid, service.ports, at: address)
+            if let forward, forward.isStuck {
+                return repair(service, address, of: addresses, because: .forwarded(forward), in: &turn)
             }
             guard let elder = book.elder(of: key, at: address) else { continue }
-            if let end = book.graceEnd(of: key, beside: elder, at: turn.now) {
+            if forward == nil, let end = book.graceEnd(of: key, beside: elder, at: turn.now) {
                 assignments.revisit(key, at: end)
                 continue
             }

@@ -7,6 +7,18 @@ import Wire
 /// an address, and then lists the Leases before it assigns any. So one of the two sees what the other has done, however
 /// far the watches lag.
 struct ForwardedPorts {
+    /// A port at an address that a Service has given up.
+    struct Release {
+        var service: ObjectKey
+        var address: IPAddress
+        var port: Service.Port
+        var at: Instant
+    }
+
+    private static let releaseMemory = Duration.seconds(60)
+
+    /// The oldest first.
+    private(set) var releases: ArraySlice<Release> = []
     /// nil until the feature reports, which it does only where port forwarding is or was in use.
     private var ports: [ForwardedPort]?
     private var needsList = true
@@ -28,6 +40,17 @@ struct ForwardedPorts {
     mutating func adopt(_ new: [ForwardedPort]) -> [IPAddress] {
         defer { ports = new }
         return Set(Set(all).symmetricDifference(new).map(\.address)).sorted()
+    }
+
+    /// Notes the ports that the Service `old` has no longer in its version `new`, which is nil if it was deleted.
+    mutating func noteReleases(from old: Service?, to new: Service?, at now: Instant) {
+        guard ports != nil, let old, old.ingress != new?.ingress || old.ports != new?.ports else { return }
+        releases = releases.drop { $0.at.duration(to: now) > Self.releaseMemory }
+        for address in old.ingressAddresses {
+            let kept = new.flatMap { $0.ingressAddresses.contains(address) ? $0.ports : nil } ?? []
+            releases += old.ports.filter { !kept.contains($0) }
+                .map { Release(service: old.metadata.key, address: address, port: $0, at: now) }
+        }
     }
 
     /// A Service may have given up an address or a port.
@@ -59,6 +82,17 @@ extension Allocator {
             wakeServices(waitingFor: address)
             for key in book.occupants(of: address).sorted() { assignments.queue.append(key) }
         }
+    }
+
+    /// See `ClusterView.exclusiveSince`. A Service that is created again under its name counts as the same.
+    func exclusiveSince(_ service: Service) -> Instant? {
+        let (key, addresses) = (service.metadata.key, service.ingressAddresses)
+        let others = addresses.flatMap(book.occupants).filter { $0 != key }.compactMap { book.entries[$0] }
+        guard others.allSatisfy({ !$0.sharing.ports.contains(where: service.ports.contains) }) else { return nil }
+        let last = forwardedPorts.releases.last {
+            $0.service != key && addresses.contains($0.address) && service.ports.contains($0.port)
+        }
+        return last?.at ?? .zero
     }
 
     /// Requests the DHCP leases of forwarded addresses that no Service has. Returns whether one of them is new.

@@ -68,6 +68,9 @@ package protocol ClusterView: AnyObject, Sendable {
     func services(annotatedWith keys: [String]) -> [Service]
     /// The addresses that `service` has from the pools, at most one of each family.
     func addresses(of service: Service) -> [IPAddress]
+    /// Since when no other Service has had one of the ports of `service` at one of its addresses, if that was within
+    /// the last minute; otherwise zero. nil while one has. Known only after a `FeatureReport.forwarded`.
+    func exclusiveSince(_ service: Service) -> Instant?
     /// Whether the pool of `address` is announced by ARP or NDP.
     func isLayer2(_ address: IPAddress) -> Bool
     /// Whether this node announces `address` by ARP or NDP. Part of `owned`.

@@ -88,6 +88,15 @@ import Wire
         #expect(addresses(of: "new", in: rig) == [Self.second])
     }
 
+    @Test func aSharerThatAddsAPortWhichIsStillWantedLosesTheAddressAtOnce() throws {
+        var (rig, _) = try leader(shares: true)
+        rig.put(service("new", port: 81, shares: true))
+        rig.change("new") { $0.ports.append(Service.Port(.tcp, 80)) }
+        #expect(addresses(of: "new", in: rig) == [Self.second])
+        let old = try #require(rig.services[.named("old")])
+        #expect(rig.node.view.exclusiveSince(old) == rig.now)
+    }
+
     @Test func aSwapWaitsForTheForward() throws {
         var (rig, _) = try leader()
         rig.put(service("new"))

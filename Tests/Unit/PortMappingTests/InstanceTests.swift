@@ -75,6 +75,28 @@ import Wire
         #expect(round() == nil && round(at: 15)?.recorded == [:])
     }
 
+    @Test func aFirstRequestWaitsUntilKubeProxyHasForgottenTheFormerService() {
+        store(intent)
+        situation.sources?[0].exclusiveSince = nil
+        #expect(round()?.recorded == [:])
+        handle(.finished(.init(address: four, wanted: [intent])))
+        situation.sources?[0].exclusiveSince = time(10)
+        #expect(round(at: 39)?.recorded == [:])
+        #expect(handle(.finished(.init(address: four, wanted: [intent])), at: 39) == [.wake(at: time(40))])
+        #expect(round(at: 40)?.recorded == [forward(): intent.scope])
+    }
+
+    @Test func aProtocolThatHasNotBeenUsedForALifetimeIsForgotten() {
+        var switched = open
+        switched.asked = [.pcp, .upnp]
+        store(switched)
+        for (seconds, methods) in [(0, switched.asked), (660, switched.asked), (720, open.asked)] {
+            handle(at: seconds)
+            handle(.finished(.init(address: four, wanted: [switched])), at: seconds)
+            #expect(instance.ledger.entries.map(\.asked) == [methods])
+        }
+    }
+
     @Test func aGrantIsToldAndStoredOnceAndRenewedEachMinute() {
         let text = """
             [{"asked":["PCP"],"externalAddress":"203.0.113.7","forward":{"externalPort":8443,"service":"default/web",\
