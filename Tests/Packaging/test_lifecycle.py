@@ -11,6 +11,13 @@ from debian import REPOSITORY, SUITES, Package
 
 _INSTALL = ("dpkg", "--install")
 
+_CHROOT = """
+mount --types tmpfs tmpfs /media
+cp --no-dereference /bin /sbin /lib* /media
+for each in dev etc mnt proc run usr var; do mount --rbind --mkdir /$each /media/$each; done
+chroot /media"""
+"""Runs a command in a chroot that shares /run with the system."""
+
 
 def _put(package: Package, folder: Path) -> str:
     """Puts a package where the system sees it; how that calls it."""
@@ -102,3 +109,21 @@ def test_removing_hands_over_and_purging_leaves_nothing(booted: Booted, package:
     assert booted.run("id", "--user", "--name", "lbd") == "lbd"
     booted.run(*_INSTALL, deb)
     assert booted.property("ActiveState") == "active"
+
+
+def test_only_a_removal_from_a_running_system_cleans_up(booted: Booted, package: Package, tmp_path: Path) -> None:
+    """A script stands in for the program. It fails, which must not fail the removal."""
+    booted.run(*_INSTALL, _put(package, tmp_path))
+    calls = tmp_path / "calls"
+    (tmp_path / "lbd").write_text('#!/bin/sh\necho "$* $(systemctl is-active lbd)" >>/mnt/calls\nexit 1\n')
+    booted.run("install", "/mnt/lbd", "/usr/bin/lbd")
+    prerm = "/var/lib/dpkg/info/lbd.prerm"
+    for action in ("upgrade", "failed-upgrade", "deconfigure"):
+        booted.run(prerm, action, "0.4.0")
+    booted.run("env", "DPKG_ROOT=/mnt", prerm, "remove")
+    booted.run("unshare", "--mount", "sh", "-ec", f"{_CHROOT} {prerm} remove")
+    assert not calls.exists()
+
+    booted.run("systemctl", "is-active", "lbd")
+    assert "lbd cleanup is incomplete" in booted.run("dpkg", "--remove", "lbd")
+    assert calls.read_text() == "cleanup inactive\n"

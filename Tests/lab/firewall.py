@@ -1,4 +1,4 @@
-"""A firewall on a node that lets no gossip in, and lets out what the node sends."""
+"""Firewalls that keep some packets from a host, and let out what it sends."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import Iterator
 
 from .lan import Host
+from .namespace import Namespace
 
 _RULES = """table inet deaf {
   chain input {
@@ -41,3 +42,14 @@ def without_first_arp_replies(host: Host, address: str, count: int) -> Iterator[
         yield
     finally:
         host.namespace.run("nft", "delete", "table", "netdev", "lossy")
+
+
+@contextlib.contextmanager
+def without_requests(namespace: Namespace) -> Iterator[None]:
+    """Inside, its servers seem to hang. Unlike a stopped process, they do not act on the requests afterwards."""
+    chain = "chain input { type filter hook input priority -1; meta l4proto { tcp, udp } drop; }"
+    namespace.run("nft", f"table inet hang {{ {chain}; }}")
+    try:
+        yield
+    finally:
+        namespace.run("nft", "delete", "table", "inet", "hang")
