@@ -10,11 +10,9 @@ import socket
 import pytest
 from lab import objects
 from lab.fixtures import folder_of, use
-from lab.forwards import ANNOTATION, annotate, events, wait_for_states
+from lab.forwards import ANNOTATION, annotate, behind_router, events, wait_for_states
 from lab.lan import NODES
-from lab.miniupnpd import METHODS, PREFIX, PUBLIC, HomeRouter
-from lab.pod_cluster import pod_cluster
-from lab.pools import home
+from lab.miniupnpd import METHODS, PUBLIC
 from lab.shares import wait_for_carriers
 from lab.traffic import Flow, ask
 from lab.waiting import eventually
@@ -62,14 +60,7 @@ class Home:
 
 @pytest.fixture(scope="module")
 def site(request, folder):
-    own = folder_of(request, folder)
-    with pod_cluster(own, portForwarding=True) as cluster, HomeRouter(cluster.lan, own) as router:
-        # As router advertisements would set it up.
-        (link_local,) = re.findall(r"fe80::[\w:]+", router.namespace.ip("address", "show", "dev", "lan"))
-        for host in cluster.lan.nodes.values():
-            host.namespace.ip("address", "add", f"{PREFIX}{host.number}/64", "dev", "eth0", "nodad")
-            host.namespace.ip("-6", "route", "replace", "default", "via", link_local, "dev", "eth0")
-        cluster.pools(home("192.168.2.128/25", f"{PREFIX}1000-{PREFIX}10ff"))
+    with behind_router(folder_of(request, folder)) as (cluster, router):
         for node in NODES:
             cluster.add_pod(f"web-{node}", node)
         yield cluster, router

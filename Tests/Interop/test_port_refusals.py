@@ -18,10 +18,10 @@ import yaml
 from lab import objects
 from lab.cluster import Cluster
 from lab.fixtures import folder_of, running, use
-from lab.forwards import ANNOTATION, annotate, events, wait_for_states
+from lab.forwards import ANNOTATION, annotate, events, run_lbd, wait_for_states
 from lab.kube import MANIFEST
 from lab.miniupnpd import FROM_1024, METHODS, PUBLIC, HomeRouter
-from lab.node import REPOSITORY, UNPROBED, lbd_binary
+from lab.node import REPOSITORY, UNPROBED
 from lab.scope import in_background
 from lab.standin.control import StandInControlPlane
 from lab.waiting import eventually
@@ -62,8 +62,7 @@ def expose(cluster, ports):
 
 
 def lbd(cluster, *words):
-    node = cluster.nodes["raspberry"]
-    return node.host.namespace.run(str(lbd_binary()), *words, "--config", str(node.config), check=False).stdout
+    return run_lbd(cluster.nodes["raspberry"], *words).stdout
 
 
 def findings(cluster):
@@ -216,18 +215,20 @@ def test_only_the_gateway_is_believed_and_its_replies_are_bounded(cluster, route
         assert set(other) == {"search"}
 
 
-def test_without_the_setting_nothing_is_sent(cluster, router):
+def test_without_the_setting_only_a_removal_is_sent(cluster, router):
     """This is the last test, since it leaves the setting off."""
     router.start()
     expose(cluster, "8080")
     wait_for_states(cluster, "open")
     cluster.stop_all()
-    router.start()
     for node in cluster.nodes.values():
         del node.settings["portForwarding"]
         node.write_settings()
         node.start()
     cluster.wait_settled()
+    wait_for_states(cluster, "off")
+    assert not router.forwards()
+    router.start()
     _, address = expose(cluster, "80")
     cluster.owner(address)
     assert all("`portForwarding: true`" in each["reason"] for each in wait_for_states(cluster, "off", "off"))

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
+import http.client
+import http.server
 import re
+import socketserver
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from .lan import Lan
 from .namespace import Namespace
-from .process import Process
-from .scope import Scope
+from .process import Process, Program
+from .scope import Scope, in_background
 from .waiting import eventually
 
 PUBLIC = "192.0.1.1"
@@ -23,6 +28,10 @@ METHODS = ("PCP", "NAT-PMP", "UPnP", "UPnP 1")
 FROM_1024 = ("allow 1024-65535 192.168.2.0/24 1024-65535", "deny 0-65535 0.0.0.0/0 0-65535")
 """The rules that miniupnpd recommends, and OpenWrt has."""
 
+NO_REPLY = 0
+"""For `HomeRouter.upnp_filter`: miniupnpd gets the request, and its reply is lost."""
+
+_GATEWAY, _HTTP_PORT, _FILTER_PORT = "192.168.2.1", 5000, 5001
 _DEFAULTS = Path("/usr/share/miniupnpd/miniupnpd.conf")
 _SETTINGS = {
     "PCP": ["enable_upnp=no", "enable_natpmp=yes"], "NAT-PMP": ["enable_upnp=no", "enable_natpmp=yes"], "UPnP": [],
@@ -37,6 +46,7 @@ table inet filter {
     chain prerouting_miniupnpd {}
     chain postrouting_miniupnpd {}
     chain input { type filter hook input priority 0; udp dport { 1900, 5351 } counter; }
+    chain output { type filter hook output priority 0; }
     chain forward {
         type filter hook forward priority 0
         ct state established accept
@@ -49,7 +59,7 @@ table inet filter {
 """
 
 
-class HomeRouter(Scope):
+class HomeRouter(Scope, Program):
     """From `with` to the end of it. It forwards no port until it is started."""
 
     def __init__(self, lan: Lan, folder: Path) -> None:
@@ -79,8 +89,9 @@ class HomeRouter(Scope):
         self.stop()
         self._open.callback(self.namespace.run, "nft", "delete", "table", "inet", "filter")
 
-    def start(self, method: str = "all", *settings: str, external: str = PUBLIC) -> None:
-        """Starts anew, without forwards, with Debian's settings and these. Secure mode is on, as in later versions."""
+    def start(self, method: str = "all", *settings: str, external: str = PUBLIC, is_secure: bool = True) -> None:
+        """Starts anew, without forwards, with Debian's settings and these. In secure mode, the default of later
+        versions, a host can forward ports only to itself."""
         self.stop()
         self.set_external(external)
         # miniupnpd has one switch for PCP and NAT-PMP, and none for PCP over IPv6.
@@ -88,7 +99,7 @@ class HomeRouter(Scope):
             self.reject_all_but(method.split()[0])
         lines = [
             _DEFAULTS.read_text(), "uuid=00000000-0000-4000-8000-000000000001", "ext_ifname=wan", "listening_ip=lan",
-            "secure_mode=yes", *_SETTINGS[method], *settings, "",
+            f"http_port={_HTTP_PORT}", f"secure_mode={'yes' if is_secure else 'no'}", *_SETTINGS[method], *settings, "",
         ]
         self._config.write_text("\n".join(lines))
         self.process.start()
@@ -104,6 +115,83 @@ class HomeRouter(Scope):
         """Has the firewall reject the other protocols."""
         for other in _REQUESTS.keys() - {method}:
             self.namespace.run("nft", f"add rule inet filter input {_REQUESTS[other]} reject")
+
+    @contextlib.contextmanager
+    def _rule(self, chain: str, rule: str) -> Iterator[None]:
+        added = self.namespace.run("nft", "--echo", "--handle", f"add rule inet filter {chain} {rule}").stdout
+        (handle,) = re.findall(r"# handle (\d+)", added)
+        try:
+            yield
+        finally:
+            self.namespace.run("nft", f"delete rule inet filter {chain} handle {handle}")
+
+    @contextlib.contextmanager
+    def losing_replies(self) -> Iterator[None]:
+        """Inside, it adds and removes forwards but confirms neither. Other requests get their replies. UPnP needs
+        secure mode off."""
+        with (
+            # The opcodes of the replies to PCP's MAP, and to NAT-PMP's requests for UDP and TCP.
+            self._rule("output", "udp sport 5351 @th,72,8 { 129, 130 } drop"),
+            self.upnp_filter(lambda request: NO_REPLY if re.search("(Add|Delete)PortMapping", request) else None),
+        ):
+            yield
+
+    @contextlib.contextmanager
+    def upnp_filter(self, decide: Callable[[str], int | None]) -> Iterator[None]:
+        """Inside, it imitates other routers: `decide` gets the body of each UPnP request over IPv4, and returns an
+        error code, `NO_REPLY`, or None for miniupnpd's reply. Secure mode must be off, since miniupnpd then
+        gets all requests from the router's own address."""
+        relay = self._http
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def do_POST(self) -> None:
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+                code = decide(body)
+                with contextlib.suppress(OSError, http.client.HTTPException):
+                    if code:
+                        status, reply = 500, f"<UPnPError><errorCode>{code}</errorCode></UPnPError>".encode()
+                    else:
+                        status, reply = relay(self.command, self.path, body, self.headers.get("SOAPAction", ""))
+                    if code == NO_REPLY:
+                        # Until the client gives up.
+                        self.rfile.read()
+                    else:
+                        self.wfile.write(b"HTTP/1.0 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(reply), reply))
+
+            do_GET = do_POST
+
+        class Server(socketserver.ThreadingTCPServer):
+            allow_reuse_address = daemon_threads = True
+
+        with self.namespace.entered():
+            server = Server((_GATEWAY, _FILTER_PORT), Handler)
+        redirect = f"ip daddr {_GATEWAY} tcp dport {_HTTP_PORT} redirect to :{_FILTER_PORT}"
+        with server, in_background(server.serve_forever, server.shutdown), self._rule("prerouting", redirect):
+            yield
+
+    def _http(self, method: str, path: str, body: str, action: str) -> tuple[int, bytes]:
+        with contextlib.closing(http.client.HTTPConnection(_GATEWAY, _HTTP_PORT, timeout=30)) as connection:
+            with self.namespace.entered():
+                connection.connect()
+            connection.request(method, path, body, {"SOAPAction": action})
+            reply = connection.getresponse()
+            return reply.status, reply.read()
+
+    def _call(self, action: str, **arguments: object) -> tuple[int, bytes]:
+        kind = "urn:schemas-upnp-org:service:WANIPConnection:1"
+        fields = "".join(f"<New{name}>{value}</New{name}>" for name, value in arguments.items())
+        body = f'<s:Envelope><s:Body><u:{action} xmlns:u="{kind}">{fields}</u:{action}></s:Body></s:Envelope>'
+        return self._http("POST", "/ctl/IPConn", body, f'"{kind}#{action}"')
+
+    def add_by_hand(self, port: int, address: str) -> None:
+        """Replaces the TCP port's forward, as on the router's web page. It needs UPnP, and secure mode off."""
+        key = {"RemoteHost": "", "ExternalPort": port, "Protocol": "TCP"}
+        self._call("DeletePortMapping", **key)
+        status, reply = self._call(
+            "AddPortMapping", **key, InternalPort=port, InternalClient=address, Enabled=1,
+            PortMappingDescription="my server", LeaseDuration=0,
+        )
+        assert status == 200, reply
 
     def set_external(self, address: str) -> None:
         """Gives it another external IPv4 address."""
