@@ -28,10 +28,10 @@ from lab.uml import move_inside
 
 _LONGEST = (
     "names", "dhcp_device", "enroll", "gossip", "connections", "dhcp", "interfaces", "unreachable", "doctor",
-    "forwarding", "host_addresses", "port_forwards", "takeover", "placement", "shares", "deleted", "fitness", "bypass",
-    "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers", "isolation", "files",
-    "conflicts", "tiles", "outage", "demo", "bearers", "prefix", "leader", "ping", "port_refusals", "data_path",
-    "requests", "server_changes", "metallb", "status", "samples", "k3s", "harmless_moves",
+    "forwarding", "host_addresses", "port_forwards", "port_exposure", "takeover", "placement", "shares", "deleted",
+    "fitness", "bypass", "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers",
+    "isolation", "files", "conflicts", "tiles", "outage", "demo", "bearers", "prefix", "leader", "ping",
+    "port_refusals", "data_path", "requests", "server_changes", "metallb", "status", "samples", "k3s", "harmless_moves",
     "bypass_recovery", "return",
 )
 """The files that take longest: they begin first, so that no worker is left with one at the end."""
