@@ -26,7 +26,7 @@ extension Entry {
             var port = ForwardedPort(
                 service: service, uid: forward.uid, address: entry.address,
                 port: Service.Port(forward.transport == .tcp ? .tcp : .udp, forward.target.port))
-            (port.lease, port.isStuck) = (entry.lease, entry.isClosing == true)
+            (port.lease, port.isStuck, port.isGranted) = (entry.lease, entry.isClosing == true, entry.method != nil)
             port.cause =
                 "the router may still forward port \(forward.port) to \(forward.target), as requested for \"\(service)\""
             port.cure =

@@ -24,8 +24,8 @@ struct Sample {
     static let resources = Sample(first: 50_000, few: 20, many: 100, onceFailed: [50_067, 50_472, 50_682])
     static let leased = Sample(
         first: 90_000, few: 10, many: 100, onceFailed: [90_003, 90_019, 90_058, 90_098, 90_125])
-    static let forwards = Sample(first: 200_000, few: 15, many: 100)
-    static let leasedForwards = Sample(first: 210_000, few: 5, many: 25)
+    static let forwards = Sample(first: 200_000, few: 15, many: 100, onceFailed: [200_076, 200_099])
+    static let leasedForwards = Sample(first: 210_000, few: 5, many: 25, onceFailed: [210_047])
     static let deadRouters = Sample(first: 220_000, few: 3, many: 10)
     static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
     static let leftovers = Sample(first: 41_000, few: 10, many: 50, onceFailed: [41_035, 41_048])

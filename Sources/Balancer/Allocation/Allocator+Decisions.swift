@@ -189,7 +189,7 @@ extension Allocator {
         let old = (book.entries[key]?.reserved ?? []) + holdings.current + service.ingressAddresses
         let mayKeep = { [forwardedPorts] (address: IPAddress) -> Bool in
             let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address)
-            return port.map { !$0.isStuck && holdings.current.contains(address) } ?? true
+            return port.map { !$0.evicts && holdings.current.contains(address) } ?? true
         }
         var kept: [IPAddress] = []
         for family in request.families {
@@ -253,7 +253,7 @@ extension Allocator {
         for address in addresses {
             // A Service that shares an address adds ports without lbd's consent.
             let forward = forwardedPorts.exposing(service.metadata.uid, service.ports, at: address)
-            if let forward, forward.isStuck {
+            if let forward, forward.evicts {
                 return repair(service, address, of: addresses, because: .forwarded(forward), in: &turn)
             }
             guard let elder = book.elder(of: key, at: address) else { continue }

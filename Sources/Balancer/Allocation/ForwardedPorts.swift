@@ -33,7 +33,7 @@ struct ForwardedPorts {
     /// The forward that would lead the Internet to the Service `uid` if it had these `ports` at `address`.
     func exposing(_ uid: String, _ ports: [Service.Port], at address: IPAddress) -> ForwardedPort? {
         let found = all.filter { $0.address == address && $0.uid != uid && ports.contains($0.port) }
-        return found.first(where: \.isStuck) ?? found.first
+        return found.first(where: \.evicts) ?? found.first
     }
 
     /// Takes the feature's report. Returns the addresses whose forwards have changed, ascending.

@@ -15,12 +15,17 @@ public struct ForwardedPort: Hashable, Sendable {
     package var lease: String?
     /// Whether an attempt to remove the forward has failed, so that it may stay for long.
     package var isStuck = false
+    /// Whether the router has granted it. Otherwise it may never have been requested.
+    package var isGranted = false
     /// Why another Service cannot have it.
     package var cause = ""
     /// What ends that, and when.
     package var cure = ""
 
-    /// A forward that is not stuck.
+    /// Whether it justifies taking the address from a Service that has it already.
+    package var evicts: Bool { isStuck && isGranted }
+
+    /// A forward that is neither stuck nor granted.
     package init(service: ObjectKey, uid: String, address: IPAddress, port: Service.Port) {
         (self.service, self.uid, self.address, self.port) = (service, uid, address, port)
     }

@@ -76,7 +76,7 @@ import Wire
         #expect(addresses(of: "old", in: rig) == [isStuck ? Self.second : Self.first])
     }
 
-    @Test func aSharerThatAddsThePortLosesTheAddressOnceTheForwardIsStuck() throws {
+    @Test func aSharerThatAddsThePortLosesTheAddressOnceAGrantedForwardIsStuck() throws {
         var (rig, port) = try leader(shares: true)
         rig.put(service("new", port: 81, shares: true))
         rig.delete("old")
@@ -84,6 +84,9 @@ import Wire
         rig.pass(.seconds(1))
         #expect(addresses(of: "new", in: rig) == [Self.first])
         port.isStuck = true
+        rig.send(.feature(.forwarded([port])))
+        #expect(addresses(of: "new", in: rig) == [Self.first])
+        port.isGranted = true
         rig.send(.feature(.forwarded([port])))
         #expect(addresses(of: "new", in: rig) == [Self.second])
     }
