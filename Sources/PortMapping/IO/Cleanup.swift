@@ -7,15 +7,17 @@ extension PortMapper {
     /// It blocks, and prints each result. Returns whether none remains.
     package static func removeSaved(in tables: [String: [String: [String]]], on networks: LocalNetworks) -> Bool {
         let entries = SavedForwards(table: tables[SavedForwards.key] ?? [:]).entries
-        var failures = 0
+        var failures: [Set<Entry.Method>: Int] = [:]
         for (address, previous) in Dictionary(grouping: entries, by: \.address).sorted(by: { $0.key < $1.key }) {
             let round = Round(node: "", address: address, isAnnounced: false, wanted: [], previous: previous)
             let index = networks.neighbouringInterface(of: address)
             let link = GatewayLink(for: round, path: GatewayLink.Path(on: index, among: networks.stations, to: address))
             guard link.claimAddress() else { continue }
             // A silent router takes seconds for each address, and the package's removal waits.
-            let result = failures < 2 ? round.run(over: link) : Round.Result(address: address, unremoved: previous)
-            if !result.isComplete { failures += 1 }
+            let methods = Set(previous.flatMap(\.scope.methods))
+            let isHopeless = failures[methods, default: 0] >= 2
+            let result = isHopeless ? Round.Result(address: address, unremoved: previous) : round.run(over: link)
+            if !result.isComplete { failures[methods, default: 0] += 1 }
             for forward in result.removed { Console.print(forward.removalText) }
             for entry in result.unremoved {
                 let status = entry.closingStatus(in: nil)
@@ -23,6 +25,6 @@ extension PortMapper {
                 Console.error("lbd: " + (entry.isPermanent ? "\(status.summary): \(cure)" : status.sentence))
             }
         }
-        return failures == 0
+        return failures.isEmpty
     }
 }
