@@ -15,7 +15,7 @@ from lab.lan import NODES
 from lab.miniupnpd import METHODS, PUBLIC
 from lab.shares import wait_for_carriers
 from lab.traffic import Flow, ask
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 PORTS = [
     {"name": "https", "port": 443, "targetPort": 8080}, {"name": "game", "port": 25565, "targetPort": 8080},
@@ -42,7 +42,7 @@ class Home:
     def flow(self, port, address=PUBLIC):
         return Flow(self.router.internet, address, port, socket.SOCK_DGRAM if port == 51820 else socket.SOCK_STREAM)
 
-    def wait_open(self, *ports, address=PUBLIC, timeout=40):
+    def wait_open(self, *ports, address=PUBLIC, timeout=HANG_SECONDS):
         for port in ports:
             eventually(f"port {port} is open", lambda: self.flow(port, address).ask(True, 1), timeout)
 
