@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import collections
+import itertools
 import selectors
 import socket
 import struct
 import threading
 import time
+from dataclasses import replace
 
 from .scope import Scope, in_background
 from .traffic import Flow
@@ -17,6 +19,9 @@ _PERIOD = 0.01
 _CONNECT_SECONDS = 3.5
 """Includes two repeated SYNs, which may arrive after the address has changed hands."""
 _REPLY_SECONDS = 10
+_SOURCE_PORTS = itertools.cycle(range(1024, 65536))
+"""The kernel would reuse one within seconds. A router's conntrack keeps an unanswered SYN for two minutes, and
+translates the next one from that port alike, even if the forward is gone."""
 
 
 class Visitor(Scope):
@@ -54,7 +59,7 @@ class Visitor(Scope):
             while not self._ended.is_set():
                 if (now := time.monotonic()) >= due:
                     due = max(due + _PERIOD, now)
-                    opened = self._flow.open()
+                    opened = replace(self._flow, source_port=next(_SOURCE_PORTS)).open()
                     opened.setblocking(False)
                     # A reset leaves nothing in TIME_WAIT.
                     opened.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
