@@ -361,6 +361,9 @@ def wait_for_pods(flow: Flow, pods: Iterable[EchoPod]) -> None:
         assert (found := flow.pods(timeout=1)) == names, found
         return True
 
+    # A SYN that comes before kube-proxy's rule leaves a conntrack entry without NAT, which swallows the next SYN from
+    # its port.
+    eventually(f"{flow} is served", lambda: flow.from_unused_port().ask(timeout=1))
     eventually(f"{flow} reaches {sorted(names)}", is_reached)
 
 

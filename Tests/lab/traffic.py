@@ -111,6 +111,10 @@ class Flow:
         """The pods that sent these replies."""
         return {reply.pod for reply in self.replies(timeout)}
 
+    def from_unused_port(self) -> Flow:
+        """The flow from a port that no later connection gets."""
+        return replace(self, source_port=next(_OWN_PORTS))
+
     def again(self, connection: socket.socket) -> Flow:
         """Closes a connection of `connect_to` by a reset, which frees its port. Returns the flow from that port."""
         flow = replace(self, source_port=connection.getsockname()[1])
@@ -121,7 +125,7 @@ class Flow:
     def connect_to(self, pod: str, has_own_port: bool = False) -> socket.socket:
         """An open connection, or a UDP socket with a fixed port, that leads to this pod. `again` needs an own port."""
         for _ in range(2 * SAMPLE):
-            connection = (replace(self, source_port=next(_OWN_PORTS)) if has_own_port else self).connect()
+            connection = (self.from_unused_port() if has_own_port else self).connect()
             if ask(connection).pod == pod:
                 return connection
             connection.close()
