@@ -103,6 +103,8 @@ def test_the_radio_is_the_reserve_of_the_cable(standin_cluster: Callable[..., Cl
     switch.ip("link", "set", "port99", "master", "lan", "up")
     host.namespace.ip("address", "add", "192.168.2.61/24", "dev", "wlan0")
     host.namespace.ip("link", "set", "wlan0", "up")
+    # Otherwise the routes stay with the cable, and the radio cannot reply to clients.
+    host.namespace.sysctl("net.ipv4.conf.eth0.ignore_routes_with_linkdown", 1)
     # The kernel answers by the interface that was asked, for its own addresses and for none of these.
     time.sleep(2)
     assert cluster.sniffer.macs_between(address, 0, time.monotonic()) == {host.mac}
