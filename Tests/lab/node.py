@@ -100,7 +100,10 @@ class LbdNode(Node, Program):
     def write_settings(self, **changes: Any) -> None:
         """Puts `settings`, with these changes, into lbd.yaml; the daemon reads it when it starts."""
         self.settings.update(changes)
-        self.config.write_text(yaml.safe_dump(self.settings, sort_keys=False))
+        # A daemon that is just starting would take a truncated file for the defaults.
+        new = self.config.with_suffix(".new")
+        new.write_text(yaml.safe_dump(self.settings, sort_keys=False))
+        new.replace(self.config)
 
     @property
     def is_running(self) -> bool:
