@@ -28,7 +28,8 @@ extension Entry {
                 port: Service.Port(forward.transport == .tcp ? .tcp : .udp, forward.target.port))
             (port.lease, port.isStuck, port.isGranted) = (entry.lease, entry.isClosing == true, entry.method != nil)
             port.cause =
-                "the router may still forward port \(forward.port) to \(forward.target), as requested for \"\(service)\""
+                "the router may still forward port \(forward.port) to \(forward.target), "
+                + "as requested for \"\(service)\""
             port.cure =
                 entry.lifetime.map {
                     "wait until it is removed or has expired, at most \(minutes($0)) minutes, or "
