@@ -1,6 +1,6 @@
 """`hostAddresses`: one address for the API servers of three nodes, and one for the DNS servers of two hosts.
 
-Both are set up as their pages in docs/ say."""
+Both are set up as docs/virtual-ip.md says."""
 
 from __future__ import annotations
 

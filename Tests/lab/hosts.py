@@ -15,17 +15,17 @@ from .node import REPOSITORY, LbdNode
 from .scope import Scope
 from .waiting import eventually
 
-API_PAGE, API_ADDRESS = "api-server-address.md", "192.168.2.10"
+API_PAGE, API_ADDRESS = "virtual-ip.md", "192.168.2.10"
 """One address for the API servers of three nodes."""
-DNS_PAGE, DNS_ADDRESS = "plain-hosts.md", "192.168.2.53"
+DNS_PAGE, DNS_ADDRESS = "virtual-ip.md", "192.168.2.53"
 """One for the DNS servers of two hosts without Kubernetes."""
 
 
-def documented(page: str) -> dict[str, Any]:
-    """The lbd.yaml of a page in docs/."""
-    found = re.search(r"```yaml\n(.*?)```", (REPOSITORY / "docs" / page).read_text(), re.DOTALL)
-    assert found, page
-    settings: dict[str, Any] = yaml.safe_load(found[1])
+def documented(page: str, address: str) -> dict[str, Any]:
+    """The lbd.yaml that a page in docs/ has for this address."""
+    blocks = re.findall(r"```yaml\n(.*?)```", (REPOSITORY / "docs" / page).read_text(), re.DOTALL)
+    (found,) = (block for block in blocks if f"address: {address}\n" in block)
+    settings: dict[str, Any] = yaml.safe_load(found)
     return settings
 
 
@@ -34,7 +34,7 @@ class Hosts(Scope):
 
     def __init__(self, page: str, address: str, names: tuple[str, ...], folder: Path) -> None:
         self.address = address
-        self._settings = documented(page)
+        self._settings = documented(page, address)
         self._names = names
         self._folder = folder
         self.nodes: dict[str, LbdNode] = {}
