@@ -56,6 +56,24 @@ def test_who_was_cut_off_takes_nothing(
     cluster.wait_settled()
 
 
+def test_a_node_that_cannot_send_takes_no_address(cluster: Cluster) -> None:
+    """As after a pulled cable, until the kernel reports the lost carrier: sending fails, and the link seems up."""
+    address, owner = cluster.served()
+    node = next(node for node in cluster.nodes.values() if node is not owner)
+    lines = node.process.mark()
+    try:
+        node.host.namespace.run("tc", "qdisc", "add", "dev", "eth0", "root", "pfifo", "limit", "0")
+        cluster.lan.isolate(node.name)
+        time.sleep(2)
+    finally:
+        node.host.namespace.run("tc", "qdisc", "delete", "dev", "eth0", "root")
+        cluster.lan.rejoin(node.name)
+    assert not [line for line in node.process.lines(lines) if f"announcing {address} " in line]
+    node.wait_for_line("no longer isolated", since=lines)
+    cluster.wait_settled()
+    assert cluster.owner(address) is owner
+
+
 def test_an_owner_that_nobody_hears_is_replaced(cluster: Cluster) -> None:
     """It lives and beats, and believes that it answers; the others ask for its address now and then and tell it."""
     address, owner = cluster.served()

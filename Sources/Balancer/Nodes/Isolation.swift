@@ -30,7 +30,7 @@ struct Isolation {
         case inDoubtAboutOwners
         /// Neither another node nor a gateway is heard.
         case cutOff
-        /// There is no gateway, and no client replies.
+        /// There is no gateway and no client replies, or no request can be sent.
         case unanswered
         /// A gateway or another host is heard.
         case alone
@@ -98,6 +98,7 @@ struct Isolation {
     mutating func loseOthers() -> Bool {
         guard state == .inCompany else { return false }
         state = .inDoubt
+        questions = []
         takesNothingOver = true
         return true
     }
@@ -146,8 +147,9 @@ struct Isolation {
             known.heard.insert(address)
             known.mute.remove(address)
         case .ended(let question, answers: let answers):
+            // A request from an outage may time out after it.
             guard case .v4(let address) = question.address, answers.isEmpty, state == .inCompany,
-                !known.heard.contains(address)
+                questions.remove(question) == nil, !known.heard.contains(address)
             else { return }
             known.mute.insert(address)
         case .failed: return
@@ -167,9 +169,10 @@ struct Isolation {
             }
             return leave(for: .alone, at: now)
         case .failed(let question):
-            // The question could not be sent, which says nothing about the gateway.
             guard questions.remove(question) != nil, questions.isEmpty else { return .nothing }
-            return leave(for: .aloneUnchecked, at: now)
+            // This says nothing about the gateway, but the carrier may be gone: the kernel reports that up to 1 s late.
+            asked.hasGateway = isCutOff
+            return hearNobody(at: now)
         case .ended(let question, answers: let answers):
             // The question was open already for another reason, and its answer came before the doubt.
             if !answers.isEmpty, questions.contains(question) { askAt = now }
@@ -213,7 +216,6 @@ struct Isolation {
     private mutating func leave(for new: State, at now: Instant) -> Consequence {
         let old = state
         state = new
-        questions = []
         askAt = nil
         switch old {
         case .inDoubt: return .servesOn

@@ -125,18 +125,37 @@ import Wire
         #expect(rig.answered == addresses(100...101))
     }
 
-    /// What says nothing about the gateway is no reason: there is none, or it cannot be asked.
     @Test func whereNoGatewayIsKnownItServesOn() {
         var rig = group(gateways: [])
         loseAll(&rig)
         rig.pass(.milliseconds(600))
         #expect(rig.answered == addresses(100...102))
-        var other = group()
-        loseAll(&other)
-        other.send(.asked(.failed(Self.question)))
-        other.pass(.milliseconds(600))
-        #expect(other.answered == addresses(100...102))
-        #expect(isAnswering(rig) == nil && isAnswering(other) == nil)
+        #expect(isAnswering(rig) == nil)
+    }
+
+    @Test func aNodeThatCannotSendKeepsItsAddressesAndTakesNoOthers() {
+        var rig = group()
+        loseAll(&rig)
+        rig.send(.asked(.failed(Self.question)))
+        rig.pass(.seconds(2))
+        #expect(rig.answered == addresses(100...100))
+        #expect(isAnswering(rig) == nil)
+        rig.send(.asked(.answered(Self.question, by: Self.mac)))
+        rig.pass(.seconds(5))
+        #expect(rig.answered == addresses(100...102))
+    }
+
+    @Test func aRequestThatWasLostInAnOutageDoesNotDiscreditTheGateway() {
+        var rig = group()
+        rig.send(.heartbeat(.alone(true)))
+        rig.send(.heartbeat(.alone(false)))
+        rig.send(.asked(.ended(Self.question, answers: [])))
+        rig.pass(.seconds(2))
+        loseAll(&rig)
+        rig.send(.asked(.ended(Self.question, answers: [])))
+        rig.pass(.seconds(2))
+        #expect(rig.answered.isDisjoint(with: addresses(101...102)))
+        #expect(isAnswering(rig) == false)
     }
 
     @Test(arguments: [true, false]) func withoutAGatewayItTakesOverOnlyIfAClientReplies(isReplied: Bool) throws {
