@@ -8,7 +8,7 @@ extension Instance {
 
     /// The node whose daemon renews the Lease `key`; nil for another kind of Lease.
     public static func node(ofLease key: ObjectKey) -> String? {
-        key.name.hasPrefix(Membership.leasePrefix) ? String(key.name.dropFirst(Membership.leasePrefix.count)) : nil
+        key.name.hasPrefix(Lease.nodePrefix) ? String(key.name.dropFirst(Lease.nodePrefix.count)) : nil
     }
 
     /// The random number of the daemon that has written a node's Lease, and its addresses; nil if that is not told.

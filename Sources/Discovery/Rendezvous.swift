@@ -81,7 +81,7 @@ package struct Rendezvous {
         case .deleted(.node, let key):
             book.update(node: key.name, nil)
             return joinAnew()
-        case .upserted(.lease(let lease)):
+        case .upserted(.lease(let lease)) where lease.metadata.key.name.hasPrefix(Lease.nodePrefix):
             // The list may also have words, which are no addresses.
             let words = lease.addresses?.split(separator: ",")
             book.update(lease: lease.metadata.key.name, words?.compactMap { Prefix($0)?.address })

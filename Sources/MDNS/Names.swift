@@ -6,8 +6,9 @@ import Wire
 struct Names {
     /// How long changes are collected, and how often suspended names look for a confirmation.
     private static let delay = Duration.milliseconds(500)
-    /// How long the table stays as it is, for each Service. Making it anew takes about a fiftieth of that.
-    private static let restPerService = Duration.milliseconds(4)
+    /// How long the table stays as it is, for each Service. Making it anew takes about a hundredth of that.
+    private static let restPerService = Duration.milliseconds(10)
+    private static let longestRest = Duration.seconds(4)
     /// How often reservations expire, and the devices that have one are asked whether they are still there.
     private static let upkeepPeriod = Duration.seconds(3_600)
 
@@ -119,7 +120,7 @@ struct Names {
             reservations: store.reservations,
             heard: view.confirmedAt.map { sightings.devices(before: $0, today: today, at: now) } ?? [:], today: today,
             confirmedAt: view.confirmedAt)
-        restsUntil = now.advanced(by: Self.restPerService * min(assignment.services.count, NameTable.limit))
+        restsUntil = now.advanced(by: min(Self.restPerService * assignment.services.count, Self.longestRest))
         return [.assign(assignment)]
     }
 

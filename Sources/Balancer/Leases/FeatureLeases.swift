@@ -8,7 +8,7 @@ struct FeatureLeases {
 
     /// Notes the Lease at `key`, if it is a feature's; nil if it was deleted.
     mutating func observe(_ new: Lease?, at key: ObjectKey, in turn: inout Turn) {
-        guard key.namespace == namespace, key.name.hasPrefix("lbd-"), !key.name.hasPrefix(Membership.leasePrefix),
+        guard key.namespace == namespace, key.name.hasPrefix("lbd-"), !key.name.hasPrefix(Lease.nodePrefix),
             key.name != Leadership.leaseName, key.name != BindingsLease.leaseName, new != byName[key.name]
         else { return }
         byName[key.name] = new

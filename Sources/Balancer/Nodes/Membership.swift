@@ -7,7 +7,6 @@ import Wire
 /// its duration. While the API server is away, or the watch is silent, nobody dies, and afterwards each gets a full
 /// duration again. This daemon judges itself as the others judge it, by its own Lease.
 struct Membership {
-    static let leasePrefix = "lbd-node-"
     private static let renewPeriod = Duration.seconds(10)
     private static let durationSeconds = 40
     private static let retryPeriod = Duration.seconds(2)
@@ -64,11 +63,11 @@ struct Membership {
     /// The `Edition` in the Lease of the node `name`; nil for an older daemon's Lease.
     func edition(of name: String) -> Edition? { members[name]?.edition }
 
-    var ownKey: ObjectKey { ObjectKey(namespace: namespace, name: Self.leasePrefix + nodeName) }
+    var ownKey: ObjectKey { ObjectKey(namespace: namespace, name: Lease.nodePrefix + nodeName) }
 
     private func memberName(_ key: ObjectKey) -> String? {
-        guard key.namespace == namespace, key.name.hasPrefix(Self.leasePrefix) else { return nil }
-        return String(key.name.dropFirst(Self.leasePrefix.count))
+        guard key.namespace == namespace, key.name.hasPrefix(Lease.nodePrefix) else { return nil }
+        return String(key.name.dropFirst(Lease.nodePrefix.count))
     }
 
     // MARK: What the watch tells

@@ -3,7 +3,6 @@ import KubeWatch
 
 /// On which of the cluster's nodes lbd runs and has access.
 struct JoinedNodes: Hashable {
-    private static let leasePrefix = "lbd-node-"
     /// How old a Lease may be: its duration, and some time for a server that is slow.
     private static let limitSeconds = 60.0
 
@@ -16,8 +15,8 @@ struct JoinedNodes: Hashable {
         let limit = now.addingTimeInterval(-Self.limitSeconds).formatted(.iso8601)
         let alive = leases.filter { ($0["spec"]?["renewTime"]?.string ?? "") > limit }
         let names = Set(alive.compactMap { $0["metadata"]?["name"]?.string })
-        joined = nodes.filter { names.contains(Self.leasePrefix + $0) }.sorted()
-        missing = nodes.filter { !names.contains(Self.leasePrefix + $0) }.sorted()
+        joined = nodes.filter { names.contains(Lease.nodePrefix + $0) }.sorted()
+        missing = nodes.filter { !names.contains(Lease.nodePrefix + $0) }.sorted()
     }
 
     /// For people.

@@ -1,5 +1,8 @@
 /// The part of coordination.k8s.io/v1 Lease that lbd uses.
 public struct Lease: Hashable, Sendable {
+    /// The name of a daemon's own Lease is this and the name of its node.
+    public static let nodePrefix = "lbd-node-"
+
     /// Namespace, name, uid and resourceVersion.
     public var metadata: ObjectMeta
     /// metadata.annotations["lbd.io/addresses"]: the holder's LAN addresses with prefix lengths, joined by commas;

@@ -121,7 +121,7 @@ import Wire
 
     @Test func onlyTheLeasesOfFeaturesAreShownAndReported() {
         var rig = Rig.leader()
-        let keys = ["lbd-new", "lbd-controller", "lbd-bindings", Membership.leasePrefix + "pi2", "kube-scheduler"].map {
+        let keys = ["lbd-new", "lbd-controller", "lbd-bindings", Lease.nodePrefix + "pi2", "kube-scheduler"].map {
             ObjectKey(namespace: "lbd-system", name: $0)
         }
         for key in keys + [ObjectKey(namespace: "default", name: "lbd-other")] {

@@ -122,7 +122,7 @@ import Wire
     /// A Lease's list of addresses may also have words.
     @Test func theAddressesOfALeaseAreOfTheGroup() throws {
         var rendezvous = rendezvous()
-        var lease = Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "kube-system", name: "lbd-b")))
+        var lease = Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "kube-system", name: "lbd-node-b")))
         lease.addresses = "10.0.5.2/24,new,10.0.6.2/24"
         _ = rendezvous.follow(.upserted(.lease(lease)))
         #expect(rendezvous.hosts.contains(try #require(IPAddress("10.0.6.2"))))
