@@ -30,6 +30,8 @@ struct Schedule {
     mutating func remove(_ address: IPAddress) {
         guard let position = positions.removeValue(forKey: address) else { return }
         let last = heap.removeLast()
+        // Collections keep their capacity, and every address passes through here once.
+        if heap.isEmpty { self = Schedule() }
         guard position < heap.count else { return }
         heap[position] = last
         positions[last.address] = position

@@ -13,7 +13,8 @@ extension Instance {
         if cluster.externalIPs != external { noteObstacles(in: &turn) }
         if service.annotations != told.annotations { allocator.noteLostOrigin(of: key, at: turn.now) }
         followLeases(from: old, to: service, in: &turn)
-        allocator.changed(service, from: old, in: &turn)
+        // The cached copy shares its storage with other Services.
+        allocator.changed(cluster.services[key] ?? service, from: old, in: &turn)
         let isWaiting = service.ingress.isEmpty && (settings.serves(service) || settings.mayTakeOver(service))
         announcer.unserved.note(key, isWaiting: isWaiting, at: turn.now)
         let wish = settings.serves(service) ? service.annotations[Service.shareAnnotation] : nil

@@ -134,7 +134,7 @@ extension Instance {
         let all = allocator.book.occupants(of: address)
         guard all.count > served.count else { return [] }
         var keys: [ObjectKey] = []
-        for key in all.subtracting(served) {
+        for key in Set(all).subtracting(served) {
             if let service = cluster.services[key], settings.serves(service) { keys.append(key) }
         }
         return keys.sorted()

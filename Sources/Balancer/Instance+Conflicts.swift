@@ -197,7 +197,7 @@ extension Instance {
 
     /// Reports a conflict at `address` in the journal, and in a Kubernetes Event for each of its Services.
     func warn(_ text: String, at address: IPAddress, in turn: inout Turn) {
-        let keys = announcer.current[address]?.services ?? allocator.book.occupants(of: address).sorted()
+        let keys = announcer.current[address]?.services ?? allocator.book.occupants(of: address)
         turn.record(.warning, .contested, text, service: keys.first, address: address)
         for service in keys.compactMap({ cluster.services[$0] }) {
             turn.tell(service, .warning, "AddressConflict", text)

@@ -26,7 +26,8 @@ struct AddressBook {
     private static let sharingGrace = Duration.seconds(10)
 
     private(set) var entries: [ObjectKey: Entry] = [:]
-    private var occupants: [IPAddress: Set<ObjectKey>] = [:]
+    /// Each list is ascending. It nearly always has one element, for which a set takes twice the memory.
+    private var occupants: [IPAddress: [ObjectKey]] = [:]
     private var vacated: [IPAddress] = []
     /// The occupied addresses of each sharing key, with the number of occupants that bear the key.
     private var shared: [String: [IPAddress: Int]] = [:]
@@ -53,8 +54,8 @@ struct AddressBook {
     /// All occupied addresses, in no order.
     var addresses: some Sequence<IPAddress> { occupants.keys }
 
-    /// The Services that have `address`, in their status or reserved, in no order.
-    func occupants(of address: IPAddress) -> Set<ObjectKey> {
+    /// The Services that have `address`, in their status or reserved, ascending.
+    func occupants(of address: IPAddress) -> [ObjectKey] {
         occupants[address] ?? []
     }
 
@@ -117,7 +118,8 @@ struct AddressBook {
 
     private mutating func enter(_ address: IPAddress, _ key: ObjectKey, _ sharingKey: String) {
         if occupants[address] == nil, let pool = poolIndex(of: address) { usedCounts[pool][address.family] += 1 }
-        occupants[address, default: []].insert(key)
+        let others = occupants(of: address)
+        occupants[address] = others.isEmpty ? [key] : others.filter { $0 < key } + [key] + others.filter { $0 > key }
         if !sharingKey.isEmpty { shared[sharingKey, default: [:]][address, default: 0] += 1 }
     }
 
@@ -126,7 +128,7 @@ struct AddressBook {
             shared[sharingKey]?[address] = count > 1 ? count - 1 : nil
             if shared[sharingKey]?.isEmpty == true { shared[sharingKey] = nil }
         }
-        occupants[address]?.remove(key)
+        occupants[address]?.removeAll { $0 == key }
         guard occupants[address]?.isEmpty == true else { return }
         occupants[address] = nil
         vacated.append(address)

@@ -14,7 +14,7 @@ extension Allocator {
         let key = service.metadata.key
         let holdings = standing(of: service).holdings
         for old in holdings.former + holdings.gone {
-            let sharers = book.occupants(of: old).filter { $0 != key }.sorted()
+            let sharers = book.occupants(of: old).filter { $0 != key }
             let theirs = sharers.compactMap { book.entries[$0] }.flatMap { $0.held + $0.reserved }
             for heir in [pools.successor(of: old)].compactMap({ $0 }) + theirs
             where heir.family == old.family && request.allows(heir, in: pools) {

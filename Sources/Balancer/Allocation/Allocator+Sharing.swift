@@ -44,12 +44,12 @@ extension Allocator {
         let key = service.metadata.key
         let held = standing(of: service).holdings.current
         guard case .success(let request) = service.wish(in: pools),
-            held.allSatisfy({ book.occupants(of: $0).isSubset(of: [key]) })
+            held.allSatisfy({ book.occupants(of: $0).allSatisfy { $0 == key } })
         else { return }
         let others = book.sharedAddresses(of: request.sharing.key).filter { address in
             !book.occupants(of: address).contains(key) && held.contains { $0.family == address.family }
         }
-        guard let address = others.min(), let first = book.occupants(of: address).min() else { return }
+        guard let address = others.min(), let first = book.occupants(of: address).first else { return }
         let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)
         let isOffered = pools.pool(holding: address).map(request.isOffered) ?? false
         let cause =

@@ -52,7 +52,7 @@ extension Allocator {
 
     /// Queues the Services that wait for `address`, which may be available now.
     mutating func wakeServices(waitingFor address: IPAddress) {
-        for key in assignments.swaps.promises.occupants(of: address).sorted() { assignments.queue.append(key) }
+        for key in assignments.swaps.promises.occupants(of: address) { assignments.queue.append(key) }
         if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
     }
 

@@ -156,7 +156,7 @@ struct Allocator {
         // The Services that wait for its addresses are tried again: their messages name its finalizers.
         if let old, old.finalizers != service.finalizers { giveUp(addresses, in: &turn) }
         for address in addresses where book.rival(of: key, at: address, sharing: Sharing(service)) != nil {
-            for other in book.occupants(of: address).sorted() { assignments.queue.append(other) }
+            for other in book.occupants(of: address) { assignments.queue.append(other) }
         }
     }
 
@@ -192,7 +192,7 @@ struct Allocator {
         guard isLeader else { return }
         for (old, pool) in changed {
             for address in book.addresses.filter({ old.contains($0) || pool.contains($0) }).sorted() {
-                for key in book.occupants(of: address).sorted() { assignments.queue.append(key) }
+                for key in book.occupants(of: address) { assignments.queue.append(key) }
             }
             for range in pool.ranges { assignments.waiting.freed(range.first, of: pool) }
         }
@@ -236,7 +236,7 @@ struct Allocator {
         for address in book.adopt(obstacles) { wakeServices(waitingFor: address) }
         // A node or gateway has got these addresses, or has them no more.
         for address in changed {
-            let keys = book.occupants(of: address).sorted()
+            let keys = book.occupants(of: address)
             guard !keys.isEmpty else { continue }
             turn.mark(address)
             if isLeader { for key in keys { assignments.queue.append(key) } }

@@ -80,7 +80,7 @@ extension Allocator {
         for key in waiting.keys.sorted() { assignments.queue.append(key) }
         for address in changed {
             wakeServices(waitingFor: address)
-            for key in book.occupants(of: address).sorted() { assignments.queue.append(key) }
+            for key in book.occupants(of: address) { assignments.queue.append(key) }
         }
     }
 

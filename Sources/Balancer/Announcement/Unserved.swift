@@ -30,6 +30,7 @@ struct Unserved {
     /// Notes whether the Service `key` is waiting for an address.
     mutating func note(_ key: ObjectKey, isWaiting: Bool, at now: Instant) {
         waitingSince[key] = isWaiting ? waitingSince[key] ?? now : nil
+        if waitingSince.isEmpty { waitingSince = [:] }
     }
 
     /// Notes that `address` is not announced for exactly these Services, ascending.
@@ -45,6 +46,8 @@ struct Unserved {
             reviewDue = .earlier(reviewDue, due)
         }
         if dueAt.isEmpty { reviewDue = nil }
+        // Frees the capacity: after a start, all Services may have been here.
+        if unannounced.isEmpty { (unannounced, dueAt, tally) = ([:], [:], ServiceTally()) }
     }
 
     /// Removes and returns at most `limit` entries whose grace period is over, ascending.

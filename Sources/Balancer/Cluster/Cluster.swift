@@ -13,6 +13,8 @@ struct Cluster {
     private(set) var externalIPs: [IPAddress: ObjectKey] = [:]
     /// The Service that changed last.
     private var latestService: Service?
+    /// The ports of the slice that changed last. Equal ones share their storage.
+    private var latestPorts: [EndpointSlice.Port] = []
     private(set) var nodes: [String: Node] = [:]
     /// The labels of the Namespaces, by their names.
     private(set) var namespaces: [String: [String: String]] = [:]
@@ -113,6 +115,8 @@ struct Cluster {
 
     /// Takes a slice. Returns the Services whose endpoints may have changed.
     mutating func update(_ slice: EndpointSlice) -> [ObjectKey] {
+        var slice = slice
+        if slice.ports == latestPorts { slice.ports = latestPorts } else { latestPorts = slice.ports }
         let old = slices.update(slice)
         guard old?.endpoints != slice.endpoints || old?.serviceKey != slice.serviceKey else { return [] }
         guard let old, old.serviceKey != slice.serviceKey else { return [slice.serviceKey] }

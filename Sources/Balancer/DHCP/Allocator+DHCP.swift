@@ -74,7 +74,7 @@ extension Allocator {
                 dhcpLeases.forget(address)
                 hasChanged = true
             }
-            for key in keys.sorted() { assignments.queue.append(key) }
+            for key in keys { assignments.queue.append(key) }
         }
         return hasChanged || hasReleased
     }

@@ -81,6 +81,7 @@ public struct Placement: Sendable {
         case .interfaces(let interfaces):
             directives = follow(interfaces, at: now)
         case .take(let address, on: let index):
+            guard mode != .none || hostAddresses.contains(address) else { break }
             claims[address, default: []].insert(index)
             directives = place(address, at: now)
         case .release(let address, on: let index):
