@@ -96,7 +96,7 @@ enum Help {
           \(config)
 
         At a terminal it prints a summary. Into a file or pipe it prints the nodes' kubeconfig, which holds a token.
-        Over ssh or in Ansible, --dhcp or 2>&1 gives the summary and no token.
+        Over ssh or in Ansible, 2>&1 gives the summary and no token. So does --dhcp without --no-join or --server.
 
         Exit status: 0 success, 1 failure.
         """,
