@@ -61,12 +61,13 @@ struct Takeovers {
 
     var isCutOff: Bool { surroundings.isCutOff }
 
-    /// The `Surroundings` in this `view`; nil if they do not matter.
+    /// The `Surroundings` in this `view`; nil if they do not matter or have not changed.
     func surroundings(in view: any ClusterView) -> Surroundings? {
         guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }
         let addresses = (view.isCutOff ? view.announced : []).union(byAddress.keys)
-        return Surroundings(
+        let new = Surroundings(
             participants: view.participants, owned: addresses.filter(view.owns), isCutOff: view.isCutOff)
+        return new == surroundings ? nil : new
     }
 
     /// This node is about to take these addresses.

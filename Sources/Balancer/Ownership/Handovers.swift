@@ -7,6 +7,8 @@ struct Handovers {
     static let patience = Duration.milliseconds(500)
     /// How long a failover waits for the rules that protect the connections. They usually take a few milliseconds.
     static let holdPatience = Duration.milliseconds(150)
+    /// The most addresses that wait for those rules. Each batch rewrites them all, so more would delay the failover.
+    static let holdLimit = 1_000
     /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
     /// restart of the pod passes through such states.
     static let settleTime = Duration.seconds(10)
@@ -48,10 +50,16 @@ struct Handovers {
 
     /// The same for an `owner` that is unreachable: this waits until unknown connections are safe from resets.
     mutating func hold(_ address: IPAddress, from owner: String, at now: Instant) -> Instant? {
-        // If something else has delayed the failover, the grace time begins again.
-        if case .holding(let until) = states[address], now < until.advanced(by: Self.patience) {
+        if case .holding(let until) = states[address] {
+            // If something else has delayed the failover, the grace time begins again. The wait does not: behind a long
+            // backlog, the address would be late every time.
+            if until.advanced(by: Self.patience) <= now {
+                states[address] = .holding(until: now)
+                wish(address, from: owner, .unplanned)
+            }
             return now < until ? until : nil
         }
+        guard states.count < Self.holdLimit else { return nil }
         let until = now.advanced(by: Self.holdPatience)
         states[address] = .holding(until: until)
         wish(address, from: owner, .unplanned)

@@ -111,6 +111,24 @@ import Wire
         #expect(rig.answered.count == 1)
     }
 
+    /// With thousands of addresses, seconds pass until one is decided again.
+    @Test func aDelayedFailoverRenewsTheGraceTimeButDoesNotWaitAgain() {
+        var handovers = Handovers()
+        let address = IPAddress(.ipv4, rawValue: 1)
+        #expect(handovers.hold(address, from: "pi2", at: .zero) != nil)
+        _ = handovers.takeWishes()
+        #expect(handovers.hold(address, from: "pi2", at: Instant.zero.advanced(by: .seconds(2))) == nil)
+        #expect(handovers.takeWishes().map(\.addresses) == [[address]])
+    }
+
+    @Test func addressesBeyondTheLimitFailOverWithoutWaiting() {
+        var handovers = Handovers()
+        let addresses = (1...1_500).map { IPAddress(.ipv4, rawValue: UInt128($0)) }
+        let waiting = addresses.filter { handovers.hold($0, from: "pi2", at: .zero) != nil }
+        #expect(waiting.count == 1_000)
+        #expect(handovers.takeWishes().map(\.addresses) == [waiting])
+    }
+
     @Test func sessionAffinityKeepsTheAddressFromFollowingThePod() throws {
         var rig = standby()
         var service = try #require(rig.node.cluster.services[ObjectKey(namespace: "default", name: "web")])
