@@ -60,7 +60,7 @@ def at_once(bed: Bed, count: int, is_probed: bool) -> list[Row]:
     time.sleep(_PROBING_SECONDS if is_probed else 0)
     seconds = _burst(bed, prefix, count, is_floor=False)
     bed.check_running()
-    state, aim = ("already probed", "1.3 ×") if is_probed else ("right after a start", "–")
+    state, aim = ("already probed", "1.4 ×") if is_probed else ("right after a start", "–")
     return [Row(f"{count} Services at once, {state}", "s", seconds, floor, aim)]
 
 

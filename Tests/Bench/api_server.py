@@ -126,7 +126,7 @@ class Contender(Scope):
 
 
 class Lbd(Contender):
-    """As docs/api-server-address.md sets it up."""
+    """As docs/virtual-ip.md sets it up."""
 
     name = "lbd"
 

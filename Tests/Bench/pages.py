@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from lab.node import lbd_binary
+from lab.node import REPOSITORY, lbd_binary
 
 
 def hardware() -> str:
@@ -31,3 +31,11 @@ def filled(text: str, parts: dict[str, str]) -> str:
         begin, end = f"<!-- begin generated: {name} -->", f"<!-- end generated: {name} -->"
         text = f"{text[:text.index(begin)]}{begin}\n\n{part}\n\n{text[text.index(end):]}"
     return text
+
+
+def renew(folder: Path, tables: dict[str, str], command: str, machine: str) -> None:
+    """Writes bench.md into `folder`, with these tables. Each names its run, since a run may renew only some."""
+    page = folder / "bench.md"
+    text = (page if page.exists() else REPOSITORY / "docs/bench.md").read_text()
+    run = provenance(command, machine)
+    page.write_text(filled(text, {name: f"{table}\n\n{run}" for name, table in tables.items()}))

@@ -8,15 +8,16 @@ from pathlib import Path
 
 import pytest
 import yaml
-from Bench.failover import report
+from Bench import pages
+from Bench.failover import summary
 from Bench.failover.faults import POWER_CUT
 from Bench.failover.recording import Figures
 from Bench.failover.trials import Sample
 from lab.node import REPOSITORY, lbd_binary
-from lab.routers import example
 
 DOCS = REPOSITORY / "docs"
 PAGES = [REPOSITORY / "README.md", REPOSITORY / "CONTRIBUTING.md", *sorted(DOCS.glob("*.md"))]
+MANUAL = [*DOCS.glob("*.md"), *DOCS.glob("*.[58]")]
 _FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
 
 
@@ -70,8 +71,14 @@ def test_the_sources_that_the_architecture_names_exist() -> None:
     assert [path for path in paths if not (sources / path).is_dir() and not (sources / f"{path}.swift").exists()] == []
 
 
-def test_the_bgp_recipe_has_the_frr_configuration_that_the_interop_tests_run() -> None:
-    assert example("FRR") in (DOCS / "recipes.md").read_text()
+def test_the_manual_stays_short() -> None:
+    files = [REPOSITORY / "README.md", *MANUAL]
+    assert sum(len(file.read_text().split()) for file in files) <= 33_000
+
+
+def test_readme_links_every_page() -> None:
+    readme = (REPOSITORY / "README.md").read_text()
+    assert [page.name for page in MANUAL if f"(docs/{page.name})" not in readme] == []
 
 
 def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> None:
@@ -88,16 +95,15 @@ def test_the_reasons_for_a_move_are_those_that_lbd_prints() -> None:
     assert re.findall(r"(?m)^\| `([a-z][\w -]+)` \|", (DOCS / "troubleshooting.md").read_text()) == printed
 
 
-def test_a_new_measurement_replaces_only_the_generated_parts(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report, "machine", lambda: "another machine")
-    samples = [Sample("lbd", POWER_CUT, True, Figures({"Linux": ms}, [], ms, 0, False)) for ms in (1, 2, 777)]
-    old = (DOCS / "failover.md").read_text()
-    new = report.page(old, {"requests": "| new requests |"}, samples, "bench-failover TRIALS=3")
-    generated = re.compile(r"(?s)<!-- begin generated.*?<!-- end generated")
+def test_a_new_measurement_replaces_only_its_own_table(tmp_path: Path) -> None:
+    samples = [
+        Sample(program, POWER_CUT, True, Figures({"Linux": ms, "Android": 2 * ms}, [], 3 * ms, 0, False))
+        for program, ms in (("lbd", 10), ("lbd", 110), ("lbd 0.4", 900))
+    ]
+    pages.renew(tmp_path, {"addresses": summary.of_addresses(samples)}, "bench-failover TRIALS=2", "another machine")
+    old, new = ((folder / "bench.md").read_text() for folder in (DOCS, tmp_path))
+    generated = re.compile(r"(?s)<!-- begin generated: addresses.*?<!-- end generated")
     assert generated.sub("", new) == generated.sub("", old)
-    clients, faults, machine, outages, requests, _ = sorted(" ".join(part.split()) for part in generated.findall(new))
-    assert "another machine" in machine and "make bench-failover TRIALS=3" in machine
-    assert "| new requests |" in requests and "another machine" in requests
-    assert outages in " ".join(old.split()), "a part that was not measured stays"
-    assert "| lbd | 3 | 777 |" in clients
-    assert "| lbd | 3 | 2 | 777 | 2 | 777 | 0 | 0 |" in faults
+    part = " ".join(generated.findall(new)[0].split())
+    assert f"| {POWER_CUT} | 0.11, 0.22, 0.33 | – | – |" in part
+    assert "another machine" in part and "make bench-failover TRIALS=2" in part

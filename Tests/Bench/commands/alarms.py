@@ -47,7 +47,7 @@ def main() -> int:
 
 
 def _summary(seen: list[alarms.Alarms], minutes: float, stalls: int) -> str:
-    """For docs/comparison.md."""
+    """For docs/bench.md."""
     lines = [["program", "changes of owner", "false deaths", "unanswered probes", "own stalls", "bypasses", "resets"]]
     lines += [
         [one.name, *(str(count) for count in (len(one.changes), len(one.alarms), one.suspicions, one.starved))]

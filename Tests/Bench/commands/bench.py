@@ -1,5 +1,5 @@
 """Measures lbd and the last release on three nodes beside a real API server, each figure next to its floor in the same
-run, and prints tables. With --docs, writes them into docs/bench.md too.
+run, and prints tables. With --docs, writes the main figures into docs/bench.md too.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench`. BENCH_SERVICES is the number of
 Services of the cold start, 10,000 unless told otherwise. Exit status 0: all could be measured; no figure is judged.
@@ -21,13 +21,23 @@ from Bench.bed import Bed
 from Bench.comparison import Comparison, released_name, released_program
 from Bench.progress import say
 from Bench.table import Row, beside, table
-from lab.node import REPOSITORY, lbd_binary
+from lab.node import lbd_binary
 from lab.released import released_binary
 
 FEW, MANY, BURST = 10, 500, 5000
 MOST = 10_000
 """More Services than this have no room in the pool and in the range of node ports."""
 _ROUNDS = 3
+_DOCUMENTED = {
+    "speed": ("Service created", "ARP reply, median, against the kernel", f"{MANY} Services"),
+    "BGP": ("",),
+    "many Services": ("cold start", "daemon killed", "RssAnon", "idle CPU"),
+    "bypass": ("",),
+    "7 idle nodes": ("idle CPU", "bytes"),
+    "shares": ("",),
+    "size": ("size on disk: package", "size on disk: installed"),
+}
+"""How the rows of docs/bench.md begin, by table."""
 
 
 def measure(results: Comparison, services: int, package: Path) -> None:
@@ -88,7 +98,7 @@ def _measure_most(results: Comparison, bed: Bed, services: int, one_more: list[d
         bed.start_daemons()
         found = results.keep(allocation.one_more_of_many(bed, services, few=one_more.pop(0)))
         found.append(usage.judging(bed, services))
-        return found + usage.rows(usage.idle(bed, services), services, {"anonymous_mb": "50 MB", "core_percent": "–"})
+        return found + usage.rows(usage.idle(bed, services), services, {"anonymous_mb": "40 MB", "core_percent": "–"})
 
     say(f"creating {services} Services")
     bed.services.ensure(services)
@@ -113,6 +123,10 @@ def measure_names(results: Comparison) -> None:
         bed.start_daemons()
         bed.services.ensure(FEW)
         results.add("names", names.rows(bed, FEW))
+
+
+def _is_documented(table_name: str, row: Row) -> bool:
+    return row.what.startswith(_DOCUMENTED.get(table_name, ()))
 
 
 def _record(results: Comparison) -> dict[str, Any]:
@@ -161,8 +175,9 @@ def main() -> int:
     if options.json is not None:
         options.json.write_text(json.dumps(_record(results), indent=1) + "\n")
     if options.docs is not None and services == MOST and not (options.names or options.bypass):
-        tables["machine"] = pages.provenance("bench", pages.hardware())
-        (options.docs / "bench.md").write_text(pages.filled((REPOSITORY / "docs/bench.md").read_text(), tables))
+        rows = [row for name, rows in results.tables.items() for row in rows if _is_documented(name, row)]
+        plain = [Row(row.what, row.unit, row.lbd, row.floor) for row in rows]
+        pages.renew(options.docs, {"speed": table(plain, released_name())}, "bench", pages.hardware())
     return 0
 
 

@@ -4,8 +4,8 @@ measures how long clients of several kinds and a newcomer lose an address, with 
 tables.
 
 Everything is in network namespaces of this machine. Started by `sudo make bench-failover`; TRIALS is the number of
-trials of each fault, 100 unless told otherwise. With --docs, a whole run writes failover.svg, and failover.md with new
-tables; --requests, --returns and --outages write only their own tables.
+trials of each fault, 100 unless told otherwise. With --docs, it writes a summary of each part into bench.md, and
+the address failovers into failover.svg.
 Exit status 0: all could be measured; no figure is judged.
 """
 
@@ -20,11 +20,12 @@ import shutil
 import sys
 from pathlib import Path
 
-from Bench.failover import outages, requests, returns, run
+from Bench import pages
+from Bench.failover import outages, requests, returns, run, summary
 from Bench.failover.histogram import histogram
-from Bench.failover.report import page, tables
+from Bench.failover.report import machine, tables
 from Bench.progress import say
-from lab.node import REPOSITORY, lbd_binary
+from lab.node import lbd_binary
 
 
 def main() -> int:
@@ -32,12 +33,13 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="Measure the failover of lbd and of keepalived.")
     parser.add_argument("--trials", type=int, default=int(os.environ.get("TRIALS", "100")), help="of each fault")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write all samples here too")
-    parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write failover.md and failover.svg here")
+    parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write bench.md and failover.svg here")
     parser.add_argument("--requests", action="store_true", help="only the table of lost requests")
     parser.add_argument("--returns", action="store_true", help="only the table of power cuts and returns")
     parser.add_argument("--short", action="store_true", help="end each return once kube-proxy has caught up")
     parser.add_argument("--outages", action="store_true", help="only the table of short outages")
     only = parser.add_mutually_exclusive_group()
+    only.add_argument("--addresses", action="store_true", help="only the tables of address failovers")
     only.add_argument("--lbd", action="store_true", help="lbd on three nodes alone")
     only.add_argument("--seven", action="store_true", help="lbd on seven nodes alone")
     only.add_argument("--keepalived", type=float, metavar="SECONDS", help="keepalived alone, with adverts so often")
@@ -50,7 +52,7 @@ def main() -> int:
         parser.error("network namespaces need root")
     if options.keepalived is None and not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
-    chosen = [name for name in ("requests", "returns", "outages") if getattr(options, name)]
+    chosen = [name for name in ("requests", "returns", "outages", "addresses") if getattr(options, name)]
     is_whole = not (chosen or options.lbd or options.seven or options.keepalived is not None)
     if (is_whole or chosen or options.keepalived is not None) and shutil.which("keepalived") is None:
         parser.error("keepalived is missing: install Debian's package")
@@ -62,7 +64,7 @@ def main() -> int:
             returned = returns.measure(0 if options.short else returns.AFTER_SECONDS)
         if is_whole or options.outages:
             suffered = outages.measure(options.trials)
-        if is_whole:
+        if is_whole or options.addresses:
             samples = run.all_contenders(options.trials)
         elif options.lbd:
             samples = run.lbd(options.trials)
@@ -82,15 +84,18 @@ def main() -> int:
             "returns": [*map(dataclasses.asdict, returned)], "outages": [*map(dataclasses.asdict, suffered)],
         }
         options.json.write_text(json.dumps(records, indent=1) + "\n")
-    if options.docs is not None and parts:
-        text = (REPOSITORY / "docs/failover.md").read_text()
+    print("\n\n".join(filter(None, [*parts.values(), samples and tables(samples)])))
+    if options.docs is not None and (is_whole or chosen):
+        measured = {
+            "requests": (summary.of_requests, counted), "returns": (summary.of_returns, returned),
+            "outages": (summary.of_outages, suffered), "addresses": (summary.of_addresses, samples),
+        }
+        summaries = {name: make(found) for name, (make, found) in measured.items() if is_whole or name in chosen}
         selection = f" ONLY={shlex.quote(' '.join(chosen))}" if chosen else ""
         trials = "" if chosen == ["returns"] else f" TRIALS={options.trials}"
-        command = f"bench-failover{trials}{selection}"
-        (options.docs / "failover.md").write_text(page(text, parts, samples if is_whole else [], command))
-        if is_whole:
-            (options.docs / "failover.svg").write_text(histogram(samples))
-    print("\n\n".join(filter(None, [*parts.values(), samples and tables(samples)])))
+        pages.renew(options.docs, summaries, f"bench-failover{trials}{selection}", machine())
+        if "addresses" in summaries:
+            (options.docs / "failover.svg").write_text(histogram(summary.shown(samples)))
     return 0
 
 

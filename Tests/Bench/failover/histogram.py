@@ -19,7 +19,6 @@ _GAP = 18
 _LEAST, _MOST = 1.0, 100_000.0
 """The ends of the axis in milliseconds. What is beyond stands at the end."""
 _PER_DECADE = 20
-_AIM = 300.0
 
 _STYLE = """\
 .page { fill: #ffffff }
@@ -27,14 +26,11 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 .small { font-size: 11px; fill: #59636e }
 .title { font-size: 16px; font-weight: 600 }
 .grid { stroke: #d1d9e0 }
-.aim { stroke: #1a7f37; stroke-dasharray: 4 3 }
-.who0 { fill: #0969da } .who1 { fill: #1b7c83 } .who2 { fill: #1a7f37 }
-.who3 { fill: #bc4c00 } .who4 { fill: #8250df } .who5 { fill: #bf3989 }
+.who0 { fill: #0969da } .who1 { fill: #bc4c00 } .who2 { fill: #1a7f37 }
 @media (prefers-color-scheme: dark) {
   .page { fill: #0d1117 }
-  text { fill: #e6edf3 } .small { fill: #9198a1 } .grid { stroke: #3d444d } .aim { stroke: #3fb950 }
-  .who0 { fill: #4493f8 } .who1 { fill: #39c5cf } .who2 { fill: #3fb950 }
-  .who3 { fill: #f0883e } .who4 { fill: #ab7df8 } .who5 { fill: #f778ba }
+  text { fill: #e6edf3 } .small { fill: #9198a1 } .grid { stroke: #3d444d }
+  .who0 { fill: #4493f8 } .who1 { fill: #f0883e } .who2 { fill: #3fb950 }
 }"""
 
 
@@ -107,8 +103,6 @@ def _axis(bottom: int) -> list[str]:
         # The first bin holds also what is less, or nothing.
         label = f"{'≤ ' if decade == 0 else ''}{label}"
         lines.append(_text(_x(at), bottom + 20, label, 'class="small" text-anchor="middle"'))
-    lines.append(f'<line class="aim" x1="{_x(_AIM):.1f}" y1="{_TOP - 8}" x2="{_x(_AIM):.1f}" y2="{bottom + 4}"/>')
-    lines.append(_text(_x(_AIM), bottom + 34, "aim: 300 ms", 'class="small" text-anchor="middle"'))
     return lines
 
 

@@ -1,4 +1,4 @@
-"""The failover tables, and their place in docs/failover.md."""
+"""The failover tables."""
 
 from __future__ import annotations
 
@@ -90,13 +90,3 @@ def machine() -> str:
     """What the figures were measured on, for a person."""
     version = subprocess.run(["keepalived", "--version"], text=True, capture_output=True).stderr.split()
     return f"{pages.hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
-
-
-def page(text: str, parts: dict[str, str], samples: list[Sample], command: str) -> str:
-    """The text of docs/failover.md with these tables, and those of `samples` if there are any, between their markers.
-    Each says where it is from, since a run may renew only some."""
-    run = pages.provenance(command, machine())
-    parts = {name: f"{part}\n\n{run}" for name, part in parts.items()}
-    if samples:
-        parts |= {"machine": run, "clients": kinds(samples), "faults": table(samples)}
-    return pages.filled(text, parts)

@@ -122,7 +122,7 @@ def _toolchain() -> Path:
 
 @pytest.mark.parametrize("suite", SUITES, indirect=True)
 def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) -> None:
-    demo, install, enroll, check_quick, check, _ = _readme_commands()
+    demo, install, enroll, check_quick, check = _readme_commands()
 
     for command in (demo, install, check):
         refusal = newcomer.enter(command.removeprefix("sudo "), check=False)
@@ -153,5 +153,6 @@ def test_the_commands_work_in_their_order(newcomer: Newcomer, tmp_path: Path) ->
 
 @pytest.mark.parametrize("suite", ["trixie"], indirect=True)
 def test_the_package_for_a_pi_is_built_on_a_pc(newcomer: Newcomer) -> None:
-    newcomer.enter(_readme_commands()[-1])
+    (command,) = re.findall(r"(?m)^sudo make deb [\w=]+", (REPOSITORY / "docs/install.md").read_text())
+    newcomer.enter(command)
     assert newcomer.enter(f"dpkg-deb --field dist/lbd_{version()}_arm64.deb Architecture").splitlines()[0] == "arm64"
