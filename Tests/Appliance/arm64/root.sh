@@ -1,11 +1,12 @@
 #!/bin/bash
 # Prints the folder of a Debian 13 for arm64 with two of its kernels, systemd and what lbd needs at run time, made on a
-# machine of another kind: its programs run under emulation meanwhile, which takes five minutes. Made once
+# machine of another kind: its programs run under emulation meanwhile, which takes up to half an hour. Made once
 # (scripts/debian-root) and left as it is. Needs root.
 set -euo pipefail
 
 readonly packages=(
     linux-image-arm64 linux-image-arm64-16k initramfs-tools systemd systemd-sysv dbus udev iproute2
+    nftables conntrack busybox
     libc6 libcurl4t64 libexpat1 libmicrohttpd12t64 libmnl0 libnftnl11 libssl3t64 libsystemd0 libyaml-0-2
 )
 readonly binfmt=/proc/sys/fs/binfmt_misc
