@@ -25,6 +25,9 @@ def test_a_minute_without_the_api_server(cluster: Cluster) -> None:
     owners = {address: cluster.owner(address) for address in addresses.values()}
     eventually("all Events", lambda: len(cluster.events(namespace)) == 12, AFTER_OUTAGE_SECONDS)
     events = cluster.events(namespace)
+    # kube-proxy cannot learn of a Service during the outage.
+    for address in addresses.values():
+        eventually("the page", lambda: cluster.curl(address))
 
     began = time.monotonic()
     cluster.control.stop()
