@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 
+import pytest
 from lab.cluster import Cluster
 from lab.node import LbdNode
 from lab.pools import POOL
@@ -15,6 +16,12 @@ MINUTE_SECONDS = 60
 AFTER_OUTAGE_SECONDS = 60
 """How long a daemon may take to see a Service just after an outage, an earlier test's: an API server that has just started
 refuses for a while, and the waits between attempts have grown."""
+
+
+@pytest.fixture
+def cluster(cluster: Cluster) -> Cluster:
+    """Most of these tests fail at any failover."""
+    return cluster.share_core()
 
 
 def test_a_minute_without_the_api_server(cluster: Cluster) -> None:

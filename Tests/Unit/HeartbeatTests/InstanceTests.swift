@@ -198,6 +198,23 @@ import Wire
         #expect(network.told.filter { $0.report == .heard("pi2") }.count == 2)
     }
 
+    /// Nodes that are virtual machines on one host can pause together, at any point between two heartbeats.
+    @Test(arguments: [100, 140, 160, 200, 300, 2_000] as [Int64])
+    func aPauseOfAllNodesCausesNoFailover(pauseMilliseconds: Int64) {
+        let names = ["pi1", "pi2", "pi3"]
+        for seed in 1...40 as ClosedRange<UInt64> {
+            var network = Network(seed: seed, names)
+            for name in names {
+                network.handle(.claims(count: 1), by: name)
+                network.run(for: .milliseconds(300 + Int64(seed) * 7))
+            }
+            let end = network.now.advanced(by: .milliseconds(pauseMilliseconds))
+            for name in names { network.nodes[name]?.frozenUntil = end }
+            network.run(for: .seconds(3))
+            #expect(!network.told.contains { $0.report.isSilence }, "seed \(seed)")
+        }
+    }
+
     /// Beats that come irregularly are given more time, within a bound: no false alarm, and a death is still found.
     @Test func aBadLinkIsGivenMoreTime() {
         var network = Network(seed: 4, ["pi1", "pi2", "pi3"])
