@@ -30,7 +30,7 @@ def of_outages(samples: list[outages.Sample]) -> str:
     def cell(*key: object) -> str:
         chosen = [one for one in samples if (one.pods, one.outage, one.program) == key]
         alive, total = map(sum, zip(*(count for one in chosen for count in (one.tcp, one.udp))))
-        return f"{alive}/{total}, {max(one.pause for one in chosen):.1f} s"
+        return f"{alive}/{total}, {max(one.pause for one in chosen):.1f} s" if alive else f"0/{total}"
 
     lines = [["pods", "what happens", *_PROGRAMS]]
     for pods, outage in dict.fromkeys((one.pods, one.outage) for one in samples):
