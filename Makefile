@@ -145,6 +145,7 @@ screenshots: root packages-check build ## the web page in several states and siz
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
 	$(SWIFT_FORMAT) lint --strict --parallel
+	scripts/lint-test-arguments
 	scripts/lint-scripts
 
 format: ## put the sources into shape

@@ -139,7 +139,7 @@ private func affinity(_ comparison: String) -> String {
         #expect(rig.calls == [.rescheduling] && rig.status == "")
     }
 
-    @Test(arguments: [
+    private static let specs: [(String, String)] = [
         (#""volumes":[{"name":"d","persistentVolumeClaim":{}}]"#, #"persistentVolumeClaim volume "d""#),
         (#""volumes":[{"name":"d","nfs":{}}]"#, "nfs volume"), (#""volumes":[{"hostPath":{}}]"#, "hostPath volume"),
         (#""volumes":[{"name":"d","future":{}}]"#, "future volume"), (#""nodeName":"b""#, "by nodeName"),
@@ -153,8 +153,9 @@ private func affinity(_ comparison: String) -> String {
         (#""tolerations":[{\#(unreachable),"tolerationSeconds":300}]"#, "toleration of its own"),
         (#""tolerations":[{\#(unreachable),"tolerationSeconds":10}]"#, "was evicted"),
         (#""tolerations":[{"key":"CriticalAddonsOnly","operator":"Exists"}]"#, "was evicted"),
-    ])
-    func thePodsSpecDecides(spec: String, words: String) {
+    ]
+
+    @Test(arguments: specs) func thePodsSpecDecides(spec: String, words: String) {
         expect(words) { $0.spec = spec }
     }
 
