@@ -54,18 +54,18 @@ RELEASES := 0.1 0.2 0.3 0.4
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.
 BUILD_PACKAGES := make git g++ pkg-config libsystemd-dev libcurl4-openssl-dev libyaml-dev libssl-dev libmicrohttpd-dev \
   libexpat1-dev libnftnl-dev libmnl-dev libncurses6 libsqlite3-0 libxml2
-QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-pytest-timeout python3-yaml
+QUICK_PACKAGES := $(BUILD_PACKAGES) python3-pytest python3-pytest-timeout python3-pytest-xdist python3-pycurl python3-yaml
 DEMO_PACKAGES := $(BUILD_PACKAGES) python3 python3-yaml iproute2 iptables nftables dnsmasq-base curl openssl kubectl=kubernetes-client
 DEB_PACKAGES := make git rsync mmdebstrap systemd-container debian-archive-keyring
 APT_REPO_PACKAGES := $(DEB_PACKAGES) reprepro gpg gpg-agent
 # Another kernel for tests that want what this machine's own may lack; Debian has it for this architecture.
 UML_PACKAGES := $(if $(filter amd64,$(shell dpkg --print-architecture)),user-mode-linux)
 LINT_PACKAGES := git flake8 shellcheck
-CHECK_PACKAGES := $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES) python3-pytest python3-pytest-timeout python3-pytest-xdist procps jq conntrack strace \
+CHECK_PACKAGES := $(sort $(QUICK_PACKAGES) $(LINT_PACKAGES) $(DEMO_PACKAGES) $(APT_REPO_PACKAGES)) procps jq conntrack strace \
   arping serf prometheus-alertmanager bird2 frr gobgpd ndisc6 iputils-ping isc-dhcp-server arp-scan prometheus chromium chromium-driver python3-selenium python3-zeroconf tcpdump busybox radvd miniupnpd miniupnpd-nftables avahi-daemon avahi-utils dbus-daemon kmod $(UML_PACKAGES)
 ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e2fsprogs
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
-BENCH_PACKAGES := $(CHECK_PACKAGES) python3-pycurl keepalived e2fsprogs
+BENCH_PACKAGES := $(CHECK_PACKAGES) keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
   bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
