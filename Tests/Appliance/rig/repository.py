@@ -70,7 +70,7 @@ class Repository(Scope):
         control = unpacked / "DEBIAN/control"
         control.write_text(re.sub(r"(?m)^Version: .*$", f"Version: {version}", control.read_text()))
         higher = folder / f"lbd_{version}.deb"
-        run(["dpkg-deb", "--root-owner-group", "--build", str(unpacked), str(higher)])
+        run(["dpkg-deb", "--root-owner-group", "-Znone", "--build", str(unpacked), str(higher)])
         self.publish(higher)
         return version
 
