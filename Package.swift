@@ -233,7 +233,7 @@ let package = Package(
             "SampleTests",
             dependencies: [
                 "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Balancer", "Config", "Reporting",
-                "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Shell", "TestFiles",
+                "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Rescheduling", "Shell", "TestFiles",
             ]),
         unitTests("NetLinkTests", dependencies: ["NetLink", "Wire"]),
         unitTests("ARPTests", dependencies: ["Wire", "System", "ARP", "TestClock", "TestFiles"]),

@@ -29,7 +29,8 @@ USER_KINDS = {
 
 HANDOVER_KINDS = {
     1: "handover-list", 2: "handover-next", 3: "handover-page", 4: "handover-redirect", 5: "handover-expire",
-    6: "handover-done", 7: "handover-end", 8: "handover-busy", 9: "handover-hold",
+    6: "handover-done", 7: "handover-end", 8: "handover-busy", 9: "handover-hold", 10: "handover-check",
+    11: "handover-unknown",
 }
 """The types of lbd's message 12, which hands open connections over."""
 

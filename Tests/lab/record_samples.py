@@ -3,7 +3,7 @@
     cd Tests && sudo /usr/bin/python3 -m lab.record_samples 0.3
 
 Run it once for each release, after scripts/released-build has learnt its commit. It needs python3-cryptography beside
-the packages of `make check`, and takes about a minute."""
+the packages of `make check`, and takes a few minutes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from typing import Any
 
 from lab import forwards, objects, samples
 from lab.cluster import Cluster
-from lab.firewall import without_gossip
+from lab.firewall import without_gossip, without_requests
 from lab.gossip_capture import HANDOVER_KINDS, MEMBERLIST_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture
 from lab.neighbours import resolve
 from lab.node import lbd_binary
@@ -39,6 +39,8 @@ add rule ip web prerouting ip daddr {} tcp dport 80 dnat to numgen inc mod 2 map
 add chain ip web postrouting {{ type nat hook postrouting priority srcnat; }}
 add rule ip web postrouting ct status dnat masquerade
 """
+_CHECK_KINDS = ("handover-check", "handover-unknown")
+"""Since 0.5, and only before an optional move."""
 
 
 class Recorder:
@@ -94,6 +96,8 @@ class Recorder:
         control.apply(*[objects.service(name, **spec) for name, spec in services.items() if name in wanted])
         control.apply(objects.service("pending", loadBalancerIP="192.168.3.1"))
         control.apply(objects.service("other", loadBalancerClass="example.org/other"))
+        if self.version >= (0, 5):
+            self.cluster.route("default", "site", ["site.example.org"], None, "web")
         samples.add_endpoints(self.cluster, self.version)
         samples.wait_announced(self.node, self.version)
         eventually("the router has the route", lambda: self.node.status()["peers"][0]["announced"], SECONDS)
@@ -128,7 +132,8 @@ class Recorder:
         for path in [*self.node.folder.glob("state/**/*"), *self.node.folder.glob("run/*"), self.node.pools]:
             if path.is_file() and path.stat().st_size:
                 self.store(str(path.relative_to(self.node.folder)), path.read_bytes())
-        for plural in ("secrets", "configmaps", "leases", "services"):
+        routes = ["ingresses"] if self.version >= (0, 5) else []
+        for plural in ("secrets", "configmaps", "leases", "services", *routes):
             self.store_json(f"cluster/{plural}.json", self.control.standin.objects(plural))
         self.node.start()
         samples.wait_announced(self.node, self.version)
@@ -193,8 +198,65 @@ class Recorder:
             self.capture.packets.clear()
             self.node.exclude()
             # Only a slow kernel causes `busy`, which has no body.
-            self.collect("steady-beat", *set(HANDOVER_KINDS.values()) - {"handover-busy"})
+            self.collect("steady-beat", *set(HANDOVER_KINDS.values()) - {"handover-busy", *_CHECK_KINDS})
+        if self.version >= (0, 5):
+            self.postpone_move()
         self.node.exclude(False)
+
+    def postpone_move(self) -> None:
+        """`web` is to follow its only ready pod, but gooseberry does not track a connection to its own pod."""
+        lan, address = self.cluster.lan, samples.addresses(self.version)["web"]
+        owner, pod = self.cluster.owner(address), lan.add_pod(self.node.name, "web")
+        rules = "flush table ip web" + _SERVICE_RULES.format(address, pod.address, pod.address)
+        owner.host.namespace.run("nft", "-f", "-", stdin=rules)
+        endpoints = objects.endpoints("web", self.cluster.nodes)
+        for endpoint in endpoints["endpoints"]:
+            endpoint["conditions"]["ready"] = endpoint["nodeName"] not in (owner.name, self.node.name)
+        for host in lan.nodes.values():
+            host.namespace.run("conntrack", "--flush")
+        with pod.namespace.entered():
+            server = socket.create_server((pod.address, 8080))
+        with server, Flow(lan.client.namespace, address).connect(may_retransmit=True):
+            self.node.host.namespace.run("conntrack", "--flush")
+            self.control.apply(endpoints)
+            self.collect(*_CHECK_KINDS)
+        self.control.apply(objects.endpoints("web", self.cluster.nodes))
+
+    def store_closing_forward(self) -> None:
+        """What is kept of a forward whose removal the router has not confirmed."""
+        samples.wait_announced(self.node, self.version)
+        forwards.wait_for_states(self.cluster, "open")
+        with without_requests(self.cluster.lan.switch):
+            forwards.annotate(self.cluster, "web", None)
+            eventually("the Lease", lambda: "isClosing" in str(self.cluster.leases()["lbd-forwards"]), SECONDS)
+            eventually("saved.json", lambda: "isClosing" in self.node.saved.read_text(), SECONDS)
+            self.store("closing/saved.json", self.node.saved.read_bytes())
+            self.store_json("closing/leases.json", [self.cluster.leases()["lbd-forwards"]])
+        forwards.wait_for_states(self.cluster)
+        assert self.node.stop() == 0
+
+    def store_rescheduling(self) -> None:
+        """The taint of a lost node, and the record of its pod, which stays because no Deployment owns it."""
+        role = {"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole"}
+        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease"}
+        renewal = {"renewTime": "2027-01-01T00:00:00.000000Z", "leaseDurationSeconds": 40}
+        self.control.apply(
+            role | {"metadata": {"name": "lbd-reschedule"}},
+            objects.namespace("kube-node-lease"),
+            lease | {"metadata": {"name": "raspberry", "namespace": "kube-node-lease"}, "spec": renewal},
+            objects.service("lone", type="ClusterIP", selector={"app": "lone"}),
+            objects.pod("lone", "default", "lone", "raspberry"),
+            objects.endpoints("lone", ["raspberry"]),
+        )
+        self.node.start()
+        samples.wait_announced(self.node, self.version)
+        eventually("all nodes gossip", lambda: list(self.node.group().values()) == ["alive"] * 2, SECONDS)
+        self.cluster.lan.isolate("raspberry")
+        eventually("the pod stays", lambda: "stays" in str(self.node.status().get("rescheduling")), SECONDS)
+        self.store_json("rescheduling/status.json", samples.status_json(self.node))
+        self.store_json("rescheduling/leases.json", [self.cluster.leases()["lbd-reschedule"]])
+        self.store_json("rescheduling/nodes.json", [self.control.get("/api/v1/nodes/raspberry")])
+        self.cluster.lan.rejoin("raspberry")
 
     def store_bypass(self) -> None:
         """The status while a node is bypassed, and what the next daemon finds after an upgrade in that time."""
@@ -241,6 +303,9 @@ def main() -> None:
                 recorder.store_messages()
                 if version >= (0, 4):
                     recorder.store_bypass()
+                if version >= (0, 5):
+                    recorder.store_rescheduling()
+                    recorder.store_closing_forward()
                 if version >= (0, 2):
                     recorder.store_mirror_of_resources()
             except AssertionError:

@@ -1,11 +1,13 @@
 import Foundation
-import KubeWatch
 import Testing
 import Wire
 
 @testable import Bypass
+@testable import KubeWatch
 @testable import MDNS
 @testable import PortMapping
+@testable import Reporting
+@testable import Rescheduling
 
 /// The present program reads what the features of each release stored, and writes it the same way.
 @Suite struct FeatureSampleTests {
@@ -31,6 +33,26 @@ import Wire
         #expect(ports.map { "\($0.service) \($0.address) \($0.port.number)" } == ["default/web 192.168.2.130 80"])
     }
 
+    @Test(arguments: Release.since("0.5")) func aClosingForwardOpens(_ release: Release) throws {
+        let saved = try leaves(ofJSON: release.bytes("closing/saved.json"))[".\(SavedForwards.key).closing[0]"]
+        for text in [saved, try release.leases(in: "closing")["lbd-forwards"]?.addresses] {
+            let entries = Entry.decode(text)
+            #expect(entries.map { "\($0.forward.service) \($0.forward.target)" } == ["default/web 192.168.2.130:80"])
+            #expect(entries.allSatisfy { $0.isClosing == true && $0.mayExist })
+            try expectJSON(Entry.encode(entries).utf8, contains: Array((text ?? "").utf8))
+        }
+    }
+
+    @Test(arguments: Release.since("0.5")) func theTaintAndTheRecordOfReschedulingOpen(_ release: Release) throws {
+        let nodes = try release.objects(.node, in: "rescheduling/nodes.json")
+        guard case .node(let node) = nodes.first else { throw CocoaError(.coderReadCorrupt) }
+        #expect(node.taints == [.unreachable])
+        let text = try #require(release.leases(in: "rescheduling")[Rescheduling.Ledger.leaseName]?.addresses)
+        let ledger = Rescheduling.Ledger(text)
+        #expect(ledger.entries.map { "\($0.node) \($0.pod ?? "") \($0.state)" } == ["raspberry default/lone stays"])
+        try expectJSON(ledger.text.utf8, contains: Array(text.utf8))
+    }
+
     @Test(arguments: Release.since("0.4")) func aBypassContinues(_ release: Release) throws {
         let bytes = try release.bytes("run/bypass.json")
         let leftAt = try #require(leaves(ofJSON: bytes)[".leftAtNanoseconds"].flatMap { Int64($0) })
@@ -40,6 +62,19 @@ import Wire
         let web = try #require(handover.ports.first { $0.name == "web" })
         #expect(web.frontends.map(\.address.description).contains("192.168.2.130:80"))
         #expect(Set(web.endpoints.compactMap(\.node)) == Set(Release.nodes.keys))
-        try expectJSON(handover.bytes, contains: bytes)
+        // The history is a dictionary, whose entries are written in any order.
+        var stored = try #require(JSONSerialization.jsonObject(with: Data(bytes)) as? [String: Any])
+        if let history = stored.removeValue(forKey: "history") {
+            let written = try #require(handover.history)
+            let sample = try leaves(ofJSON: JSONSerialization.data(withJSONObject: history))
+            #expect(try unordered(leaves(ofJSON: JSONEncoder().encode(written))).isSuperset(of: unordered(sample)))
+            #expect(written.services.contains(ObjectKey(namespace: "default", name: "web")))
+        }
+        try expectJSON(handover.bytes, contains: Array(JSONSerialization.data(withJSONObject: stored)))
+    }
+
+    /// Each value with its path, but without the indices of arrays.
+    private func unordered(_ leaves: [String: String]) -> Set<String> {
+        Set(leaves.map { "\($0.key.replacing(#/\[\d+\]/#, with: "[]")) \($0.value)" })
     }
 }

@@ -246,6 +246,15 @@ import Wire
         }
     }
 
+    @Test(arguments: Release.since("0.5")) func theCheckBeforeAnOptionalMoveOpens(_ release: Release) throws {
+        let payloads = try ["handover-check", "handover-unknown"].map { try payload($0, of: release).bytes }
+        let messages = try payloads.map { try Connections.Message($0) }
+        #expect(messages.map(\.bytes) == payloads)
+        guard case .check(let connections) = messages[0].body else { throw CocoaError(.coderReadCorrupt) }
+        #expect(connections.map { "\($0.server)" } == ["10.244.11.2:8080"])
+        #expect(messages[1].body == .unknown && messages[1].sender == "gooseberry")
+    }
+
     @Test(arguments: Release.since("0.3")) func clientMessagesOpen(_ release: Release) throws {
         #expect(try payload("clients-wanted", of: release).bytes == ClientMessage.wanted.bytes(at: Self.now))
         let bytes = try payload("clients", of: release).bytes

@@ -52,10 +52,10 @@ struct Release: CustomTestStringConvertible {
         }
     }
 
-    /// The Leases by name.
-    func leases() throws -> [String: Lease] {
+    /// The Leases in a directory of the samples, by name.
+    func leases(in directory: String = "cluster") throws -> [String: Lease] {
         var leases: [String: Lease] = [:]
-        for case .lease(let lease) in try objects(.lease, in: "cluster/leases.json") {
+        for case .lease(let lease) in try objects(.lease, in: "\(directory)/leases.json") {
             leases[lease.metadata.key.name] = lease
         }
         return leases

@@ -213,7 +213,10 @@ import Wire
 
     /// During an upgrade the present `lbd status` asks an older daemon.
     @Test(arguments: Release.all) func theStatusKeepsEveryKey(_ release: Release) throws {
-        let files = ["0.1": "status.json", "0.2": "page-status.json", "0.4": "bypass-status.json"]
+        let files = [
+            "0.1": "status.json", "0.2": "page-status.json", "0.4": "bypass-status.json",
+            "0.5": "rescheduling/status.json",
+        ]
         for (since, file) in files where release.isAtLeast(since) {
             let status = try JSONDecoder().decode(NodeStatus.self, from: Data(release.bytes(file)))
             #expect(status.version.hasPrefix(release.name + "."))
