@@ -68,7 +68,7 @@ RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) keepalived e2fsprogs
 
 .PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
-  bench bench-failover bench-api-server soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
+  bench bench-failover bench-api-server bench-migration soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
   test quick-tests optimized-tests docs-tests simulation-short always
 
 help: ## list the targets
@@ -276,6 +276,9 @@ bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the 
 
 bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)
 	$(BENCH) Bench.commands.api_server
+
+bench-migration: root packages-bench $(PACKAGED) ## the gaps of a migration from MetalLB, beside the last release (TRIALS=5)
+	$(BENCH) Bench.commands.migration
 
 soak-alarms: root packages-bench $(PACKAGED) ## half an hour of a busy machine and a lossy network: nobody takes an address over falsely (MINUTES=30)
 	$(BENCH) Bench.commands.alarms

@@ -27,13 +27,13 @@ from lab.uml import move_inside
 
 
 _LONGEST = (
-    "routes", "rescheduling",
+    "routes", "rescheduling", "return", "outage",
     "names", "dhcp_device", "enroll", "gossip", "connections", "dhcp", "interfaces", "unreachable", "doctor",
     "forwarding", "host_addresses", "port_forwards", "port_exposure", "takeover", "placement", "shares", "deleted",
     "fitness", "bypass", "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers",
-    "isolation", "files", "conflicts", "tiles", "outage", "demo", "bearers", "prefix", "leader", "ping",
+    "isolation", "files", "conflicts", "tiles", "demo", "bearers", "prefix", "leader", "ping",
     "port_refusals", "data_path", "requests", "server_changes", "metallb", "status", "samples", "k3s", "harmless_moves",
-    "bypass_recovery", "return",
+    "bypass_recovery",
 )
 """The files that take longest: they begin first, so that no worker is left with one at the end."""
 

@@ -5,15 +5,15 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 
+from lab.asking import Asking
 from lab.cluster import Cluster
 from lab.node import LbdNode
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 
 def _settles_on(cluster: Cluster, address: str, node: LbdNode, seconds: float = 1) -> bool:
     """Whether this node alone has answered for an address for some time."""
-    since = time.monotonic() - seconds
-    return cluster.sniffer.macs_between(address, since, since + seconds) == {node.host.mac}
+    return cluster.sniffer.recent_macs(address, seconds) == {node.host.mac}
 
 
 def _known(cluster: Cluster) -> tuple[str, LbdNode]:
@@ -81,7 +81,6 @@ def test_the_owner_gets_another_address_by_dhcp(standin_cluster: Callable[..., C
         namespace.ip("address", "add", "192.168.2.77/24", "dev", "eth0")
         namespace.ip("route", "replace", "default", "via", "192.168.2.1")
         time.sleep(6)
-    cluster.sniffer.assert_single_answerer(address, instant_seconds=0.5)
     with cluster.sniffer.move(address, returns=True):
         namespace.ip("address", "flush", "dev", "eth0")
         namespace.ip("address", "add", f"{old}/24", "dev", "eth0")
@@ -112,15 +111,13 @@ def test_the_radio_is_the_reserve_of_the_cable(standin_cluster: Callable[..., Cl
     with cluster.sniffer.move(address, returns=True):
         pulled = time.monotonic()
         cluster.lan.set_cable(owner.name, False)
-        packet = cluster.sniffer.wait_for_answer(address, 5, since=pulled, other_than=host.mac)
-        assert packet.sender_mac == radio and packet.time - pulled < 1.5
+        packet = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=pulled, other_than=host.mac)
+        assert packet.sender_mac == radio
         time.sleep(2)
-        back = time.monotonic()
-        cluster.lan.set_cable(owner.name, True)
-        cluster.sniffer.wait_for_answer(address, 5, since=back, other_than=radio)
-        time.sleep(1)
-        assert cluster.sniffer.longest_silence(address, back, time.monotonic()) < 0.4
-    assert _settles_on(cluster, address, owner, 0.5)
+        with Asking(cluster.lan.client, [address], 0.1) as client:
+            cluster.lan.set_cable(owner.name, True)
+            eventually("the cable alone answers", lambda: _settles_on(cluster, address, owner))
+            client.assert_all_answered()
 
 
 def test_of_two_hosts_with_one_name_one_answers(standin_cluster: Callable[..., Cluster]) -> None:

@@ -170,18 +170,13 @@ def test_a_node_is_bypassed_only_if_its_host_is_unreachable(home: Home, ends: co
 def test_a_cable_that_is_back_within_the_grace_time_breaks_nothing(home: Home, ends: contextlib.ExitStack) -> None:
     """Yet the node is bypassed meanwhile: its heartbeats stop long before the gossip calls it dead."""
     cluster = home.cluster
-    for _ in range(5):
-        held = home.connections_to("web-dead", ends)
-        began = time.monotonic()
-        cluster.lan.isolate(DEAD)
-        cluster.wait_for_bypass([NEAR], DEAD, "web")
-        held[0].send(b"?")
-        cluster.lan.rejoin(DEAD)
-        if time.monotonic() - began < GRACE_SECONDS - 0.5 and home.near.group()[DEAD] != "dead":
-            break
-        home.restore()
-    else:
-        pytest.fail("the node was never bypassed in time")
+    held = home.connections_to("web-dead", ends)
+    mark = home.near.process.mark()
+    cluster.lan.isolate(DEAD)
+    home.near.wait_for_line(f'bypassing node "{DEAD}"', since=mark)
+    held[0].send(b"?")
+    cluster.lan.rejoin(DEAD)
+    home.near.assert_order(f'bypassing node "{DEAD}"', f'gossip: member "{DEAD}" is dead', mark)
     time.sleep(GRACE_SECONDS + 1)
     assert held[0].recv(100).startswith(b"web-dead "), "the request that was sent in the outage"
     assert {ask(connection).pod for connection in held} == {"web-dead"}

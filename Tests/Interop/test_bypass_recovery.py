@@ -6,6 +6,7 @@ The tests share one cluster like k3s. Each has its own pods and Services.
 from __future__ import annotations
 
 import contextlib
+import errno
 import itertools
 import socket
 import time
@@ -16,11 +17,11 @@ import pytest
 from lab.fixtures import folder_of, use
 from lab.flannel import lan_addresses
 from lab.lan import NODES
-from lab.load import AT_ONCE_SECONDS, Client, Load
+from lab.load import Client, Load
 from lab.namespace import Namespace
 from lab.network_policies import Policy
-from lab.outages import GRACE_SECONDS, let_recover
-from lab.pod_cluster import PodCluster, load_balancer_addresses, pod_cluster, wait_for_pods
+from lab.outages import GRACE_SECONDS
+from lab.pod_cluster import EchoPod, PodCluster, load_balancer_addresses, pod_cluster, wait_for_pods
 from lab.traffic import Flow, is_reset
 from lab.waiting import eventually
 
@@ -123,6 +124,19 @@ def assert_none(problems: list[str]) -> None:
     assert not problems, "\n".join(problems)
 
 
+def wait_for_bypass(clients: Iterable[Client], pods: Iterable[EchoPod]) -> None:
+    """Waits until the clients' new connections reach just these pods."""
+    for client in clients:
+        if client.flow.kind == socket.SOCK_STREAM:
+            wait_for_pods(client.flow, pods)
+
+
+def is_refused(flow: Flow) -> bool:
+    with flow.open() as opened:
+        opened.settimeout(1)
+        return opened.connect_ex((flow.address, flow.port)) == errno.ECONNREFUSED
+
+
 def test_an_old_address_is_served_at_once_by_a_new_pod_of_the_service(home: Home) -> None:
     """The API lists the address for both pods for a while."""
     cluster, web = home.cluster, home.app("web", (DEAD, DEAD, NEAR))
@@ -148,7 +162,8 @@ def test_an_old_address_is_served_at_once_by_another_services_pod(home: Home) ->
         # If it listened before the API lists it, nothing would tell it from the old pod.
         cluster.recreate(heir, old.addresses, starts=False)
         cluster.set_ready(heir, False)
-        let_recover()
+        for address in heir.addresses:
+            eventually("the new pod refuses", lambda: is_refused(Flow(home.caller.namespace, address, 8080)))
         heir.start()
         cluster.set_ready(heir, True)
         problems = load.unused(home.clients(other), heir.name)
@@ -188,8 +203,8 @@ def test_a_node_that_has_booted_avoids_its_own_dead_pods(home: Home) -> None:
     returned = time.monotonic()
     cluster.owner(web.balanced[0])
     local = cluster.add_pod(f"local-{web.name}", DEAD)
-    let_recover()
-    with Load(web.clients(local.namespace, web.internal)) as inside:
+    wait_for_bypass(clients := web.clients(local.namespace, web.internal), web.pods[1:])
+    with Load(clients) as inside:
         cluster.wait_fit()
         time.sleep(2)
         answers = cluster.sniffer.macs_between(web.balanced[0], returned, time.monotonic())
@@ -198,8 +213,8 @@ def test_a_node_that_has_booted_avoids_its_own_dead_pods(home: Home) -> None:
             home.ends.callback(cluster.nodes[name].exclude, False)
             cluster.nodes[name].exclude()
         eventually(f"{DEAD} announces", lambda: cluster.owner(web.balanced[0]).name == DEAD)
-        let_recover()
-        with Load(clients := web.clients(home.outside, web.balanced)) as outside:
+        wait_for_bypass(clients := web.clients(home.outside, web.balanced), web.pods[1:])
+        with Load(clients) as outside:
             time.sleep(2)
             cluster.recreate(pod)
             cluster.set_ready(pod, True)
@@ -220,7 +235,7 @@ def test_idle_connections_of_a_pod_under_a_policy_are_reset(home: Home) -> None:
     flows += [Flow(caller.namespace, address, 8080) for caller in callers for address in web.pods[0].addresses]
     held = {flow: home.ends.enter_context(flow.connect_to(web.pods[0].name)) for flow in flows}
     with cluster.lan.unplugged([DEAD], loses_carrier=False), contextlib.suppress(AssertionError):
-        eventually("the resets", lambda: all(map(is_reset, held.values())), GRACE_SECONDS + AT_ONCE_SECONDS)
+        eventually("the resets", lambda: all(map(is_reset, held.values())))
     assert_none([f"{flow} is not reset" for flow, connection in held.items() if not is_reset(connection)])
 
 
@@ -266,9 +281,8 @@ def test_a_node_that_replies_only_by_radio_is_bypassed_until_its_cable_is_back(h
     web, owned = home.app("web", NODES), home.app("owned", (DEAD, FAR), DEAD)
     with Load(home.clients(web) + owned.clients(home.outside, owned.balanced[:1])) as load:
         cluster.lan.set_cable(DEAD, False)
-        # A radio gets more time to reply than a cable.
-        time.sleep(1)
-        let_recover()
+        wait_for_bypass(home.clients(web), web.pods[::2])
+        wait_for_bypass(owned.clients(home.outside, owned.balanced[:1]), owned.pods[1:])
         counted = time.monotonic()
         time.sleep(GRACE_SECONDS - 1)
         exhaust_solicitations(cluster)
@@ -283,10 +297,9 @@ def test_a_node_whose_routes_stay_with_its_cable_announces_nothing_by_radio(home
     cluster = home.cluster
     home.add_radio(falls_back=False)
     owned = home.app("owned", (DEAD, FAR), DEAD)
-    with Load(owned.clients(home.outside, owned.balanced[:1])) as load:
+    with Load(clients := owned.clients(home.outside, owned.balanced[:1])) as load:
         cluster.lan.set_cable(DEAD, False)
-        time.sleep(1)
-        let_recover()
+        wait_for_bypass(clients, owned.pods[1:])
         counted = time.monotonic()
         time.sleep(13)
     assert_none(load.losses(counted))

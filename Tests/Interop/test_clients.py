@@ -1,4 +1,4 @@
-"""Clients of several kinds: each finds the new owner of an address soon, whatever it heeds of what is told to all."""
+"""Clients of several kinds: each is notified of the new owner of an address, whichever broadcasts it ignores."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from lab.cluster import Cluster
 from lab.frames import table
 from lab.kinds import Kind, become
 from lab.lan import Host, Lan
-from lab.neighbours import address6, knock, neighbour, resolve
+from lab.neighbours import address6, knock, neighbour, resolve, trust_neighbours
 from lab.order import twin
 from lab.sniffer import open_socket
 from lab.waiting import eventually
@@ -58,10 +58,6 @@ def test_a_kind_heeds_what_it_is_known_to(lan: Lan, kind: Kind) -> None:
                 assert neighbour(lan.client, address)[0] == former, f"it heeds {name}"
 
 
-SOON_SECONDS = 3
-"""Who is told nothing asks again after 24 s at the earliest."""
-
-
 @pytest.fixture
 def clients(six: Cluster) -> Iterator[list[Host]]:
     """One of each kind, on the cluster's LAN."""
@@ -71,6 +67,7 @@ def clients(six: Cluster) -> Iterator[list[Host]]:
             hosts.append(six.lan.add_client(kind.value, number))
             stack.enter_context(address6(hosts[-1]))
             become(hosts[-1], kind)
+            trust_neighbours(hosts[-1])
         yield hosts
 
 
@@ -101,4 +98,4 @@ def test_each_client_follows_the_address(six: Cluster, clients: list[Host], end:
             owner.exclude()
         else:
             six.lan.set_cable(owner.name, False)
-        eventually("each client follows", all_follow, SOON_SECONDS)
+        eventually("each client follows", all_follow)

@@ -8,10 +8,7 @@ from collections.abc import Iterator
 import pytest
 from lab.cluster import Cluster
 from lab.proxies import KubeProxies
-from lab.waiting import eventually
-
-SECONDS = 10
-"""Within this another node answers: a few looks at kube-proxy, on a busy machine."""
+from lab.waiting import HANG_SECONDS, eventually
 
 
 @pytest.fixture
@@ -40,14 +37,14 @@ def _wait_for_health(cluster: Cluster, health: dict[str, str]) -> None:
 
 
 def test_an_owner_whose_kubernetes_has_died_is_replaced(cluster: Cluster, proxies: KubeProxies) -> None:
-    """kube-proxy and its rules are gone, the host and lbd live: the client gets the page again within seconds."""
+    """kube-proxy and its rules are gone, the host and lbd live: the client gets the page again."""
     address, owner = cluster.served()
     with cluster.sniffer.move(address):
         died = time.monotonic()
         proxies.remove(owner.name)
-        packet = cluster.sniffer.wait_for_answer(address, SECONDS, since=died, other_than=owner.host.mac)
+        packet = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=died, other_than=owner.host.mac)
         heir = cluster.node_with(packet.sender_mac)
-        assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
+        assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")
     _wait_for_health(cluster, {owner.name: "silent", heir.name: "healthy"})
     assert any("kube-proxy is unhealthy or not responding" in problem for problem in owner.status()["problems"])
     proxies.start(owner.name)
@@ -74,8 +71,8 @@ def test_a_node_that_boots_without_kubernetes_takes_nothing(cluster: Cluster, pr
     with cluster.sniffer.move():
         assert owner.stop() == 0
         for each in [address, *fresh]:
-            eventually(f"{other.name} answers for {each}", lambda each=each: cluster.owner(each) is other, SECONDS)
-            assert eventually("the page", lambda each=each: cluster.curl(each), 5).startswith("hello from web-")
+            eventually(f"{other.name} answers for {each}", lambda each=each: cluster.owner(each) is other)
+            assert eventually("the page", lambda each=each: cluster.curl(each)).startswith("hello from web-")
 
 
 def test_a_short_restart_of_kube_proxy_moves_nothing(cluster: Cluster, proxies: KubeProxies) -> None:

@@ -7,7 +7,6 @@ has left because of OWNER's fault.
 from __future__ import annotations
 
 import contextlib
-import itertools
 import json
 import math
 import time
@@ -27,8 +26,6 @@ OWNER, HEIR, CONTROL = NODES
 
 STALE_SECONDS = 35
 """A node whose packets to the API server vanish gives way after this time at the latest."""
-OVERLAP_SECONDS = 1
-"""An owner may go on answering for this long, until it hears that another node has the address."""
 
 
 class Home:
@@ -66,16 +63,15 @@ class Home:
         conditions = [{"type": "Ready", "status": status}]
         self.cluster.control.api("PATCH", f"/api/v1/nodes/{node}/status", {"status": {"conditions": conditions}})
 
-    def owners(self, flow: Flow, since: float) -> list[str]:
-        """Who answered the client's ARP requests, with an entry for each change but the overlap of the first."""
-        answers = self.cluster.sniffer.answers_for(flow.address, since)
-        first = answers[0].sender_mac
-        moved = next((each.time for each in answers if each.sender_mac != first), 0)
-        macs = [
-            each.sender_mac for each in answers
-            if not (each.sender_mac == first and moved < each.time < moved + OVERLAP_SECONDS)
+    def assert_moves(self, flow: Flow, marks: dict[str, int], *heirs: str) -> None:
+        """Since these places in the logs, the address has moved once to each of these nodes, and to no other."""
+        moves = [
+            name for name, node in self.cluster.nodes.items() for line in node.process.lines(marks[name])
+            if line.startswith(f"announcing {flow.address} ")
         ]
-        return [self.cluster.node_with(mac).name for mac, _ in itertools.groupby(macs)]
+        assert moves == list(heirs), f"{flow.address} has moved to {moves}"
+        self.cluster.owner(flow.address)
+        eventually("one node answers", lambda: len(self.cluster.sniffer.recent_macs(flow.address)) == 1)
 
     def assert_reason_is_named(self, reason: str, cure: str) -> None:
         """Every status gives the reason for OWNER. Its own status and its doctor also give the cure."""
@@ -132,8 +128,7 @@ def test_a_ready_pod_comes_before_a_terminating_one(home: Home) -> None:
     cluster = home.cluster
     old, new = cluster.add_pod("closing", OWNER), cluster.add_pod("open", HEIR)
     flow = home.serve("rolling", [old, new], externalTrafficPolicy="Local")
-    began = time.monotonic()
-    cluster.owner(flow.address)
+    marks = cluster.marks()
     cluster.terminate(old)
     old.process.kill()
     wait_for_pods(flow, [new])
@@ -141,7 +136,7 @@ def test_a_ready_pod_comes_before_a_terminating_one(home: Home) -> None:
     with without_loss(flow):
         cluster.terminate(new)
         time.sleep(2)
-    assert home.owners(flow, began) == [OWNER, HEIR]
+    home.assert_moves(flow, marks, HEIR)
 
 
 @pytest.mark.parametrize("kind", ["ingress", "gateway"])
@@ -171,8 +166,7 @@ def test_an_owner_whose_kubelet_and_kube_proxy_are_locked_out_gives_way(home: Ho
     namespace = owner.host.namespace
     old = cluster.add_pod("evicted", OWNER)
     flow = home.serve("locked", [old])
-    began = time.monotonic()
-    cluster.owner(flow.address)
+    began, marks = time.monotonic(), cluster.marks()
     with contextlib.ExitStack() as ends:
         ends.callback(cluster.data_path.set_lag, 0)
         cluster.data_path.set_lag(math.inf, OWNER)
@@ -188,7 +182,7 @@ def test_an_owner_whose_kubelet_and_kube_proxy_are_locked_out_gives_way(home: Ho
         home.set_ready(OWNER, "True")
         cluster.wait_fit()
         time.sleep(2)
-    assert home.owners(flow, began) == [OWNER, HEIR]
+    home.assert_moves(flow, marks, HEIR)
 
 
 def test_the_warning_about_a_pod_on_an_excluded_node_has_the_command_that_helps(home: Home) -> None:
@@ -214,9 +208,7 @@ def test_an_owner_that_alone_loses_the_api_server_gives_way_once(home: Home) -> 
     old = cluster.add_pod("replaced", OWNER)
     cases = {"cluster": ("Cluster", HEIR), "local": ("Local", HEIR), "remote": ("Cluster", CONTROL)}
     flows = {name: home.serve(name, [old], externalTrafficPolicy=policy) for name, (policy, _) in cases.items()}
-    began = time.monotonic()
-    for flow in flows.values():
-        cluster.owner(flow.address)
+    marks = cluster.marks()
     cluster.lan.set_management(OWNER, False)
     home.set_ready(OWNER, "Unknown")
     home.remove(old)
@@ -226,7 +218,8 @@ def test_an_owner_that_alone_loses_the_api_server_gives_way_once(home: Home) -> 
         wait_for_pods(flows[name], [home.pods[node]])
     with without_loss(*flows.values()):
         home.assert_reason_is_named("cannot reach the API server", "check the connection")
-    assert {name: home.owners(flow, began) for name, flow in flows.items()} == dict.fromkeys(flows, [OWNER, HEIR])
+    for flow in flows.values():
+        home.assert_moves(flow, marks, HEIR)
 
 
 def test_nothing_moves_when_all_nodes_lose_the_api_server(home: Home) -> None:
@@ -235,13 +228,14 @@ def test_nothing_moves_when_all_nodes_lose_the_api_server(home: Home) -> None:
     cluster.nodes[CONTROL].exclude(False)
     pods = list(home.pods.values())
     flows = [home.serve(f"all-{each.lower()}", pods, HEIR, externalTrafficPolicy=each) for each in ("Cluster", "Local")]
-    began = time.monotonic()
+    marks = cluster.marks()
     with without_loss(*flows):
         cluster.lan.set_management(HEIR, False)
         time.sleep(5)
         for name in NODES:
             cluster.lan.set_management(name, False)
         time.sleep(STALE_SECONDS)
-    assert [home.owners(flow, began) for flow in flows] == [[HEIR]] * len(flows)
+    for flow in flows:
+        home.assert_moves(flow, marks)
     for name, node in cluster.nodes.items():
         assert "API server" not in problem_of(name, node)

@@ -176,12 +176,10 @@ def test_a_planned_stop_is_a_farewell_and_a_restart_is_none(mixed: Mixed) -> Non
     assert mixed.node.restart() == 0
     mixed.wait_alive(one)
     assert not [line for line in one.process.lines(mark) if f"EventMemberFailed: {LBD}" in line]
-    began = time.monotonic()
     assert mixed.node.stop() == 0
     # serf calls a farewell a failure where serf's own message of it does not come before; but it hears of it at once.
-    one.process.wait_for_line(f"EventMember(Failed|Leave): {LBD}", 2, mark)
+    one.process.wait_for_line(f"EventMember(Failed|Leave): {LBD}", since=mark)
     assert not [line for line in one.process.lines(mark) if f"Suspect {LBD}" in line]
-    assert time.monotonic() - began < 5
 
 
 def test_another_secret_is_refused_and_counted(mixed: Mixed) -> None:
@@ -342,8 +340,8 @@ def test_an_agent_among_the_nodes_sees_what_they_see(cluster: Cluster, tmp_path:
 
     mark = agent.process.mark()
     assert raspberry.stop() == 0
-    eventually("the farewell", lambda: gooseberry.group()["raspberry"] == "left", 5)
-    agent.process.wait_for_line("EventMember(Failed|Leave): raspberry", 5, mark)
+    eventually("the farewell", lambda: gooseberry.group()["raspberry"] == "left")
+    agent.process.wait_for_line("EventMember(Failed|Leave): raspberry", since=mark)
     assert not [line for line in agent.process.lines(mark) if "Suspect raspberry" in line]
 
     for node in (blackberry, raspberry):

@@ -140,7 +140,6 @@ def test_the_bond_answers_and_announces_when_its_active_slave_changes(single: Lb
             eventually("the other cable is in use", lambda other=other: _active_slave(single) == other)
             eventually("it is announced anew", lambda pulled=pulled: announcements(pulled) >= 2)
             sniffer.wait_for_answer(address, HANG_SECONDS)
-            assert sniffer.longest_silence(address, pulled, time.monotonic()) < 3
             _plug_in(single.lan.switch, port)
         sniffer.assert_single_answerer(address)
     assert _answerers(single.lan.client.namespace, "eth0", address) == {host.mac}

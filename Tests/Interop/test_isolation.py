@@ -87,7 +87,7 @@ def test_an_owner_that_nobody_hears_is_replaced(cluster: Cluster) -> None:
         owner.wait_for_line(f"ARP or NDP replies for {address} do not reach", since=lines)
     finally:
         cluster.lan.set_voice(owner.name, True)
-    assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
+    assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")
     until = time.monotonic() + 20
     while time.monotonic() < until:
         assert cluster.owner(address) is heir
@@ -106,7 +106,7 @@ def test_who_is_left_and_hears_the_router_serves_on(cluster: Cluster) -> None:
         owner.kill()
         packet = cluster.sniffer.wait_for_answer(address, AT_ONCE_SECONDS, since=since, other_than=owner.host.mac)
         assert packet.sender_mac == survivor.host.mac
-        assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
+        assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")
     survivor.wait_for_death(owner)
     assert cluster.owner(address) is survivor
     assert not [line for line in survivor.process.lines(lines) if "isolated" in line]

@@ -41,12 +41,7 @@ def undisturbed(nodes: Iterable[LbdNode], client: Host, addresses: Iterable[str]
     with Asking(client, addresses, 0.005) as asking:
         eventually("the first answer", asking.answerers)
         yield
-
-        def is_answered() -> bool:
-            assert asking.unanswered() == 0
-            return True
-
-        eventually("an answer to each request", is_answered, 20)
+        asking.assert_all_answered()
 
 
 @contextlib.contextmanager

@@ -22,9 +22,8 @@ from lab.node import LbdNode, lbd_binary
 from lab.objects import SERVICES
 from lab.order import ranked
 from lab.scope import Scope
-from lab.speaker import READING_SECONDS
 from lab.waiting import eventually
-from test_moving import ADDRESSES, DISPUTE_SECONDS, HOME, INTRODUCTION_SECONDS, SILENCE_SECONDS, SWITCH_SECONDS
+from test_moving import ADDRESSES, DISPUTE_SECONDS, HOME, INTRODUCTION_SECONDS, SILENCE_SECONDS
 
 RESTART_SECONDS = 10
 """How long nobody may answer for an address while all speakers start, or two of them. The page speaks of some
@@ -158,7 +157,7 @@ class Reader(Scope):
         self.wait_for_owners(self.take("sudo lbd status"))
         self.follow("helm uninstall" if installation is CHART else "kubectl delete")
         self.follow("sudo lbd enroll --remove-metallb-webhook")
-        self.check(since, SWITCH_SECONDS)
+        self.check(since, SILENCE_SECONDS)
 
     def go_back(self, installation: Installation) -> None:
         """Follows the section about the way back, to such an installation."""
@@ -255,7 +254,7 @@ def test_pruning(reader: Reader, pruned: str) -> None:
     eventually("the CRDs are gone", lambda: "ipaddresspools" not in reader.run("kubectl get crd"))
     # Longer than a Service keeps the address of a deleted pool.
     time.sleep(65)
-    reader.check(since, SWITCH_SECONDS)
+    reader.check(since, SILENCE_SECONDS)
 
     for node in reader.nodes.values():
         node.kill()
@@ -270,7 +269,7 @@ def test_pruning(reader: Reader, pruned: str) -> None:
         eventually(f"{node.name} has no problem", lambda node=node: node.status()["problems"] == [])
     assert "ipaddresspool.metallb.io/" in reader.run("kubectl -n metallb-system get ipaddresspools -o name")
     reader.wait_for_owners(status)
-    reader.check(since, SWITCH_SECONDS)
+    reader.check(since, SILENCE_SECONDS)
     assert "name: ipaddresspools.metallb.io" in reader.follow("sudo lbd enroll --print")
     assert GIT not in {command.section for command in reader.unread}
 
@@ -289,7 +288,7 @@ def try_one_node(reader: Reader) -> None:
     reader.follow("sudo systemctl disable", node)
     reader.follow("kubectl label node", node)
     reader.wait_for_speakers()
-    reader.check(since, SILENCE_SECONDS + READING_SECONDS)
+    reader.check(since, SILENCE_SECONDS)
 
 
 def start_beside_metallb(reader: Reader) -> None:

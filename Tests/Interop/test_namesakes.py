@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from contextlib import ExitStack, closing
 from pathlib import Path
 
@@ -16,9 +15,6 @@ from lab.waiting import eventually
 VIP = "192.168.2.53"
 FIRST = [f"192.168.2.{number}" for number in range(128, 132)]
 SECOND = [f"192.168.2.{number}" for number in range(200, 204)]
-
-SILENCE_SECONDS = 1
-"""How long a daemon that is starved of CPU may answer nothing."""
 
 
 def is_warned(node: LbdNode, *words: str) -> bool:
@@ -95,14 +91,14 @@ def test_a_cluster_from_a_backup_is_a_group_of_its_own(tmp_path: Path) -> None:
         first.start()
         eventually("the first group", lambda: is_group(first))
         eventually("its addresses", lambda: all(client.owners()[address] for address in FIRST))
-        since = time.monotonic()
         for host, name in copies.items():
             kept = (first.nodes[name].folder / "state/gossip.json").read_text()
             (second.nodes[host].folder / "state/gossip.json").write_text(kept)
-        second.start()
-        eventually("two groups", lambda: is_group(first) and is_group(second), 30)
-        eventually("all addresses", client.is_served, 30)
-        assert client.silences(SILENCE_SECONDS, since).keys() <= set(SECOND)
+        with Asking(lan.add_client("steady", 51), FIRST, 0.1) as steady:
+            second.start()
+            eventually("two groups", lambda: is_group(first) and is_group(second), 30)
+            eventually("all addresses", client.is_served, 30)
+            steady.assert_all_answered()
 
         marks = {node: node.process.mark() for site in (first, second) for node in site.nodes.values()}
         eventually("the cause", lambda: is_warned(gooseberry, "from a backup", "metallb-system/memberlist"), 30)

@@ -12,8 +12,6 @@ from lab.neighbours import group_of, groups, neighbour, resolve, stations
 from lab.node import LbdNode
 from lab.waiting import eventually
 
-AT_ONCE_SECONDS = 5
-
 
 def owned6(cluster: Cluster) -> str:
     """The IPv6 address of a new Service, once somebody has it."""
@@ -36,7 +34,7 @@ def test_a_kernel_finds_the_owner_and_finds_it_again(six: Cluster) -> None:
     owner = owner6(six, address)
     assert resolve(client, address) == owner.host.mac
     client.namespace.ip("-6", "neighbour", "replace", address, "lladdr", owner.host.mac, "nud", "probe", "dev", "eth0")
-    eventually("it is reachable", lambda: neighbour(client, address) == (owner.host.mac, "REACHABLE"), 5)
+    eventually("it is reachable", lambda: neighbour(client, address) == (owner.host.mac, "REACHABLE"))
     assert [name for name, node in six.nodes.items() if group_of(address) in groups(node.host)] == [owner.name]
 
 
@@ -46,13 +44,12 @@ def test_a_kernel_that_wants_the_address_finds_it_taken(six: Cluster) -> None:
     guest = six.lan.add_client("guest", 60)
     guest.namespace.sysctl("net.ipv6.conf.eth0.accept_dad", 1)
     guest.namespace.ip("address", "add", f"{address}/64", "dev", "eth0")
-    eventually("it is a duplicate", lambda: "dadfailed" in guest.namespace.ip("-6", "address", "show", "dev", "eth0"), 5)
+    eventually("it is a duplicate", lambda: "dadfailed" in guest.namespace.ip("-6", "address", "show", "dev", "eth0"))
     # An address that nobody has is taken by the same host.
     guest.namespace.ip("address", "add", "fd00:2::10ff/64", "dev", "eth0")
     eventually(
         "it is no duplicate",
         lambda: "fd00:2::10ff/64 scope global" in guest.namespace.ip("-6", "address", "show", "dev", "eth0", "-tentative"),
-        5,
     )
 
 
@@ -71,7 +68,7 @@ def test_a_clients_entry_follows_the_address(six: Cluster, end: str) -> None:
         else:
             six.lan.isolate(owner.name)
             stack.callback(six.lan.rejoin, owner.name)
-        eventually("another", lambda: neighbour(client, address)[0] not in ("", owner.host.mac), AT_ONCE_SECONDS)
+        eventually("another", lambda: neighbour(client, address)[0] not in ("", owner.host.mac))
         heir = six.node_with(neighbour(client, address)[0])
         assert owner6(six, address) is heir
     if end != "cut":
@@ -79,7 +76,7 @@ def test_a_clients_entry_follows_the_address(six: Cluster, end: str) -> None:
     six.wait_settled()
     time.sleep(2)
     assert owner6(six, address) is heir, "who returns takes nothing back"
-    eventually("the other one has left the group", lambda: group_of(address) not in groups(owner.host), 5)
+    eventually("the other one has left the group", lambda: group_of(address) not in groups(owner.host))
 
 
 def test_a_restart_leaves_the_address_where_it_is(six: Cluster) -> None:
@@ -87,7 +84,7 @@ def test_a_restart_leaves_the_address_where_it_is(six: Cluster) -> None:
     address = owned6(six)
     owner = owner6(six, address)
     owner.restart()
-    eventually("it answers", lambda: stations(six.lan.client, address) == [owner.host.mac], AT_ONCE_SECONDS)
+    eventually("it answers", lambda: stations(six.lan.client, address) == [owner.host.mac])
     assert group_of(address) in groups(owner.host)
 
 
@@ -106,7 +103,7 @@ def test_an_owner_that_nobody_hears_is_replaced(six: Cluster) -> None:
         owner.wait_for_line(f"ARP or NDP replies for {address} do not reach", since=lines)
     finally:
         six.lan.set_voice(owner.name, True)
-    eventually("the owner has left the group", lambda: group_of(address) not in groups(owner.host), 5)
+    eventually("the owner has left the group", lambda: group_of(address) not in groups(owner.host))
     until = time.monotonic() + 10
     while time.monotonic() < until:
         assert owner6(six, address) is heir
@@ -127,7 +124,7 @@ def test_a_switch_that_snoops_carries_what_is_asked(six: Cluster) -> None:
     others = [node for node in six.nodes.values() if node is not owner]
     assert not any(f"port{node.host.number} grp {group_of(address)}" in members() for node in others)
     owner.stop()
-    eventually("the heir has joined", lambda: any(group_of(address) in groups(node.host) for node in others), 5)
+    eventually("the heir has joined", lambda: any(group_of(address) in groups(node.host) for node in others))
     assert resolve(six.lan.client, address) in {node.host.mac for node in others}
     owner.start()
 
@@ -141,7 +138,7 @@ def test_a_service_of_both_families_has_both(six: Cluster) -> None:
     assert ipaddress.IPv4Address(four) in ipaddress.IPv4Network("192.168.2.128/25")
     assert sixth.startswith("fd00:2::10")
     assert six.owner(four).name in six.nodes
-    eventually("the other too", lambda: owner6(six, sixth), 5)
+    eventually("the other too", lambda: owner6(six, sixth))
     assert eventually("the page", lambda: six.curl(four)).startswith("hello from web-")
     messages = [item["message"] for item in six.control.events(namespace) if item["reason"] == "IPAllocated"]
     assert messages == [f'Assigned IP "{four}", "{sixth}"']

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import time
+from collections.abc import Iterable, Iterator
 
 import pytest
+from lab.asking import Asking
 from lab.cluster import Cluster
 from lab.node import LbdNode
 from lab.pools import POOL
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 MINUTE_SECONDS = 60
 
@@ -22,6 +25,14 @@ refuses for a while, and the waits between attempts have grown."""
 def cluster(cluster: Cluster) -> Cluster:
     """Most of these tests fail at any failover."""
     return cluster.share_core()
+
+
+@contextlib.contextmanager
+def always_answered(cluster: Cluster, addresses: Iterable[str]) -> Iterator[None]:
+    """Inside, every ARP request for these addresses gets a reply."""
+    with Asking(cluster.lan.client, addresses, 0.1) as client:
+        yield
+        client.assert_all_answered()
 
 
 def test_a_minute_without_the_api_server(cluster: Cluster) -> None:
@@ -37,21 +48,21 @@ def test_a_minute_without_the_api_server(cluster: Cluster) -> None:
         eventually("the page", lambda: cluster.curl(address))
 
     began = time.monotonic()
-    cluster.control.stop()
-    for second in range(0, MINUTE_SECONDS, 10):
-        time.sleep(max(0.0, began + second + 10 - time.monotonic()))
-        for address in addresses.values():
-            assert cluster.curl(address).startswith("hello from web-")
-    cluster.control.start()
-    cluster.wait_settled()
-    # What a daemon that took the outage for its peers' deaths would do, it would do soon after the first list.
-    cluster.wait_caught_up()
+    with always_answered(cluster, owners):
+        cluster.control.stop()
+        for second in range(0, MINUTE_SECONDS, 10):
+            time.sleep(max(0.0, began + second + 10 - time.monotonic()))
+            for address in addresses.values():
+                assert cluster.curl(address).startswith("hello from web-")
+        cluster.control.start()
+        cluster.wait_settled()
+        # What a daemon that took the outage for its peers' deaths would do, it would do soon after the first list.
+        cluster.wait_caught_up()
     ended = time.monotonic()
 
     for address, owner in owners.items():
         macs = cluster.sniffer.macs_between(address, began, ended)
         assert macs == {owner.host.mac}, f"{address} was {owner.name}'s: {macs}"
-        assert cluster.sniffer.longest_silence(address, began, ended) < 1
     assert cluster.addresses(namespace) == addresses
     assert cluster.events(namespace) == events
 
@@ -64,14 +75,14 @@ def test_a_node_that_loses_the_api_server_alone_goes_on(cluster: Cluster) -> Non
     eventually("all Events", lambda: len(cluster.events(namespace)) == 2, AFTER_OUTAGE_SECONDS)
     events = cluster.events(namespace)
     began = time.monotonic()
-    cluster.lan.set_management(owner.name, False)
-    time.sleep(12)
-    cluster.lan.set_management(owner.name, True)
-    cluster.wait_settled()
-    time.sleep(3)
+    with always_answered(cluster, [address]):
+        cluster.lan.set_management(owner.name, False)
+        time.sleep(12)
+        cluster.lan.set_management(owner.name, True)
+        cluster.wait_settled()
+        time.sleep(3)
     ended = time.monotonic()
     assert cluster.sniffer.macs_between(address, began, ended) == {owner.host.mac}
-    assert cluster.sniffer.longest_silence(address, began, ended) < 1
     assert cluster.events(namespace) == events, f"the leader was cut: {leader_is_cut}"
 
 
@@ -148,18 +159,17 @@ def test_all_daemons_start_without_the_api_server(cluster: Cluster) -> None:
             dead.kill()
             died = time.monotonic()
             for address in (address for address, owner in owners.items() if owner is dead):
-                answer = cluster.sniffer.wait_for_answer(address, 3, since=died, other_than=dead.host.mac)
+                answer = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=died, other_than=dead.host.mac)
                 owners[address] = cluster.node_with(answer.sender_mac)
-            dead.start()
-
-            cluster.control.start()
-            cluster.wait_settled()
-            back = time.monotonic()
-            cluster.wait_caught_up()
+            with always_answered(cluster, owners):
+                dead.start()
+                cluster.control.start()
+                cluster.wait_settled()
+                back = time.monotonic()
+                cluster.wait_caught_up()
             for address, owner in owners.items():
                 assert cluster.owner(address) is owner
                 assert cluster.sniffer.macs_between(address, back, time.monotonic()) == {owner.host.mac}, address
-                assert cluster.sniffer.longest_silence(address, died + 3, time.monotonic()) < 1
             assert cluster.addresses(namespace) == addresses
             nodes = {node.host.mac for node in cluster.nodes.values()}
             assert not cluster.sniffer.macs_between(taken, started, time.monotonic()) & nodes, "another host has it"

@@ -155,7 +155,7 @@ def pinged(client: Host, *addresses: str) -> Iterator[None]:
     pings = []
     try:
         for address in addresses:
-            eventually(f"an answer of {address}", lambda address=address: ping(client, address), 5)
+            eventually(f"an answer of {address}", lambda address=address: ping(client, address))
             pings.append(
                 subprocess.Popen(client.namespace.command(*argv, address), stdout=subprocess.PIPE, text=True)
             )
@@ -197,7 +197,7 @@ def test_an_address_is_the_owners_own(hosts: Hosts, mode: str) -> None:
         assert found["preferred_life_time"] == 0 and 0 < int(str(found["valid_life_time"])) <= LIFETIME_SECONDS
         assert not found.get("tentative"), "nobody waits for the kernel's own detection of duplicates"
         assert bearer(namespace, address) == {"interface": "eth0", "dummy": "lbd0"}[mode]
-        eventually(f"an answer of {address}", lambda address=address: ping(hosts.client, address), 5)
+        eventually(f"an answer of {address}", lambda address=address: ping(hosts.client, address))
         assert answering(hosts.client, address) == {owner.host.mac}
         _connects(hosts.client, owner.host, address)
         # A route without an address of its own, on a node whose kube-proxy lets 127.0.0.1 leave, takes the first there is.
@@ -261,11 +261,9 @@ def test_what_a_killed_daemon_left_goes_by_itself(hosts: Hosts, mode: str) -> No
     owners = {address: hosts.serve(address, 60) for address in (FOUR, SIX)}
     owner = owners[FOUR]
     heir = hosts.other(owner)
-    killed = time.monotonic()
     owner.kill()
-    eventually("the heir bears it", lambda: bearer(heir.host.namespace, FOUR), 5)
+    eventually("the heir bears it", lambda: bearer(heir.host.namespace, FOUR))
     eventually("the dead one does not", lambda: hosts.holders(FOUR) == [heir], LIFETIME_SECONDS + 4)
-    assert time.monotonic() - killed <= LIFETIME_SECONDS + 4
     for address in (FOUR, SIX):
         assert hosts.holder(address) is heir
         assert answering(hosts.client, address) == {heir.host.mac}
@@ -280,7 +278,7 @@ def test_with_arp_ignore_a_dead_hosts_kernel_is_silent(hosts: Hosts) -> None:
     heir = hosts.other(owner)
     owner.host.namespace.sysctl("net.ipv4.conf.all.arp_ignore", 1)
     owner.kill()
-    eventually("the heir bears it", lambda: bearer(heir.host.namespace, FOUR), 5)
+    eventually("the heir bears it", lambda: bearer(heir.host.namespace, FOUR))
     assert answering(hosts.client, FOUR) == {heir.host.mac}
     assert bearer(owner.host.namespace, FOUR), "this came too late to show anything"
 
@@ -312,11 +310,12 @@ def test_leftovers_are_cleared_at_the_start(hosts: Hosts, mode: str) -> None:
     hosts.control.delete(f"{objects.SERVICES}/web-192-168-2-130")
     mark = owner.process.mark()
     owner.start()
-    eventually("it is cleared", lambda: not bearer(owner.host.namespace, FOUR), 1)
     owner.wait_for_line("started on node", since=mark)
+    eventually("its status", owner.status)
+    assert not bearer(owner.host.namespace, FOUR)
     other.start()
     assert bearer(hosts.serve(FOUR, 60).host.namespace, FOUR)
-    eventually("an answer", lambda: ping(hosts.client, FOUR), 5)
+    eventually("an answer", lambda: ping(hosts.client, FOUR))
     hosts.assert_peaceful()
     # And without a placement the next one clears it all the same.
     for node in hosts.nodes.values():
@@ -324,7 +323,7 @@ def test_leftovers_are_cleared_at_the_start(hosts: Hosts, mode: str) -> None:
         node.write_settings(placement="none")
         node.start()
     for node in hosts.nodes.values():
-        eventually("its status", lambda node=node: node.status().get("placement") is None, 5)
+        eventually("its status", lambda node=node: node.status().get("placement") is None)
         assert "lbd0" not in node.host.namespace.ip("link", "show")
     # By itself it would have gone later.
     assert not hosts.holders(FOUR)
@@ -338,7 +337,10 @@ def test_who_is_cut_off_bears_nothing(hosts: Hosts, mode: str) -> None:
     heir = hosts.other(owner)
     hosts.lan.isolate(owner.name)
     owner.wait_for_line("isolated:", 20)
-    eventually("it bears nothing", lambda: not bearer(owner.host.namespace, FOUR), 1)
+    owner.wait_for_line(f"no longer announcing {FOUR}")
+    # The reply shows that the daemon has finished that step.
+    owner.status()
+    assert not bearer(owner.host.namespace, FOUR)
     assert hosts.holder(FOUR) is heir
     hosts.lan.rejoin(owner.name)
     owner.wait_for_line("no longer isolated", 20)
@@ -366,7 +368,7 @@ def test_the_interface_of_its_own(hosts: Hosts) -> None:
     node.write_settings(placement="dummy", **UNPROBED)
     node.start()
     if has_dummy():
-        eventually("lbd0", lambda: "lbd0" in namespace.ip("link", "show"), 5)
+        eventually("lbd0", lambda: "lbd0" in namespace.ip("link", "show"))
         shown = namespace.ip("-details", "link", "show", "lbd0")
         assert "dummy" in shown and f"group {MARK}" in shown and "UP" in shown
         assert node.restart() == 0

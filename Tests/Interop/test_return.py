@@ -1,5 +1,5 @@
 """The whole cycle on a cluster like k3s: a node loses power, boots, and its pods return with new addresses, of which
-kube-proxy hears 25 s after lbd. No request to a Service with a living pod may be lost."""
+kube-proxy hears 25 s after lbd. From the failover on, no request to a Service with a living pod may be lost."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ import pytest
 from lab import traefik
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
-from lab.load import FAILOVER_SECONDS, Client, Load
+from lab.load import Client, Load
 from lab.network_policies import Policy
-from lab.outages import GRACE_SECONDS, let_recover
+from lab.outages import GRACE_SECONDS
 from lab.pod_cluster import UDP_PORTS, EchoPod, PodCluster, load_balancer_addresses, pod_cluster
 from lab.traffic import Flow
 from lab.waiting import HANG_SECONDS, eventually
@@ -148,7 +148,8 @@ def test_a_node_that_loses_power_and_returns_loses_no_request(
             time.sleep(1)
             note("power cut")
             cluster.power_off(DEAD)
-            let_recover(FAILOVER_SECONDS - (time.monotonic() - moments["power cut"]))
+            cluster.wait_for_bypass([NEAR, FAR], DEAD, "web", "web-moving", "dns", "dns-moving", "site")
+            eventually("the failover", lambda: DEAD not in home.owners().values())
             note("counted", 20 if case.is_long else GRACE_SECONDS + 1)
             heirs = home.owners()
             cluster.boot(DEAD)

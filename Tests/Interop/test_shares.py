@@ -12,14 +12,11 @@ import pytest
 from lab.cluster import Cluster
 from lab.kinds import Kind
 from lab.lan import Host
-from lab.neighbours import address6, neighbour, resolve
+from lab.neighbours import address6, neighbour, resolve, trust_neighbours
 from lab.node import LbdNode
 from lab.shares import SHARE, carriers, crowd, wait_for_carriers
 from lab.sniffer import open_socket, request
 from lab.waiting import eventually
-
-SOON_SECONDS = 3
-"""Who is told nothing asks again after 24 s at the earliest."""
 
 
 class Home:
@@ -30,6 +27,7 @@ class Home:
         self.clients = crowd(cluster.lan, 12, list(Kind))
         for client in self.clients:
             ends.enter_context(address6(client))
+            trust_neighbours(client)
         self.namespace = cluster.namespace()
         cluster.pods(self.namespace, "web", cluster.nodes)
         cluster.service(
@@ -82,7 +80,7 @@ def test_only_the_clients_of_a_lost_node_move(home: Home, end: str, is_owner: bo
         node.stop()
     else:
         cluster.control.delete(f"/api/v1/namespaces/{home.namespace}/pods/web-{node.name}")
-    eventually("its clients are elsewhere", lambda: node.host.mac not in home.beliefs().values(), SOON_SECONDS)
+    eventually("its clients are elsewhere", lambda: node.host.mac not in home.beliefs().values())
     after = home.beliefs()
     assert {key: mac for key, mac in home.first.items() if mac != node.host.mac}.items() <= after.items()
     cluster.lan.set_cable(node.name, True)
@@ -111,7 +109,7 @@ def test_a_foreign_claim_is_put_right_unless_it_goes_on(home: Home) -> None:
     laptop, address = home.cluster.lan.client, home.addresses[0]
     with contextlib.closing(open_socket(laptop)) as opened:
         opened.send(request(laptop, address, sender=address))
-        eventually("all are with their carriers", lambda: home.beliefs() == home.first, SOON_SECONDS)
+        eventually("all are with their carriers", lambda: home.beliefs() == home.first)
         owner = home.node(True)
 
         def has_ended() -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from lab import stalls
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
 from lab.outages import GRACE_SECONDS, Outage, Part, matrix, passing_tables
@@ -98,12 +99,12 @@ def test_after_a_power_cut_connections_are_reset_when_the_grace_time_is_over(hom
         seconds = {str(stream): round(stream.broken_at - cut, 1) for stream in opened}
         assert min(seconds.values()) >= GRACE_SECONDS - 0.5, seconds
         # They retransmit after about 5.7 and 7.4 s, and then not before 10 s.
-        assert all(seconds[str(stream)] < 2 * GRACE_SECONDS for stream in idle), seconds
+        assert not any(stalls.exceeds(2 * GRACE_SECONDS, cut, stream.broken_at) for stream in idle), seconds
         for flow in target.flows:
             wait_for_pods(flow, living)
         for name in (SECOND, THIRD):
             host = home.cluster.lan.nodes[name]
-            eventually(f"only the bypass is left on {name}", lambda: passing_tables(host) == {"lbd"}, GRACE_SECONDS)
+            eventually(f"only the bypass is left on {name}", lambda: passing_tables(host) == {"lbd"})
 
 
 @pytest.mark.parametrize("has_gateway, pod_count, outage", [

@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 from lab.cluster import Cluster
 from lab.node import LbdNode
-from lab.waiting import eventually
+from lab.waiting import HANG_SECONDS, eventually
 
 AT_ONCE_SECONDS = 5
 """A generous `without waiting` on a busy machine of two cores; far below every Lease's duration."""
@@ -27,13 +27,18 @@ def _keeps(cluster: Cluster, address: str, heir: LbdNode) -> None:
         time.sleep(0.1)
 
 
+def _assert_before_the_gossip(heir: LbdNode, address: str, owner: LbdNode, marks: dict[str, int]) -> None:
+    """The missing heartbeats have caused the failover."""
+    heir.assert_order(f"^announcing {address} ", f'gossip: member "{owner.name}" is dead', marks[heir.name])
+
+
 def _taken_over(cluster: Cluster, address: str, owner: LbdNode, since: float, within: float) -> LbdNode:
     """Waits until another node answers, and the client is served by it."""
     packet = cluster.sniffer.wait_for_answer(address, within, since=since, other_than=owner.host.mac)
     heir = cluster.node_with(packet.sender_mac)
     assert heir is not owner
     # The gratuitous ARP of the new owner has put the client's table right.
-    assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
+    assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")
     neighbours = cluster.lan.client.namespace.ip("neighbour", "show", address)
     assert heir.host.mac in neighbours
     return heir
@@ -46,10 +51,12 @@ def test_a_killed_daemon_is_replaced_at_once(cluster: Cluster, has_server: bool)
     if not has_server:
         cluster.control.stop()
         time.sleep(2)
+    marks = cluster.marks()
     with cluster.sniffer.move(address):
         killed = time.monotonic()
         owner.kill()
-        heir = _taken_over(cluster, address, owner, killed, AT_ONCE_SECONDS)
+        heir = _taken_over(cluster, address, owner, killed, HANG_SECONDS)
+    _assert_before_the_gossip(heir, address, owner, marks)
     # What the gossip finds out later is no news.
     heir.wait_for_death(owner)
     assert cluster.owner(address) is heir
@@ -73,10 +80,12 @@ def test_a_killed_daemon_is_replaced_at_once_where_multicast_is_dropped(
     eventually("beats of their own", lambda: owner.status()["gossipTraffic"]["unreached"] == others, 20)
     # Until the beats count as regular.
     time.sleep(5)
+    marks = cluster.marks()
     with cluster.sniffer.move(address):
         killed = time.monotonic()
         owner.kill()
-        cluster.sniffer.wait_for_answer(address, 1, since=killed, other_than=owner.host.mac)
+        packet = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=killed, other_than=owner.host.mac)
+    _assert_before_the_gossip(cluster.node_with(packet.sender_mac), address, owner, marks)
 
 
 def test_a_hung_daemon_is_replaced_and_comes_back(cluster: Cluster) -> None:
@@ -186,7 +195,7 @@ def test_a_node_that_is_excluded_hands_over(cluster: Cluster) -> None:
         with cluster.sniffer.move(address):
             for node in cluster.nodes.values():
                 node.exclude()
-            assert eventually("the page", lambda: cluster.curl(address), 5).startswith("hello from web-")
+            assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")
     finally:
         with cluster.sniffer.move(address):
             for node in cluster.nodes.values():

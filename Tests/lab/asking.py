@@ -10,9 +10,11 @@ from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 
+from . import stalls
 from .lan import Host
 from .scope import Scope, in_background
 from .sniffer import decode, open_socket, request
+from .waiting import eventually
 
 _INTERVAL_SECONDS = 0.01
 _PATIENCE_SECONDS = 0.3
@@ -71,6 +73,15 @@ class Asking(Scope):
         self._is_asking = False
         return sum(count for count in list(self._owed.values()) if count > 0)
 
+    def assert_all_answered(self) -> None:
+        """Stops asking. Each request has to get a reply, however late."""
+
+        def is_done() -> bool:
+            assert not (count := self.unanswered()), f"{count} have none"
+            return True
+
+        eventually("a reply to each ARP request", is_done, 20)
+
     def _recent(self, address: str) -> list[_Question]:
         """The last requests for an address that an answer can be awaited to by now."""
         now = time.monotonic()
@@ -117,8 +128,8 @@ class Asking(Scope):
             for each in list(questions):
                 if not since <= each.asked <= until:
                     continue
-                if began is not None:
-                    longest = max(longest, each.asked - began)
+                if began is not None and each.asked - began > limit:
+                    longest = max(longest, stalls.running_seconds(began, each.asked))
                 if not is_bad(each):
                     began = None
                 elif began is None:

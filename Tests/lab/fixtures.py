@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar
@@ -15,7 +16,7 @@ import pytest
 import yaml
 from xdist.workermanage import NodeManager
 
-from . import logs, objects
+from . import logs, objects, stalls
 from .cluster import Fleet
 from .control import ControlPlane
 from .kube import MANIFEST
@@ -34,16 +35,23 @@ _PASSED = pytest.StashKey[bool]()
 _FLEET = pytest.StashKey[Fleet[Any]]()
 """The test's fleet."""
 
+_BEGAN = pytest.StashKey[float]()
+"""When the test's setup began, on the monotonic clock."""
+
 
 _INTERRUPTED_WORKER_SECONDS = 60
 """How long a worker (pytest-xdist) may take to clean up after an interrupt."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """The run waits for its workers to clean up before it ends them."""
+    """The run watches for stalls of the machine, and waits for its workers to clean up before it ends them."""
     NodeManager.EXIT_TIMEOUT = _INTERRUPTED_WORKER_SECONDS
     # Dozens of Go programs share the cores, and their threads would spend more time on waking each other than on work.
     os.environ.update(GOMAXPROCS="1", GOGC="200")
+    if not hasattr(config, "workerinput") and os.geteuid() == 0:
+        ends = contextlib.ExitStack()
+        config.add_cleanup(ends.close)
+        ends.enter_context(stalls.watched())
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -55,9 +63,12 @@ def pytest_keyboard_interrupt() -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Iterator[None]:
-    """Lets a fixture know how its test ended, and puts the daemons' logs into the report if it did."""
+    """Lets a fixture know how its test ended, and adds the stalls and the daemons' logs to a failure's report."""
     outcome = yield
     report = outcome.get_result()
+    began = item.stash.setdefault(_BEGAN, time.monotonic() - call.duration)
+    if report.failed:
+        report.sections.append(("stalls of the machine", stalls.describe(began)))
     if report.when == "call":
         item.stash[_PASSED] = report.passed
     if report.failed and _FLEET in item.stash:

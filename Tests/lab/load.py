@@ -14,13 +14,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 
+from . import stalls
 from .requests import LATE_SECONDS, LOST_SECONDS
 from .scope import Scope, in_background
 from .traffic import Flow
 from .waiting import eventually
 
-FAILOVER_SECONDS = 0.5
-"""No request may be lost that begins so long after a power cut, or later."""
 AT_ONCE_SECONDS = 8
 """Enough for a busy machine, and well below kube-proxy's lag and the time for which lbd probes."""
 
@@ -116,7 +115,7 @@ class Load(Scope):
                 self._advance(key)
             for key in list(self._pending.get_map().values()):
                 request = key.data[0]
-                if request.begin + (LOST_SECONDS if request.client.is_http else _DIRECT_SECONDS) < now:
+                if stalls.exceeds(LOST_SECONDS if request.client.is_http else _DIRECT_SECONDS, request.begin, now):
                     self._finish(key, "no reply")
         self._is_complete = True
 

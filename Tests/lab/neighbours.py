@@ -10,7 +10,7 @@ import socket
 from collections.abc import Iterator
 
 from .lan import Host
-from .waiting import eventually
+from .waiting import HANG_SECONDS, eventually
 
 
 @contextlib.contextmanager
@@ -47,7 +47,7 @@ def neighbour(host: Host, address: str) -> tuple[str, str]:
     return entries[0].get("lladdr", ""), entries[0]["state"][0]
 
 
-def resolve(host: Host, address: str, timeout: float = 5, source: str = "") -> str:
+def resolve(host: Host, address: str, timeout: float = HANG_SECONDS, source: str = "") -> str:
     """The hardware address that the host's kernel finds for an address of which it knows nothing; `source` is the
     address it asks from, if that matters."""
     host.namespace.ip("neighbour", "flush", "to", address, "dev", "eth0")
@@ -62,6 +62,14 @@ def resolve(host: Host, address: str, timeout: float = 5, source: str = "") -> s
 
     eventually(f"{address} is found", is_found, timeout)
     return neighbour(host, address)[0]
+
+
+def trust_neighbours(host: Host) -> None:
+    """For an hour the host does not ask again for an address that it has found, so it only learns of a move if it is
+    notified."""
+    for family in ("ipv4", "ipv6"):
+        host.namespace.sysctl(f"net.{family}.neigh.eth0.base_reachable_time_ms", 7_200_000)
+        host.namespace.sysctl(f"net.{family}.neigh.eth0.delay_first_probe_time", 3_600)
 
 
 def stations(host: Host, address: str) -> list[str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import json
 import os
+import re
 import signal
 from pathlib import Path
 from typing import Any
@@ -136,6 +137,12 @@ class LbdNode(Node, Program):
     def wait_for_line(self, pattern: str, timeout: float = HANG_SECONDS, since: int = 0) -> str:
         """The first line of the daemon's log that holds the regular expression."""
         return self.process.wait_for_line(pattern, timeout, since)
+
+    def assert_order(self, first: str, later: str, since: int = 0) -> None:
+        """The log has a line with the regular expression `first`, and none with `later` before that."""
+        self.wait_for_line(first, since=since)
+        line = self.wait_for_line(f"{first}|{later}", since=since)
+        assert re.search(first, line), f"{self.name} logged {line!r} before {first!r}"
 
     def status(self) -> dict[str, Any]:
         """What the daemon tells of itself."""

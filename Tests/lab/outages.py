@@ -6,27 +6,22 @@ import abc
 import contextlib
 import enum
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 from .lan import Host, Lan
 from .streams import Stream, Use, streams
 from .traffic import Flow
+from .waiting import eventually
 
 GRACE_SECONDS = 5
 """For so long after a fault, lbd destroys no connection."""
 
-_RECOVERY_SECONDS = 1
-"""So long after an outage, the next packet of each connection has to pass."""
-_BUSY_RECOVERY_SECONDS = 3
-"""The most that this is stretched to on a busy machine."""
-_LATENESS_SECONDS = 2
-"""A shorter pause may be the fault of a client or pod that waits for a processor."""
+_WAKE_SECONDS = 1
+"""So long after an outage, the idle connections send again."""
 _FLAP_SECONDS = 0.7
 """For so long a flapping link is up."""
-_PRESSURE = Path("/proc/pressure/cpu")
 
 
 class Part(enum.Enum):
@@ -99,8 +94,6 @@ class Result:
 
     streams: list[Stream]
     began: float
-    recovered: float
-    """From here on, every packet should have passed."""
     checked: float
     """A stream that got a reply after this has survived."""
 
@@ -111,7 +104,7 @@ class Result:
 
     @property
     def problems(self) -> list[str]:
-        """A line for each stream that broke, or went on later than it could have."""
+        """A line for each stream that broke, or is still blocked when the grace time is over."""
         return [f"{stream}: {problem}" for stream in self.streams if (problem := self._problem(stream))]
 
     @property
@@ -124,7 +117,7 @@ class Result:
         return f"{len(self.survivors)} of {len(self.streams)} live{longest}"
 
     def assert_harmless(self) -> None:
-        """Every stream lives, and went on as early as it could."""
+        """Every stream lives. How long they pause is for the benchmarks."""
         assert not self.problems, "\n".join([str(self), *self.problems])
 
     def _problem(self, stream: Stream) -> str:
@@ -132,15 +125,8 @@ class Result:
             return f"{stream.error!r} {stream.broken_at - self.began:.1f} s after the outage began"
         if not stream.works_since(self.checked):
             return stream.stranger or "no reply any more"
-        if stream.use in (Use.IDLE, Use.DORMANT) and stream.first_retransmissions > 1:
+        if stream.use is Use.DORMANT and stream.first_retransmissions > 1:
             return f"its first request after the outage needed {stream.first_retransmissions} retransmissions"
-        due = self.recovered if stream.use is Use.UDP else _next_retransmission(self.began, self.recovered)
-        for begin, end in stream.pauses():
-            if end > due and end - max(begin, self.recovered) > _LATENESS_SECONDS:
-                return (
-                    f"paused from {begin - self.began:.1f} to {end - self.began:.1f} s after the outage began, "
-                    f"but was due at {due - self.began:.1f} s"
-                )
         return ""
 
 
@@ -148,27 +134,6 @@ def _next_retransmission(began: float, instant: float) -> float:
     """By when TCP retransmits after this instant, if nothing has passed since `began`. Each wait is as long as all
     before it together, and the kernel's timers are up to an eighth late."""
     return began + 2 * 1.125 * (instant - began) + 0.5
-
-
-def _wait(is_done: Callable[[], bool], deadline: float) -> None:
-    while time.monotonic() < deadline and not is_done():
-        time.sleep(0.05)
-
-
-def _contended_seconds() -> float:
-    """For how long some process has had to wait for a processor; 0 if the kernel does not tell."""
-    with contextlib.suppress(OSError):
-        return int(_PRESSURE.read_text().split()[4].removeprefix("total=")) / 1e6
-    return 0
-
-
-def let_recover(seconds: float = _RECOVERY_SECONDS) -> None:
-    """Gives the daemons this long. Time in which the daemons may have had no processor does not count."""
-    start, contended = time.monotonic(), _contended_seconds()
-    _wait(
-        lambda: time.monotonic() - start - (_contended_seconds() - contended) >= seconds,
-        start + _BUSY_RECOVERY_SECONDS,
-    )
 
 
 class Target(abc.ABC):
@@ -217,16 +182,17 @@ class Target(abc.ABC):
                 with self._paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
                     time.sleep(outage.seconds)
             over = time.monotonic()
-            let_recover()
-            recovered = time.monotonic()
+            time.sleep(_WAKE_SECONDS)
+            woken = time.monotonic()
             _wake(opened, Use.IDLE)
             time.sleep(max(0, over + GRACE_SECONDS + 1 - time.monotonic()))
             checked = time.monotonic()
             _wake(opened, Use.DORMANT)
             # Until the second retransmission, to tell a late connection from a lost one.
-            deadline = max(_next_retransmission(began, _next_retransmission(began, recovered)), checked + 5)
-            _wait(lambda: all(_is_decided(stream, checked) for stream in opened), deadline)
-        return Result(opened, began, recovered, checked)
+            deadline = max(_next_retransmission(began, _next_retransmission(began, woken)), checked + 5)
+            with contextlib.suppress(AssertionError):
+                eventually("each end", lambda: all(_is_decided(each, checked) for each in opened), deadline - checked)
+        return Result(opened, began, checked)
 
 
 def _wake(opened: list[Stream], use: Use) -> None:

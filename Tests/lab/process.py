@@ -10,6 +10,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from . import stalls
 from .namespace import Namespace
 from .waiting import HANG_SECONDS
 
@@ -114,12 +115,13 @@ class Process:
 
     def wait_for_line(self, pattern: str, timeout: float = HANG_SECONDS, since: int = 0) -> str:
         """The first line of the log after `since` that holds the regular expression; waits for it."""
-        deadline = time.monotonic() + timeout
+        began = time.monotonic()
         while True:
+            is_last = stalls.exceeds(timeout, began)
             for line in self.lines(since):
                 if re.search(pattern, line):
                     return line
-            if time.monotonic() > deadline:
+            if is_last:
                 raise AssertionError(f"{self.label}: no line {pattern!r} within {timeout} s\n{self.tail()}")
             time.sleep(0.05)
 

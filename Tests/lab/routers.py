@@ -96,4 +96,4 @@ def cut_seen_by_bfd(cluster: Cluster, name: str) -> None:
     assert node.status()["peers"][0]["bfd"] == "Up"
     mark = node.process.mark()
     cluster.lan.isolate(name)
-    node.wait_for_line("BGP session with .* is down: the BFD session went down", 8, mark)
+    node.wait_for_line("BGP session with .* is down: the BFD session went down", since=mark)

@@ -13,6 +13,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from . import stalls
 from .lan import Host
 from .scope import Scope, in_background
 from .waiting import eventually
@@ -146,6 +147,11 @@ class Sniffer(Scope):
         """Who answered for an address in this time."""
         return {packet.sender_mac for packet in self.answers_for(address, since) if packet.time <= until}
 
+    def recent_macs(self, address: str, seconds: float = 1) -> set[str]:
+        """Who answered for an address in the last seconds."""
+        now = time.monotonic()
+        return self.macs_between(address, now - seconds, now)
+
     def wait_for_answer(
         self, address: str, timeout: float = 10, since: float | None = None, other_than: str | None = None
     ) -> Packet:
@@ -153,12 +159,13 @@ class Sniffer(Scope):
         it, asking."""
         self.probe(address)
         start = time.monotonic() if since is None else since
-        deadline = time.monotonic() + timeout
+        began = time.monotonic()
         while True:
+            is_last = stalls.exceeds(timeout, began)
             for packet in self.answers_for(address, start):
                 if packet.sender_mac != other_than:
                     return packet
-            assert time.monotonic() < deadline, f"within {timeout} s nobody answered for {address}" + (
+            assert not is_last, f"within {timeout} s nobody answered for {address}" + (
                 f" but {other_than}" if other_than else ""
             )
             time.sleep(0.02)
@@ -209,7 +216,7 @@ class Sniffer(Scope):
         for mac, start, end in _tenures(answers):
             others = [packet for packet in answers if packet.sender_mac != mac and start < packet.time < end]
             for other, first, last in _tenures(others):
-                is_instant = last <= start + instant_seconds or first >= end - instant_seconds
+                is_instant = not all(stalls.exceeds(instant_seconds, *each) for each in ((start, last), (first, end)))
                 # Two moves in quick succession may lead there and back, too.
                 may_return = any(s <= first and last <= e for s, e in self._returns) or (
                     sum(s <= last + instant_seconds and first <= e for s, e in windows) > 1

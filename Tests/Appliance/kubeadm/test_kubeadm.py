@@ -19,9 +19,9 @@ from echo_pods import ECHO_PORT, EchoService
 from lab import logs, objects
 from lab.dhcp import Dnsmasq
 from lab.lan import NODES, Host, Lan
-from lab.load import FAILOVER_SECONDS, Client, Load
+from lab.load import Client, Load
 from lab.node import REPOSITORY
-from lab.outages import GRACE_SECONDS, Outage, let_recover, matrix
+from lab.outages import GRACE_SECONDS, Outage, matrix
 from lab.traffic import Flow
 from lab.waiting import HANG_SECONDS, eventually
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
@@ -202,7 +202,8 @@ def test_a_node_that_returns_loses_no_request(
     with Load(clients) as load:
         cut, clock = time.monotonic(), time.time()
         lan.isolate(name)
-        let_recover(FAILOVER_SECONDS)
+        _wait_for_bypass(cluster, name, "default/three")
+        eventually("the failover", lambda: service.flows[0].ask(timeout=1))
         since = time.monotonic()
         cluster.power_off(name)
         time.sleep(_OFF_SECONDS)
@@ -396,11 +397,11 @@ def _spread(cluster: RealCluster) -> dict[str, str]:
     return {pod["spec"]["nodeName"]: f"{GREETING} {pod['metadata']['name']}\n" for pod in pods}
 
 
-def _wait_for_bypass(cluster: RealCluster, gone: str) -> None:
+def _wait_for_bypass(cluster: RealCluster, gone: str, service: str = "default/web") -> None:
     for name in cluster.machines.keys() - {gone}:
         eventually(
             f"{name} bypasses {gone}",
-            lambda name=name: bypassed(cluster.machines[name], "default/web") == {gone: "unreachable"}, 30,
+            lambda name=name: bypassed(cluster.machines[name], service) == {gone: "unreachable"}, 30,
         )
 
 

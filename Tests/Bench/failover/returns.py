@@ -15,7 +15,7 @@ from pathlib import Path
 
 from lab import traefik
 from lab.lan import NODES
-from lab.load import FAILOVER_SECONDS, Client, Load
+from lab.load import Client, Load
 from lab.network_policies import Policy
 from lab.node import lbd_binary
 from lab.outages import announcers
@@ -29,6 +29,8 @@ from ..comparison import released_name, released_program
 from ..progress import say
 from ..table import aligned
 
+FAILOVER_SECONDS = 0.5
+"""A request that begins so long after a power cut, or later, should not be lost."""
 AFTER_SECONDS = 60
 """For so long after the boot, requests are counted."""
 
