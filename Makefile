@@ -12,16 +12,17 @@ PYTEST := $(PYTHON) -m pytest -p no:cacheprovider
 # Builds run as the owner of the checkout, also under sudo.
 AS_OWNER := scripts/as-owner
 SWIFT := $(AS_OWNER) swift
-# The Swift tests have two builds: one compiles fast, the other runs fast. Both have only line numbers to debug with.
-TEST_FLAGS := --build-tests -debug-info-format none \
-  $(addprefix -Xswiftc ,-gline-tables-only -warnings-as-errors -index-ignore-system-modules)
-QUICK_TEST := $(AS_OWNER) scripts/swift-test .build
-OPTIMIZED_TEST := $(AS_OWNER) scripts/swift-test .build-optimized
+# The Swift tests have two builds: one compiles fast, the other runs fast. Neither is in .build, where -warnings-as-errors
+# would make plain `swift test` compile everything again.
+TEST_FLAGS := --build-tests -Xswiftc -warnings-as-errors
+QUICK_TEST := $(AS_OWNER) scripts/swift-test .build-quick
+OPTIMIZED_TEST := LBD_TIER=long $(AS_OWNER) scripts/swift-test .build-optimized
 SIMULATIONS := ^(Simulation\.|SWIMTests\.NetworkTests/)
-SLOW_TESTS = $(shell grep '^[A-Za-z]' Tests/slow.txt | paste --serial --delimiters='|')
-# What the Python tests run: ONLY=… is an expression for pytest's -k, and VARIANTS=1 adds those in Tests/variants.txt.
-SELECTION = $(if $(ONLY),-k '$(ONLY)',$(if $(filter 1,$(VARIANTS)),,-m 'not variant'))
-DOCS_TEST = $(AS_OWNER) $(PYTEST) $(SELECTION) --quiet Tests/Docs
+# ONLY=… is an expression for pytest's -k. Otherwise the tests in Tests/check.txt run, or all with VARIANTS=1.
+NAMED = $(if $(ONLY),-k '$(ONLY)')
+IS_LONG = $(filter 1,$(VARIANTS))
+SELECTION = $(or $(NAMED),$(if $(IS_LONG),,-m check))
+DOCS_TEST = LBD_BINARY=$(CURDIR)/.build-quick/debug/lbd $(AS_OWNER) $(PYTEST) $(NAMED) --quiet Tests/Docs
 # In batches: with --parallel, swift format opens all its files at once, and Debian's default limit is 1024.
 SWIFT_FORMAT := find Package.swift Sources Tests -name '*.swift' -print0 | xargs --null --max-args=500 $(SWIFT) format
 RELEASE := .build/release/lbd
@@ -32,8 +33,6 @@ PROGRAM := $(RELEASE)
 DEMO_PROGRAM := .build-demo/$(if $(shell command -v swift),release,portable)/lbd
 # So many files of interop tests run side by side, each in networks of its own. More starve the peers on two cores.
 WORKERS := 6
-# These look for gaps of tenths of a second, so they run when the others are done.
-UNDISTURBED := test_moving.py test_moving_page.py
 # What shows most of how a node of Debian 12 differs: a first boot, an installation by the manual, a restart, a bypass,
 # a shutdown.
 ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_restart_moves_nothing_and_loses_nothing \
@@ -67,9 +66,9 @@ ARM64_PACKAGES := $(CHECK_PACKAGES) arch-test qemu-user-static qemu-system-arm e
 RELEASE_PACKAGES := $(ARM64_PACKAGES) piuparts
 BENCH_PACKAGES := $(CHECK_PACKAGES) keepalived e2fsprogs
 
-.PHONY: help build release lint format check-quick simulation soak check check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
+.PHONY: help build release lint format check-quick simulation soak check check-long check-release check-upgrade check-kubeadm check-arm64 fuzzers fuzz interop packaging appliance \
   bench bench-failover bench-api-server bench-migration soak-alarms soak-calm demo screenshots deb install apt-repo clean root appliance-trixie appliance-bookworm test-systems real-programs packages-build packages-quick packages-check packages-deb packages-bench \
-  test quick-tests optimized-tests docs-tests simulation-short always
+  test quick-tests unit-tests failed-seeds long-tests optimized-tests docs-tests simulation-short always
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 18
@@ -152,18 +151,28 @@ format: ## put the sources into shape
 	$(SWIFT_FORMAT) --in-place --parallel
 
 quick-tests: packages-quick
-	$(SWIFT) build $(TEST_FLAGS)
+	$(SWIFT) build $(TEST_FLAGS) --scratch-path .build-quick
 
 optimized-tests: packages-build
-	LBD_OPTIMIZE=1 $(SWIFT) build $(TEST_FLAGS) --scratch-path .build-optimized
+	LBD_OPTIMIZE=1 $(SWIFT) build $(TEST_FLAGS) --scratch-path .build-optimized \
+	  -debug-info-format none -Xswiftc -gline-tables-only
 
 test: quick-tests ## the Swift tests whose names match ONLY=regex, also slow ones
-	$(QUICK_TEST) --filter '$(or $(ONLY),$(error Say which tests, for example: make test ONLY=PingTests))'
+	LBD_TIER=long $(QUICK_TEST) --filter '$(or $(ONLY),$(error Say which tests, for example: make test ONLY=PingTests))'
 
 check-quick: quick-tests ## unit tests, the docs, and a few seeds of the simulation; needs root only to install packages
-	@echo "The tests in Tests/slow.txt are left to make check"
-	@SIM_SEEDS=1 $(QUICK_TEST) --skip '$(SLOW_TESTS)'
+	$(QUICK_TEST)
 	$(DOCS_TEST)
+
+unit-tests: quick-tests
+	LBD_TIER=check $(QUICK_TEST) --skip '$(SIMULATIONS)'
+	$(DOCS_TEST)
+
+failed-seeds:
+	LBD_TIER=check LBD_TEST_SECONDS=3600 $(QUICK_TEST) --filter '$(SIMULATIONS)'
+
+long-tests: simulation
+	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
 
 docs-tests: quick-tests
 	$(DOCS_TEST)
@@ -187,29 +196,24 @@ fuzz: packages-check ## two minutes of fuzzing from the kept corpus
 
 INTEROP = cd Tests/Interop && LBD_BINARY=$(CURDIR)/$(PROGRAM) $(PYTEST) $(SELECTION) --dist=loadfile --ignore=upgrade
 
-interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces (ONLY=name; VARIANTS=1)
+interop: root packages-check $(PROGRAM) ## the daemon among real peers, in network namespaces (ONLY=name; VARIANTS=1: all tests)
 	Tests/lab/kube_build.sh
 	Tests/lab/kube_build.sh oldest
 	Tests/lab/helm_build.sh
-ifdef ONLY
-	$(INTEROP) --numprocesses=2
-else
-	$(INTEROP) --numprocesses=$(WORKERS) --durations=10 $(UNDISTURBED:%=--ignore=%)
-	$(INTEROP) --numprocesses=2 $(UNDISTURBED)
-endif
+	$(INTEROP) --numprocesses=$(if $(ONLY),2,$(WORKERS)) --durations=10
 
 packaging: root packages-check $(DEB) ## the Debian package, looked at and installed
 	cd Tests/Packaging && $(PYTEST) $(SELECTION) --durations=5 --ignore=release --ignore=upgrade
 
 appliance: appliance-trixie appliance-bookworm ## nodes that boot: Debian 13 and 12, cloud-init, apt, systemd
 
-appliance-trixie: APPLIANCE_TESTS := --durations=10 --ignore=arm64 --ignore=kubeadm
-appliance-bookworm: APPLIANCE_TESTS := $(ON_DEBIAN_12)
+appliance-trixie: APPLIANCE_TESTS = $(SELECTION) --durations=10 --ignore=arm64 --ignore=kubeadm
+appliance-bookworm: APPLIANCE_TESTS = $(NAMED) $(ON_DEBIAN_12)
 appliance-trixie appliance-bookworm: appliance-%: root packages-check $(PROGRAM) $(DEB)
 	Tests/lab/kube_build.sh >/dev/null
 	Tests/Appliance/rig/root.sh $* >/dev/null
 	cd Tests/Appliance && LBD_SUITE=$* LBD_BINARY=$(CURDIR)/$(PROGRAM) LBD_PACKAGE=$(CURDIR)/$(DEB) \
-	  $(PYTEST) $(SELECTION) $(APPLIANCE_TESTS)
+	  $(PYTEST) $(APPLIANCE_TESTS)
 
 check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 machines that boot, with pages of 4 and 16 KiB: Debian's kernels, systemd, lbd
 	@scripts/install-packages $(ARM64_PACKAGES)
@@ -220,7 +224,7 @@ check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 mach
 
 check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage, returns or lone_pod; needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc containernetworking-plugins
-	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(SELECTION) --timeout=3600 kubeadm
+	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(NAMED) --timeout=3600 kubeadm
 
 check-upgrade: root packages-check $(PACKAGED) ## from each release and back, node by node and by the package (RELEASES=0.3: from one)
 	for release in $(RELEASES); do \
@@ -231,7 +235,7 @@ check-upgrade: root packages-check $(PACKAGED) ## from each release and back, no
 	done
 
 # The Debian systems of the packaging and appliance tests.
-SUITES = trixie $(if $(filter 1,$(VARIANTS)),bookworm)
+SUITES = trixie $(if $(IS_LONG),bookworm)
 test-systems:
 	for suite in $(SUITES); do \
 	  (cd Tests/Packaging && PYTHONPATH=.. $(PYTHON) -c "import debian; debian.packaging_root('$$suite')"); \
@@ -239,20 +243,22 @@ test-systems:
 	done
 
 # appliance-trixie takes longer than the targets beside it together, so it is also the last to restore the sysctls.
-real-programs: $(PACKAGED)
-	scripts/meanwhile '$(MAKE) test-systems' $(MAKE) interop PROGRAM=$(PACKAGED)
+real-programs: root $(PACKAGED) ## the tests of the package and the whole daemon in Tests/check.txt, as root (VARIANTS=1: all)
+	$(MAKE) interop PROGRAM=$(PACKAGED)
 	$(MAKE) --jobs=2 --output-sync=target $(SUITES:%=appliance-%) packaging PROGRAM=$(PACKAGED)
 
-# The simulation knows no clock, so it gets the processor time that the tests of real programs leave.
-check: root packages-check ## everything but what check-release adds
+# Builds and the simulation know no clock, so they get the processor time that the tests leave.
+check: root packages-check ## lint, unit tests, seeds that once failed, the package, and one real test for each kind of fault
 	$(MAKE) lint
-	scripts/meanwhile '$(MAKE) $(if $(filter 1,$(VARIANTS)),simulation,simulation-short)' $(MAKE) --jobs=1 real-programs
-	$(OPTIMIZED_TEST) --skip '$(SIMULATIONS)'
-	LBD_BINARY=$(CURDIR)/$(PACKAGED) $(DOCS_TEST)
+	scripts/meanwhile '$(MAKE) --jobs=2 $(PACKAGED) test-systems' $(MAKE) unit-tests
+	scripts/meanwhile '$(MAKE) $(if $(IS_LONG),long-tests,failed-seeds)' $(MAKE) --jobs=1 real-programs
 
-check-release: root ## everything, for a release: also clean builds, all variants and seeds, Debian 12, fuzzing, upgrades, piuparts, arm64, false alarms
-	$(MAKE) deb CLEAN=1
+check-long: root ## make check with all tests of real programs, Debian 12, and the whole simulation
 	$(MAKE) check VARIANTS=1
+
+check-release: root ## everything, for a release: check-long, clean builds, fuzzing, upgrades, piuparts, arm64, false alarms
+	$(MAKE) deb CLEAN=1
+	$(MAKE) check-long
 	$(MAKE) fuzz
 	$(MAKE) check-upgrade
 	$(MAKE) check-kubeadm

@@ -26,7 +26,7 @@ func unitTests(
     _ name: String, dependencies: [Target.Dependency], exclude: [String] = [], swiftSettings: [SwiftSetting] = []
 ) -> Target {
     .testTarget(
-        name: name, dependencies: dependencies, path: "Tests/Unit/\(name)", exclude: exclude,
+        name: name, dependencies: dependencies + ["TestTier"], path: "Tests/Unit/\(name)", exclude: exclude,
         swiftSettings: swiftSettings)
 }
 
@@ -171,6 +171,7 @@ let package = Package(
         .target(name: "TestFiles", path: "Tests/Unit/TestFiles"),
         .target(name: "TestStatus", dependencies: ["Reporting"], path: "Tests/Unit/TestStatus"),
         .target(name: "TestClock", dependencies: ["Wire"], path: "Tests/Unit/TestClock"),
+        .target(name: "TestTier", path: "Tests/Unit/TestTier"),
         unitTests("WireTests", dependencies: ["Wire", "Crypto"]),
         unitTests("VarlinkTests", dependencies: ["Varlink", "Wire"]),
         unitTests("HeartbeatTests", dependencies: ["Heartbeat", "Wire"], swiftSettings: optimized),
@@ -246,7 +247,7 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
-                "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling",
+                "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
             ],
             swiftSettings: optimized),
     ],

@@ -1,4 +1,4 @@
-"""For all Python tests: variants are marked, the time limit covers the cleanup, and a failure names its logs."""
+"""For all Python tests: check.txt marks some, the time limit covers the cleanup, and a failure names its logs."""
 
 import re
 import signal
@@ -11,12 +11,14 @@ _LIMIT = pytest.StashKey()
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
-    """Marks the tests in variants.txt."""
-    lines = re.findall(r"(?m)^\w.*", (config.rootpath / "variants.txt").read_text())
-    variant = re.compile("|".join(re.escape(line).replace(r"\*", ".*") for line in lines))
-    for item in items:
-        if variant.fullmatch(item.nodeid):
-            item.add_marker("variant")
+    """Marks the tests in check.txt. A line that no longer fits its file's tests must not drop one in silence."""
+    files = {item.nodeid.partition("::")[0] for item in items}
+    for line in re.findall(r"(?m)^\w.*", (config.rootpath / "check.txt").read_text()):
+        listed = [item for item in items if re.fullmatch(re.escape(line).replace(r"\*", ".*"), item.nodeid)]
+        for item in listed:
+            item.add_marker("check")
+        if not listed and config.option.markexpr == "check" and line.partition("::")[0] in files:
+            raise pytest.UsageError(f"no test matches {line}: correct that line in Tests/check.txt")
 
 
 @pytest.hookimpl(hookwrapper=True, optionalhook=True)

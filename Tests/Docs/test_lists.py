@@ -1,26 +1,33 @@
-"""The lists of tests that a check leaves out name tests that exist."""
+"""`make check` runs the tests that it lists."""
 
 import fnmatch
 import re
+import shutil
+import subprocess
+import sys
 
+import pytest
 from lab.node import REPOSITORY
 
 TESTS = REPOSITORY / "Tests"
 
 
-def entries(name):
-    return re.findall(r"(?m)^\w.*", (TESTS / name).read_text())
-
-
-def test_each_variant_exists():
+def test_each_listed_test_exists():
     tests = [
         f"{path.relative_to(TESTS)}::{name}"
         for path in TESTS.glob("*/test_*.py") for name in re.findall(r"(?m)^def (test_\w+)", path.read_text())
     ]
-    assert [entry for entry in entries("variants.txt") if not fnmatch.filter(tests, entry.partition("[")[0])] == []
+    entries = re.findall(r"(?m)^\w.*", (TESTS / "check.txt").read_text())
+    assert [entry for entry in entries if not fnmatch.filter(tests, entry.partition("[")[0])] == []
 
 
-def test_each_slow_test_exists():
-    sources = "".join(path.read_text() for part in ("Unit", "Simulation") for path in (TESTS / part).rglob("*.swift"))
-    declared = set(re.findall(r"(?:struct|class|func) (\w+)", sources))
-    assert [entry for entry in entries("slow.txt") if not declared >= set(entry.partition(".")[2].split("/"))] == []
+@pytest.mark.parametrize("parameter, printed", [("1", "1 passed, 1 deselected"), ("3", "no test matches")])
+def test_a_listed_parameter_is_selected_or_missed(tmp_path, monkeypatch, parameter, printed):
+    for name in ("conftest.py", "pytest.ini"):
+        shutil.copy(TESTS / name, tmp_path)
+    (tmp_path / "check.txt").write_text(f"test_a.py::*[{parameter}]\n")
+    (tmp_path / "test_a.py").write_text("import pytest\n@pytest.mark.parametrize('n', [1, 2])\ndef test_a(n): pass\n")
+    monkeypatch.setenv("PYTHONPATH", str(TESTS))
+    monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
+    done = subprocess.run([sys.executable, "-m", "pytest", "-m", "check"], cwd=tmp_path, text=True, capture_output=True)
+    assert printed in done.stdout + done.stderr

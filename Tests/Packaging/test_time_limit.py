@@ -44,7 +44,7 @@ def test_is_skipped(logged):
 
 
 def run_example(folder, name, *options):
-    for file in ("conftest.py", "pytest.ini", "variants.txt"):
+    for file in ("conftest.py", "pytest.ini", "check.txt"):
         shutil.copy(TESTS / file, folder)
     (folder / "test_examples.py").write_text(EXAMPLES)
     argv = ("timeout", "60", sys.executable, "-m", "pytest", *options, f"{folder}/test_examples.py::{name}")

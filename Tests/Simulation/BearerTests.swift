@@ -1,4 +1,5 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
@@ -6,7 +7,7 @@ import Wire
 
 /// What nodes are and bear is not as it should be, while all else goes wrong as ever: after that each address has one
 /// owner.
-@Suite struct BearerTests {
+@Suite(.slow) struct BearerTests {
     private func run(_ seeds: Seeds, test: String = #function, plant: (inout World) -> Void) {
         for seed in seeds.numbers {
             var scenario = Scenario()

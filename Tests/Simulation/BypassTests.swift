@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -43,7 +44,7 @@ import Wire
 
     /// Requests are lost for a moment, and none while the node is off, boots and starts its pods, or until
     /// kube-proxy has caught up.
-    @Test(arguments: Seeds.batches(of: .powerCuts)) func aPowerCutLosesRequestsBriefly(seeds: Seeds) {
+    @Test(.slow, arguments: Seeds.batches(of: .powerCuts)) func aPowerCutLosesRequestsBriefly(seeds: Seeds) {
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed, hasPolicy: seed % 2 == 1)
             let hasHeartbeats = seed % 3 != 0

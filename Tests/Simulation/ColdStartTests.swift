@@ -1,11 +1,12 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
 @testable import Balancer
 
 /// All daemons start anew while the API server is away.
-@Suite struct ColdStartTests {
+@Suite(.long) struct ColdStartTests {
     /// From the last start until each address that is remembered has its owner: the patience, the wait for those who do
     /// not come forward, and a probe.
     private static let limit = Duration.seconds(30)

@@ -1,9 +1,10 @@
 import Foundation
+import TestTier
 import Testing
 import Wire
 
 /// What it costs that the nodes know of each other, while nothing happens: it does not grow with their number.
-@Suite(.serialized) struct CostTests {
+@Suite(.long, .serialized) struct CostTests {
     private static let services = 10
     private static let window = Duration.seconds(isShown ? 120 : 40)
     /// `SIM_COST`: a hundred nodes, which takes a while, and the figures as rows of a table.

@@ -1,8 +1,9 @@
+import TestTier
 import Testing
 import Wire
 
 /// What the death of one node costs in an otherwise healthy cluster, and what no death costs.
-@Suite struct FailoverTests {
+@Suite(.slow) struct FailoverTests {
     /// From an owner's death to the first answers of others.
     static let aim = Duration.milliseconds(300)
 
@@ -102,7 +103,7 @@ import Wire
     }
 
     /// 5 % loss, late packets, and nothing wrong: no address ever changes its owner. `SIM_MINUTES` sets for how long.
-    @Test(arguments: UInt64(0)..<8) func nothingMovesWithoutReason(seed: UInt64) {
+    @Test(.long, arguments: UInt64(0)..<8) func nothingMovesWithoutReason(seed: UInt64) {
         let time = Duration.seconds(60) * Int(Sample.calmMinutes)
         let alarm = Trial.firstFalseAlarm(seed: seed, within: time, .drizzle)
         #expect(alarm == nil, "seed \(seed)")

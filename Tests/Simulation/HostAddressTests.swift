@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -31,7 +32,7 @@ import Wire
 
     /// A check fails while all nodes are well: another node has the address within moments, and some node answers all
     /// the time.
-    @Test func anOwnerWhoseCheckFailsIsReplacedWithoutAGap() {
+    @Test(.long) func anOwnerWhoseCheckFailsIsReplacedWithoutAGap() {
         var runCount = 0
         for seed in UInt64(0)..<50 {
             var scenario = Scenario()

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -22,7 +23,7 @@ import Wire
 
     /// An owner's kube-proxy dies, and what it told the kernel stays: others have the addresses within seconds, and
     /// somebody answers for each of them all the time.
-    @Test func anOwnerWithoutKubeProxyIsReplacedWithoutAGap() {
+    @Test(.long) func anOwnerWithoutKubeProxyIsReplacedWithoutAGap() {
         var runCount = 0
         for seed in UInt64(0)..<50 {
             var scenario = Scenario()

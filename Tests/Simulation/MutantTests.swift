@@ -1,9 +1,10 @@
+import TestTier
 import Testing
 import Wire
 
 /// The simulation finds what it is for: bugs in the daemons. The mutants that show in one run or two are in a small
 /// sample too.
-@Suite struct MutantTests {
+@Suite(.long) struct MutantTests {
     // Swift 6.0.3 crashes on this closure inside @Test.
     static let mutants = Mutant.all.filter { Sample.isLarge || $0.place != .turmoil }
 

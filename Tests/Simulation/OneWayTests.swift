@@ -1,9 +1,10 @@
+import TestTier
 import Testing
 import Wire
 
 /// Links between nodes that work one way, for as long as it lasts: a firewall that drops what comes in, or a network
 /// card that hears nothing.
-@Suite struct OneWayTests {
+@Suite(.slow) struct OneWayTests {
     /// A client finds each address at one node, while nodes hear each other by some channels and not by others.
     @Test(arguments: Seeds.batches(of: .oneWayLosses)) func everyAddressHasOneOwner(seeds: Seeds) {
         for seed in seeds.numbers {

@@ -1,8 +1,9 @@
+import TestTier
 import Testing
 import Wire
 
 /// The only pod of a lost node is evicted in time, no other fault evicts one, and no taint is left.
-@Suite struct ReschedulingTests {
+@Suite(.slow) struct ReschedulingTests {
     /// Faults that look like a lost node. In each, a single guard stands in the way.
     enum FalseAlarm: CaseIterable {
         case onlyProgramsAreSilent, kubeletRenews, leaderIsCutOff, mostNodesVanish, shortOutages

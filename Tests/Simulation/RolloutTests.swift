@@ -1,8 +1,9 @@
+import TestTier
 import Testing
 import Wire
 
 /// Pods are rolled from node to node while nodes lose the API server. The rules are in `World+Fitness`.
-@Suite struct RolloutTests {
+@Suite(.slow) struct RolloutTests {
     private func run(_ seeds: Seeds, test: String = #function, _ configure: (inout Scenario, UInt64) -> Void) {
         for seed in seeds.numbers {
             var scenario = Scenario()

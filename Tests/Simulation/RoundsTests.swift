@@ -1,8 +1,9 @@
+import TestTier
 import Testing
 import Wire
 
 /// One fault after another, each on the traces that the one before has left.
-@Suite struct RoundsTests {
+@Suite(.long) struct RoundsTests {
     /// A node that has just begun, or is just back, comes forward as soon as any other, or is not waited for. After a
     /// planned stop nothing is lost meanwhile: there the next in the order may have to take its turn, which comes
     /// after the time that the first has for fetching the connections.

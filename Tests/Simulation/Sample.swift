@@ -1,7 +1,8 @@
 import Foundation
+import TestTier
 
-/// How many seeds a test goes through: `few` in `make check`, and `many` in `make simulation`, which sets `SIM_MANY`;
-/// or as many as `SIM_SEEDS` says, which `make check-quick` sets to 1.
+/// How many seeds a test goes through. Below `Tier.long` it is one. There it is `few`, or `many` with `SIM_MANY`, which
+/// `make simulation` sets. `SIM_SEEDS` overrides them all.
 ///
 /// With optimization, a seed takes 0.05 to 0.3 s of processor time. Most mutants show in the first fifty.
 struct Sample {
@@ -11,10 +12,10 @@ struct Sample {
     var first: UInt64 = 0
     var few: UInt64
     var many: UInt64
-    /// Seeds that have failed once, and are among the few too.
+    /// Seeds that have failed once. They run from `Tier.check` on.
     var onceFailed: [UInt64] = []
 
-    var count: UInt64 { Seeds.number("SIM_SEEDS") ?? (Self.isLarge ? many : few) }
+    var count: UInt64 { Seeds.number("SIM_SEEDS") ?? (Tier.current != .long ? 1 : Self.isLarge ? many : few) }
 
     // Whatever may go wrong, all at a time.
     static let writesInTime = Sample(few: 120, many: 500, onceFailed: [283, 363, 636, 11_709])

@@ -1,4 +1,5 @@
 import Foundation
+import TestTier
 import Testing
 
 /// Some seeds in a row, run by one test case.
@@ -23,7 +24,7 @@ struct Seeds: CustomTestStringConvertible {
         let first = number("SIM_FROM") ?? sample.first
         let end = first + sample.count
         let batches = stride(from: first, to: end, by: Int(batch)).map { Array($0..<min($0 + batch, end)) }
-        let onceFailed = number("SIM_SEEDS") == nil ? sample.onceFailed.map { [$0] } : []
+        let onceFailed = number("SIM_SEEDS") == nil && Tier.current != .quick ? sample.onceFailed.map { [$0] } : []
         return (onceFailed + batches).map(Seeds.init)
     }
 

@@ -1,11 +1,12 @@
 import ARP
+import TestTier
 import Testing
 import Wire
 
 @testable import Balancer
 
 /// Addresses whose clients are shared out among the nodes.
-@Suite struct ShareTests {
+@Suite(.slow) struct ShareTests {
     /// Whatever goes wrong: afterwards each client is told a node that can carry it, and no other takes it for its own.
     @Test(arguments: Seeds.batches(of: .shares)) func theRulesHoldWithShares(seeds: Seeds) {
         var scenario = Scenario()

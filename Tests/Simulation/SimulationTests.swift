@@ -1,4 +1,5 @@
 import Foundation
+import TestTier
 import Testing
 import Wire
 
@@ -71,7 +72,7 @@ import Wire
         run(seeds, scenario)
     }
 
-    @Test func aSeedGivesTheSameRunAgain() {
+    @Test(.long) func aSeedGivesTheSameRunAgain() {
         for seed in UInt64(1)...3 {
             var (first, second) = (World(seed: seed), World(seed: seed))
             first.run()

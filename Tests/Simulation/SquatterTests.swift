@@ -1,11 +1,12 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
 @testable import Balancer
 
 /// A host that is no node has addresses of the pool.
-@Suite struct SquatterTests {
+@Suite(.long) struct SquatterTests {
     /// No Service gets them, from the first daemon on, over changes of leaders and whatever else happens in `scenario`.
     /// Where packets get lost, all three probes for an address or their answers do so once in a thousand times, and
     /// these are ten a run.

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -31,7 +32,7 @@ import Wire
         return driver
     }
 
-    @Test(arguments: Flood.allCases, [true, false])
+    @Test(.slow, arguments: Flood.allCases, [true, false])
     func aQuestionForASharedAddressTakesNoSearch(flood: Flood, isOwner: Bool) {
         var driver = node(isOwner: isOwner)
         var answers = 0

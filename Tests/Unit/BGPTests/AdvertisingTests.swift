@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -147,9 +148,11 @@ import Wire
     }
 
     /// 5,000 routes of IPv4 with one path: 811 fit a message of 4,096 bytes beside 20 bytes of attributes.
-    @Test(arguments: [
-        (AddressFamily.ipv4, false, 7, 7), (.ipv6, false, 22, 21), (.ipv4, true, 1, 1), (.ipv6, true, 2, 2),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            (AddressFamily.ipv4, false, 7, 7), (.ipv6, false, 22, 21), (.ipv4, true, 1, 1), (.ipv6, true, 2, 2),
+        ])
     func messagesAreFull(family: AddressFamily, isExtended: Bool, count: Int, withdrawals: Int) throws {
         var settings = Settings.test
         settings.ipv6NextHop = "2001:db8::1"
@@ -180,7 +183,7 @@ import Wire
     }
 
     /// A peer that reads slowly is sent what is out, and of the rest what it has come to meanwhile.
-    @Test func whatWaitsIsPutTogether() {
+    @Test(.slow) func whatWaitsIsPutTogether() {
         var rig = Rig.established()
         rig.isBlocked = true
         let prefixes = Self.prefixes(40_000, .ipv4)

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -138,9 +139,11 @@ import Wire
 
     /// Section 6.8.7: the longer of what this side sends and the peer takes, less up to a quarter, or for a multiplier
     /// of 1 a tenth at least.
-    @Test(arguments: [
-        (UInt8(3), UInt32(50_000), 37_500...50_000), (3, 200_000, 150_000...200_000), (1, 50_000, 37_500...45_000),
-    ])
+    @Test(
+        .slow,
+        arguments: [
+            (UInt8(3), UInt32(50_000), 37_500...50_000), (3, 200_000, 150_000...200_000), (1, 50_000, 37_500...45_000),
+        ])
     func thePace(multiplier: UInt8, receiveMicroseconds: UInt32, microseconds: ClosedRange<Int>) {
         var settings = BFD.Settings.test
         settings.detectMultiplier = multiplier
@@ -342,7 +345,7 @@ import Wire
 
     /// From a seed, with 5 % of packets lost: up within seconds, no false alarm at 50 ms × 5, and a cut found within
     /// the detection time.
-    @Test(arguments: 1...20 as ClosedRange<UInt64>) func twoOfThem(seed: UInt64) {
+    @Test(.slow, arguments: 1...20 as ClosedRange<UInt64>) func twoOfThem(seed: UInt64) {
         var rng = PRNG(seed: seed)
         var settings = BFD.Settings.test
         settings.detectMultiplier = 5

@@ -1,5 +1,6 @@
 import EventLoop
 import System
+import TestTier
 import Testing
 import Wire
 
@@ -108,7 +109,7 @@ import Wire
         #expect(daemon.session.state == .established)
     }
 
-    @Test func aFullTableIsCountedAndDropped() throws {
+    @Test(.slow) func aFullTableIsCountedAndDropped() throws {
         let bed = try Bed()
         let (daemon, router) = (try bed.daemon(isPassive: true), try bed.router())
         bed.expect(daemon)

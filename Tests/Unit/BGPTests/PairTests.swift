@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -6,7 +7,7 @@ import Wire
 /// Two Sessions, one against the other, with connections that take time, break and are refused, from a seed: whatever
 /// happens, once nothing does any more they are established and each knows what the other wants.
 @Suite struct PairTests {
-    @Test(arguments: 1...60 as ClosedRange<UInt64>) func theyAgreeAfterFaults(seed: UInt64) {
+    @Test(.slow, arguments: 1...60 as ClosedRange<UInt64>) func theyAgreeAfterFaults(seed: UInt64) {
         var pair = Pair(seed: seed)
         pair.handle(.start, by: 0)
         pair.handle(.start, by: 1)

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -133,7 +134,7 @@ import Wire
     }
 
     /// With more than fits at once, the rest follows what is out; a peer that does not read is not waited for for long.
-    @Test(arguments: [true, false]) func longFarewells(reads: Bool) {
+    @Test(.slow, arguments: [true, false]) func longFarewells(reads: Bool) {
         var rig = Rig.established()
         let prefixes = (0..<30_000 as Range<UInt32>).compactMap {
             Prefix(.v4(IPv4Address(rawValue: 0x0A00_0000 | $0)), length: 32)

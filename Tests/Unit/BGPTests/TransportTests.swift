@@ -1,5 +1,6 @@
 import EventLoop
 import System
+import TestTier
 import Testing
 import Wire
 
@@ -34,7 +35,7 @@ import Wire
         #expect(bed.reports.last == .ended)
     }
 
-    @Test func manyRoutesGoInPieces() throws {
+    @Test(.slow) func manyRoutesGoInPieces() throws {
         let bed = try Bed()
         let transport = try bed.transport()
         let routes = (0..<30_000).compactMap { number in

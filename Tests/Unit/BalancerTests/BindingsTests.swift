@@ -1,5 +1,6 @@
 import ARP
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
@@ -79,7 +80,7 @@ import Wire
 
     // MARK: Where it is kept
 
-    @Test func theLeaderWritesDownWhatServicesLost() {
+    @Test(.slow) func theLeaderWritesDownWhatServicesLost() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.pass(.seconds(20))
         #expect(rig.lease("lbd-bindings") == nil, "there is nothing to remember")

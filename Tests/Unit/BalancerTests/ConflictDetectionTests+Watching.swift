@@ -1,6 +1,7 @@
 import ARP
 import KubeWatch
 import NetLink
+import TestTier
 import Testing
 import Wire
 
@@ -70,7 +71,7 @@ extension ConflictDetectionTests {
     }
 
     /// A router with proxy ARP.
-    @Test func aHostThatAnswersForEverythingIsToldOnce() throws {
+    @Test(.slow) func aHostThatAnswersForEverythingIsToldOnce() throws {
         var rig = Rig.leader()
         for last in 240...250 { rig.stations[try #require(IPAddress("192.168.1.\(last)"))] = Self.foreigner }
         rig.pass(.seconds(3_700))

@@ -1,6 +1,7 @@
 import ARP
 import KubeWatch
 import NetLink
+import TestTier
 import Testing
 import Wire
 
@@ -50,7 +51,7 @@ import Wire
     }
 
     /// The next ones begin as the first end.
-    @Test func noMoreThanTheLimit() {
+    @Test(.slow) func noMoreThanTheLimit() {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16"), from: .file))
@@ -65,7 +66,7 @@ import Wire
         #expect(known == 1_024 && Set(probed(rig)).count == 1_024)
     }
 
-    @Test func moreAtOnceWhileServicesWait() {
+    @Test(.slow) func moreAtOnceWhileServicesWait() {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16"), from: .file))
@@ -133,7 +134,7 @@ import Wire
         #expect(probed(rig).isEmpty && rig.address(of: "web") == "192.168.1.240")
     }
 
-    @Test func whatIsKnownIsLookedAtAgainAfterAWhile() {
+    @Test(.slow) func whatIsKnownIsLookedAtAgainAfterAWhile() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.send(.probed([.free(probe(240))]))
         rig.send(.probed([.used(probe(241), by: Self.foreigner)]))
@@ -148,7 +149,7 @@ import Wire
     }
 
     /// A Service had got it meanwhile, from a leader before: that is no reason to forget it for ever.
-    @Test func whatIsGivenWhileItIsProbedIsProbedAgainOnceItIsFree() {
+    @Test(.slow) func whatIsGivenWhileItIsProbedIsProbedAgainOnceItIsFree() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.put(.named("web", ingress: ["192.168.1.240"]))
         rig.send(.probed([.used(probe(240), by: Self.peer)]))
@@ -159,7 +160,7 @@ import Wire
     }
 
     /// Nobody has looked at it for an hour, though that was tried: it is not known any more.
-    @Test func whatIsKnownAges() {
+    @Test(.slow) func whatIsKnownAges() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.send(.probed([.free(probe(240))]))
         for _ in 0..<130 {

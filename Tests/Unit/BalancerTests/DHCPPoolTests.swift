@@ -1,6 +1,7 @@
 import DHCP
 import KubeWatch
 import NetLink
+import TestTier
 import Testing
 import Wire
 
@@ -99,7 +100,7 @@ import Wire
     }
 
     /// Both are answered for while the old lease lasts.
-    @Test func anotherAddressMovesTheService() throws {
+    @Test(.slow) func anotherAddressMovesTheService() throws {
         var (rig, identity) = try Self.served()
         rig.clear()
         Self.grant(identity, 70, to: &rig)
@@ -115,7 +116,7 @@ import Wire
     }
 
     /// Off for days: what is in use stays.
-    @Test func aRouterThatIsOffTakesNothingAway() throws {
+    @Test(.long) func aRouterThatIsOffTakesNothingAway() throws {
         var (rig, identity) = try Self.served()
         rig.clear()
         rig.send(.dhcp(.unanswered(identity)))

@@ -1,4 +1,5 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
@@ -23,7 +24,7 @@ import Wire
         return count
     }
 
-    @Test func eachServiceHasItsAddressAgainOnceTheOtherControllerIsGone() {
+    @Test(.slow) func eachServiceHasItsAddressAgainOnceTheOtherControllerIsGone() {
         var rig = Rig.leader(services: [.named("c"), .named("a"), .named("b")])
         let before = Self.names.map { rig.address(of: $0) }
         rig.clear()
@@ -41,7 +42,7 @@ import Wire
     }
 
     /// ServiceLB ends with k3s, and the API server with it.
-    @Test func thatIsTriedSoonWhereTheAPIServerWasAway() {
+    @Test(.slow) func thatIsTriedSoonWhereTheAPIServerWasAway() {
         var rig = Rig.leader(services: Self.names.map { .named($0) })
         _ = contest(&rig, seconds: 3_600)
         rig.send(.change(.interrupted(.service, reason: "gone")))
@@ -52,7 +53,7 @@ import Wire
     }
 
     /// Some other program empties the status each time.
-    @Test func aStatusThatIsEmptiedAgainAndAgainIsNoWar() {
+    @Test(.slow) func aStatusThatIsEmptiedAgainAndAgainIsNoWar() {
         var rig = Rig.leader(services: [.named("a")])
         rig.clear()
         var count = 0

@@ -1,6 +1,7 @@
 import Heartbeat
 import KubeWatch
 import SWIM
+import TestTier
 import Testing
 import Wire
 
@@ -54,7 +55,7 @@ import Wire
     }
 
     /// The API server may be slower than the gossip, and an older daemon's Lease tells nothing of the newer one.
-    @Test(arguments: ["edition:7.0", "edition:8.5", "edition:7", "edition:x.1", ""])
+    @Test(.slow, arguments: ["edition:7.0", "edition:8.5", "edition:7", "edition:x.1", ""])
     func whatALeaseTellsOfAnEarlierTimeDoesNotHold(words: String) {
         var rig = pair()
         rig.send(Group.member("pi2"))

@@ -1,6 +1,7 @@
 import ARP
 import KubeWatch
 import NetLink
+import TestTier
 import Testing
 import Wire
 
@@ -178,7 +179,7 @@ import Wire
 
     // MARK: Moving
 
-    @Test func aServiceMovesAndHasBothMeanwhile() {
+    @Test(.slow) func aServiceMovesAndHasBothMeanwhile() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.put(Self.service("b", ["IPv4", "IPv6"]))
@@ -249,7 +250,7 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:0"])
     }
 
-    @Test func aDeprecatedAddressStaysWhileThereIsNoOther() {
+    @Test(.slow) func aDeprecatedAddressStaysWhileThereIsNoOther() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.putEndpoints("a", on: ["pi1"])

@@ -1,11 +1,12 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
 @testable import Balancer
 
 @Suite struct ScaleTests {
-    @Test func tenThousandServicesGetTenThousandAddresses() {
+    @Test(.long) func tenThousandServicesGetTenThousandAddresses() {
         var rig = Rig.leader(pools: Rig.pools("10.0.0.0/16"), links: [Rig.namedLink])
         for number in 0..<10_000 {
             rig.put(.named("s\(number)"))
@@ -15,7 +16,7 @@ import Wire
         #expect(rig.address(of: "s9999") == "10.0.39.15")
     }
 
-    @Test func oneFreedAddressOfAFullPoolWakesOneOfTheThousandThatWait() {
+    @Test(.slow) func oneFreedAddressOfAFullPoolWakesOneOfTheThousandThatWait() {
         var rig = Rig.leader(pools: Rig.pools("10.0.0.0/24"), links: [Rig.namedLink])
         for number in 0..<1_256 { rig.put(.named("s\(number)")) }
         #expect(rig.waitingCount == 1_000)

@@ -1,4 +1,5 @@
 import KubeWatch
+import TestTier
 import Testing
 import Wire
 
@@ -106,7 +107,7 @@ import Wire
     }
 
     /// The server's words name the Service, and so differ from one to the next.
-    @Test func aForbiddenWriteIsToldOnceAndTriedEverMoreRarely() {
+    @Test(.slow) func aForbiddenWriteIsToldOnceAndTriedEverMoreRarely() {
         var rig = rig(["a", "b"])
         rig.clear()
         var attempts = 0

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -75,7 +76,7 @@ import Wire
         return refused
     }
 
-    @Test func damagedPoolsAreRefusedOrRead() throws {
+    @Test(.slow) func damagedPoolsAreRefusedOrRead() throws {
         #expect(try GoodPoolsTests.read(Self.pools).pools.count == 2)
         let refused = Self.refusals(Self.pools, seed: 1) { bytes throws(ConfigurationError) in
             _ = try PoolsReader.read(bytes, file: "F")
@@ -83,7 +84,7 @@ import Wire
         #expect((1000..<2000).contains(refused))
     }
 
-    @Test func damagedSettingsAreRefusedOrRead() throws {
+    @Test(.slow) func damagedSettingsAreRefusedOrRead() throws {
         #expect(try ConfigurationTests.read(Self.settings).refreshSeconds == 0)
         let refused = Self.refusals(Self.settings, seed: 2) { bytes throws(ConfigurationError) in
             _ = try ConfigurationReader.read(bytes, file: "F", hostname: "gooseberry")
@@ -91,7 +92,7 @@ import Wire
         #expect((1000..<2000).contains(refused))
     }
 
-    @Test func damagedKubeconfigsAreRefusedOrRead() throws {
+    @Test(.slow) func damagedKubeconfigsAreRefusedOrRead() throws {
         #expect(try KubeconfigTests.read(Self.kubeconfig).server == "https://127.0.0.1:6443")
         let refused = Self.refusals(Self.kubeconfig, seed: 3) { bytes throws(ConfigurationError) in
             _ = try Kubeconfig.read(bytes, file: "/F")

@@ -1,4 +1,5 @@
 import Model
+import TestTier
 import Testing
 
 @testable import Config
@@ -87,7 +88,7 @@ import Testing
         #expect(leftOut(text(10_000)) == ["n0"])
     }
 
-    @Test(arguments: ["L2Advertisement", "BGPAdvertisement"])
+    @Test(.slow, arguments: ["L2Advertisement", "BGPAdvertisement"])
     func advertisementsCountForEachPool(kind: String) {
         #expect(leftOut(Self.pools(1) + Self.objects(257, kind)) == ["n256"])
         #expect(mistakes(Self.pools(400) + Self.objects(100, kind)).isEmpty)

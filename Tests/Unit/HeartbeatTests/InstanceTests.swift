@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -67,7 +68,7 @@ import Wire
     }
 
     /// The nodes without addresses ask the owner about each other, and its answers must not hide its missing beats.
-    @Test(arguments: [3, 5, 7]) func allNodesChangeToUnicastWithinSeconds(count: Int) {
+    @Test(.slow, arguments: [3, 5, 7]) func allNodesChangeToUnicastWithinSeconds(count: Int) {
         let names = Array(Self.names.prefix(count))
         for seed in 1...20 as ClosedRange<UInt64> {
             var network = Network(seed: seed, names)
@@ -89,7 +90,7 @@ import Wire
     }
 
     /// Where multicast arrives, a beat is one packet.
-    @Test func nobodyIsSentBeatsOfItsOwnWithoutNeed() {
+    @Test(.slow) func nobodyIsSentBeatsOfItsOwnWithoutNeed() {
         var network = Network(seed: 1, Array(Self.names))
         network.handle(.claims(count: 2), by: "pi1")
         network.run(for: .seconds(8))
@@ -160,7 +161,7 @@ import Wire
     }
 
     /// 5 % of all packets lost, each by itself, for a simulated day: questions are asked, and nobody is called silent.
-    @Test func lossAloneSilencesNobody() {
+    @Test(.slow) func lossAloneSilencesNobody() {
         var network = Network(seed: 5, ["pi1", "pi2", "pi3"])
         network.lossPercent = 5
         for name in network.nodes.keys.sorted() { network.handle(.claims(count: 1), by: name) }

@@ -1,6 +1,7 @@
 import EventLoop
 import Foundation
 import Model
+import TestTier
 import Testing
 import Wire
 
@@ -30,7 +31,7 @@ import Wire
         return files
     }
 
-    @Test(arguments: [1, 99, 100, 101, 999, 1_000, 1_001, 1_100, 3_333])
+    @Test(.slow, arguments: [1, 99, 100, 101, 999, 1_000, 1_001, 1_100, 3_333])
     func whatWasSavedIsReadWhole(count: Int) {
         for step in [1, 7, 250] {
             let files = Self.files(count, step: step)

@@ -1,11 +1,12 @@
 import Foundation
+import TestTier
 import Testing
 import Wire
 
 @testable import SWIM
 
 /// Whole groups, from a seed. A number that fails is the seed that reproduces it.
-@Suite struct NetworkTests {
+@Suite(.long) struct NetworkTests {
     /// How long nobody is to be declared dead without reason: longer in `make simulation`, which sets `SIM_MANY`.
     private static let calm = Duration.seconds(ProcessInfo.processInfo.environment["SIM_MANY"] == nil ? 3_600 : 36_000)
 

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 import Wire
 
@@ -168,7 +169,7 @@ import Wire
     }
 
     /// A structure that never ends, and a string, and values within values.
-    @Test(arguments: ["02 dfffffffff", "02 81 dbffffffff", "02 91", "09 ddffffffff"])
+    @Test(.slow, arguments: ["02 dfffffffff", "02 81 dbffffffff", "02 91", "09 ddffffffff"])
     func whatNeverEndsIsRefused(hex: String) {
         var decoder = StreamDecoder(Codec())
         var count = 0

@@ -1,3 +1,4 @@
+import TestTier
 import Testing
 
 @testable import YAMLParser
@@ -103,7 +104,7 @@ import Testing
         #expect(Self.shape("- &a0 1\n" + bomb.joined()).contains("error: the text has more than 100000 values once"))
     }
 
-    @Test(arguments: ["- *a\n", "- {<<: *a}\n", "- [*a]\n"])
+    @Test(.slow, arguments: ["- *a\n", "- {<<: *a}\n", "- [*a]\n"])
     func aliasesCountForTheLength(line: String) {
         let anchor = "- &a {key: \(String(repeating: "x", count: 400_000))}\n"
         let shape = Self.shape(anchor + String(repeating: line, count: 9_000))
