@@ -1,5 +1,6 @@
-# For each tag vVERSION: both packages on the release's page, and on the project's pages an apt repository with a script
-# that installs lbd from there. docs/development.md says under "Release" what this needs once. Each step can be run by hand.
+# For each tag vVERSION, once `make check` has passed: both packages on the release's page, and on the project's pages an
+# apt repository with a script that installs lbd from there. docs/development.md says under "Release" what this needs
+# once. Each step can be run by hand.
 name: Release
 
 on:
@@ -19,6 +20,40 @@ env:
   URL: https://${{ github.repository_owner }}.github.io/${{ github.event.repository.name }}/
 
 jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    permissions:
+      contents: read
+    # The tests boot Debian systems on overlays, which cannot be kept on the container's own overlay.
+    container:
+      image: debian:13
+      options: --privileged --init --shm-size=2g
+      volumes:
+        - /var/cache/lbd
+        - /tmp
+        - /lib/modules:/lib/modules:ro
+    steps:
+      - name: Install git, make and modprobe
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates git make kmod
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # make lint needs the history to know which scripts are new.
+          fetch-depth: 0
+      # For a current Kubernetes, Helm and Traefik.
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - name: Install Swift, and load the module that the pod network needs
+        run: |
+          make packages-quick
+          modprobe br_netfilter
+      - name: Run the tests, also those of real programs
+        run: make check
+
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -67,7 +102,7 @@ jobs:
           retention-days: 1
 
   pages:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -85,7 +120,7 @@ jobs:
           sudo sh install
 
   release:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:

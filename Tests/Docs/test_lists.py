@@ -1,4 +1,4 @@
-"""`make check` runs the tests that it lists."""
+"""`make check` runs the tests that it lists, and a release waits for it."""
 
 import fnmatch
 import re
@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 import pytest
+import yaml
 from lab.node import REPOSITORY
 
 TESTS = REPOSITORY / "Tests"
@@ -31,3 +32,10 @@ def test_a_listed_parameter_is_selected_or_missed(tmp_path, monkeypatch, paramet
     monkeypatch.delenv("PYTEST_ADDOPTS", raising=False)
     done = subprocess.run([sys.executable, "-m", "pytest", "-m", "check"], cwd=tmp_path, text=True, capture_output=True)
     assert printed in done.stdout + done.stderr
+
+
+def test_nothing_is_published_before_the_check_has_passed():
+    jobs = yaml.safe_load((REPOSITORY / ".github/workflows/release.yml").read_text())["jobs"]
+    assert "make check" in [step.get("run") for step in jobs["check"]["steps"]]
+    publishing = [name for name, job in jobs.items() if "write" in job["permissions"].values()]
+    assert publishing and all("check" in jobs[name]["needs"] for name in publishing)
