@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import argparse
 import os
+import shutil
 import sys
 import tempfile
 import time
@@ -29,8 +30,8 @@ from lab.waiting import eventually
 
 _ADDRESSES = [f"192.168.2.{number}" for number in (128, 129, 130, 131, 132, 140)]
 """One for each order that three nodes can have."""
-_STEP_SECONDS = 12
-"""From the start of lbd to the end of the speakers. People take longer."""
+_STEP_SECONDS = 20
+"""From the start of lbd to the end of the speakers. A new daemon without gossip takes no address for up to 15 s."""
 
 
 def longest_gap(program: Path, is_node_by_node: bool) -> float:
@@ -49,6 +50,9 @@ def longest_gap(program: Path, is_node_by_node: bool) -> float:
             site.control.address(f"web-{number}")
         for node in site.nodes.values():
             node.stop()
+            # As after a first installation.
+            shutil.rmtree(node.saved.parent)
+            node.saved.parent.mkdir()
         speakers.begin(*lan.nodes.values())
         client = ends.enter_context(Asking(lan.client, _ADDRESSES))
         eventually("the speakers answer", client.is_served)
