@@ -78,9 +78,12 @@ let package = Package(
             name: "Model", dependencies: ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
             swiftSettings: optimized),
         .target(
+            name: "Liveness", dependencies: ["Wire", "NetLink", "ARP", "KubeWatch", "Model"], swiftSettings: optimized),
+        .target(
             name: "Balancer",
             dependencies: [
                 "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model",
+                "Liveness",
             ],
             swiftSettings: optimized),
         .target(name: "Discovery", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"]),
@@ -100,8 +103,7 @@ let package = Package(
         .target(
             name: "Bypass",
             dependencies: [
-                "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-                "Netfilter",
+                "Wire", "System", "EventLoop", "NetLink", "KubeWatch", "Model", "Reporting", "FeatureAPI", "Netfilter",
             ]),
         .target(
             name: "Ping",
@@ -130,7 +132,7 @@ let package = Package(
             swiftSettings: small),
         .target(
             name: "Rescheduling",
-            dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
         .target(
             name: "Web",
@@ -200,7 +202,8 @@ let package = Package(
         unitTests(
             "BypassTests",
             dependencies: [
-                "Wire", "ARP", "Netfilter", "KubeWatch", "Model", "Reporting", "Bypass", "TestClock", "TestStatus",
+                "Wire", "NetLink", "ARP", "Netfilter", "KubeWatch", "Model", "Liveness", "Reporting", "Bypass",
+                "TestClock", "TestStatus",
             ]),
         unitTests(
             "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Model", "Reporting", "Connections"]),

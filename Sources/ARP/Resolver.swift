@@ -15,7 +15,7 @@ public struct Resolver: Sendable {
     /// How long to wait for answers after the last request.
     public static let patience = Duration.milliseconds(100)
     /// How many questions can be open at once; any further one fails.
-    static let questionLimit = 64
+    static let questionLimit = 256
     /// How many stations count as answering one question.
     static let answerLimit = 4
 

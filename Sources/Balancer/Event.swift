@@ -52,6 +52,8 @@ public enum Event: Hashable, Sendable {
     case gateways([Gateway], hosts: [ScopedAddress] = [])
     /// An answer to a question of `NetworkDirective.ask`, or its end.
     case asked(ARP.Resolver.Report)
+    /// The end of a `NetworkDirective.connect`.
+    case connected(SocketAddress, ConnectOutcome)
     /// The vendor of an Ethernet address, if it is known. Comes before anything that the station sent.
     case vendor(MACAddress, String)
     /// Results of `NetworkDirective.probe`, and claims that `NetworkDirective.watch` has shown.

@@ -25,7 +25,7 @@ extension Instance {
         Duty({ $0.tendShares(in: &$1) }, at: { $0.announcer.shares.nextDeadlines }),
         Duty({ $0.judgeName(in: &$1) }, at: { [$0.nodes.namesake.limit] }),
         Duty({ $0.considerOfflineStart(in: &$1) }, at: { [$0.knowledge.serverDeadline] }),
-        Duty({ $0.elect(in: &$1) }, at: { [$0.nodes.live.reviewDue] }),
+        Duty({ $0.elect(in: &$1) }, at: { [$0.nodes.live.reviewDue, $0.nodes.hosts.nextDeadline] }),
         Duty({ $0.api.tell(in: &$1) }, at: { $0.api.nextDeadlines }),
         Duty({ $0.lead(in: &$1) }, at: { $0.allocator.leadership.nextDeadlines }),
         Duty({ $0.takeOverResources(in: &$1) }),
@@ -36,12 +36,12 @@ extension Instance {
         Duty({ $0.tellPools(in: &$1) }, at: { [$0.pools.unadvertised.nextDeadline] }),
         Duty({ $0.createSecret(in: &$1) }, at: { [$0.api.gossipSecret.nextDeadline] }),
         Duty({ $0.judgeFitness(in: &$1) }, at: { [$0.nodes.dataPath.nextDeadline, $0.nodes.freshness.nextDeadline] }),
-        Duty({ $0.askGateways(in: &$1) }, at: { [$0.nodes.isolation.nextDeadline] }),
+        Duty(
+            { $0.askGateways(in: &$1) }, at: { [$0.nodes.isolation.nextDeadline, $0.nodes.silentNodes.nextDeadline] }),
         Duty({ $0.inspect(in: &$1) }, at: { [$0.ownership.inspection.dueAt] }),
         Duty(
             { if $0.nodes.gossip.forgetStrangers(at: $1.now) { $1.markNodes() } },
             at: { [$0.nodes.gossip.nextDeadline] }),
-        Duty({ if $0.nodes.gossip.reviewBlocked(at: $1.now) { $1.markNodes() } }),
         // The steps above may have changed what this node tells the others, so elect again.
         Duty({ $0.elect(in: &$1) }),
         Duty({ $0.recheck(in: &$1) }, at: { [$0.ownership.synchronization.dueAt, $0.ownership.firstDueAt] }),

@@ -18,9 +18,10 @@ extension Instance {
     /// Judges the nodes anew, if they are marked.
     mutating func elect(in turn: inout Turn) {
         if let due = nodes.live.reviewDue, due <= turn.now { turn.markNodes() }
+        judgeHosts(in: &turn)
         guard turn.takeNodesMark() else { return }
         turn.mark(hostAddresses.all)
-        defer { nodes.noteSignals(in: &turn) }
+        defer { nodes.noteHosts(in: &turn) }
         guard knowledge.takesPart else { return }
         if knowledge.isCurrent, nodes.membership.alive[settings.nodeName] != nil { nodes.lacksLease = false }
         let before = nodes.live

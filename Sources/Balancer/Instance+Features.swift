@@ -26,6 +26,10 @@ extension Instance {
         case .justBooted(let hasJustBooted):
             nodes.dataPath.hasJustBooted = hasJustBooted
             presenceChanged(in: &turn)
+        case .inherited(unreachable: let addresses):
+            nodes.inheritedAddresses = addresses
+            nodes.hosts.inherit(unreachable: Set(addresses.keys), at: turn.now)
+            turn.markNodes()
         case .handover(let report):
             hear(report, in: &turn)
         }
@@ -62,8 +66,8 @@ private final class Snapshot: ClusterView {
     var nodes: [String: [IPAddress]] { instance.cluster.nodes.mapValues(\.internalAddresses) }
     var nodeObjects: [String: Node] { instance.cluster.nodes }
     var liveNodes: Set<String> { Set(instance.nodes.live.byName.keys) }
-    var signals: [String: NodeSignal] { instance.nodes.reported.signals }
-    var daemons: [String: NodeDaemon] { instance.nodes.reported.daemons }
+    var hosts: [String: HostState] { instance.nodes.reported.hosts }
+    var isUnplugged: Bool { instance.nodes.reported.isUnplugged }
     var participants: Set<String> { instance.nodes.reported.participants }
     var isCutOff: Bool { instance.nodes.reported.isCutOff }
     var gossipPort: UInt16 { instance.nodes.reported.port }

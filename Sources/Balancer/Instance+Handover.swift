@@ -21,7 +21,7 @@ extension Instance {
         guard !wishes.isEmpty else { return }
         let participants = nodes.participants
         // An earlier owner may have connections too, or a node that is away may have their pods.
-        let away = nodes.gossip.signals.filter { $0.value != .alive && !nodes.gossip.hasLeft($0.key) }.keys
+        let away = nodes.hosts.states.filter { $0.value.isDaemonMissing && !nodes.gossip.hasLeft($0.key) }.keys
         for wish in wishes {
             turn.emit(
                 .fetchConnections(

@@ -1,4 +1,5 @@
 import ARP
+import Liveness
 import NetLink
 import Wire
 
@@ -6,7 +7,7 @@ import Wire
 extension Instance {
     /// A datagram of another node has come: from now on the gossip tells what has become of the others.
     mutating func hearSomebody(in turn: inout Turn) {
-        nodes.isolation.silentNodes.hearSomebody(at: turn.now)
+        nodes.silentNodes.hearSomebody(among: nodes.hosts.states, at: turn.now)
         conclude(nodes.isolation.hearSomebody(at: turn.now), in: &turn)
     }
 
@@ -32,13 +33,11 @@ extension Instance {
             if localNetworks.neighbouringInterface(of: address) != nil { first[register.owner] = address }
         }
         // If several daemons fall silent at once on hosts that are up, the fault is more likely this node's firewall.
-        let hosts = nodes.gossip.heardCount > 1 ? nodes.gossip.presences : [:]
+        let isAwaited = nodes.gossip.heardCount > 1
         for (name, address) in first.sorted(by: { $0.key < $1.key }) where Register.isNode(name) {
             guard let question = localNetworks.scoped(address) else { continue }
-            let host = hosts[name]?.prefixes.filter { $0.contains(address) }.min()
-                .map { ScopedAddress($0.address, on: question.interfaceIndex) }
             let isBorne = settings.bearsAddresses || hostAddresses.includes(address)
-            nodes.isolation.silentNodes.begin(name, question, host: host, isBorne: isBorne, at: now)
+            nodes.silentNodes.begin(name, question, isAwaited: isAwaited, isBorne: isBorne, at: now)
         }
     }
 
@@ -52,11 +51,13 @@ extension Instance {
         let isBorne = settings.bearsAddresses || hostAddresses.includes(address)
         let verdict = nodes.gossip.verdict(on: name)
         var silence = Duration.zero
-        if case .dead(let since) = verdict { silence = since.duration(to: turn.now) }
+        if case .dead(let since) = verdict, nodes.gossip.replyingPresences[name] == nil {
+            silence = since.duration(to: turn.now)
+        }
         // A speaker of MetalLB's answers for a moment after its farewell, and after its Pod is gone.
         let isEndingSpeaker =
             verdict == .unknown && (nodes.gossip.hasLeft(name) || allocator.metalLB.hasSpeakers(at: turn.now))
-        nodes.isolation.silentNodes.begin(
+        nodes.silentNodes.begin(
             rival: name, question, mayLetGo: verdict.isAlive || isEndingSpeaker, deadFor: silence, isBorne: isBorne,
             at: turn.now)
     }
@@ -64,7 +65,7 @@ extension Instance {
     /// Takes what became of the question for a rival. One that answers may not know that this node does, too.
     private mutating func heedRival(_ question: ScopedAddress, in turn: inout Turn) {
         turn.mark(question.address)
-        guard nodes.isolation.silentNodes.hasRival(at: question), announcer.current[question.address] != nil,
+        guard nodes.silentNodes.hasRival(at: question), announcer.current[question.address] != nil,
             !leavesToRival(question.address, at: turn.now)
         else { return }
         conflicts.defend(question.address, on: [question.interfaceIndex], in: &turn)
@@ -72,8 +73,8 @@ extension Instance {
 
     /// Whether a rival answers for `address` in this node's place.
     func leavesToRival(_ address: IPAddress, at now: Instant) -> Bool {
-        guard !nodes.isolation.silentNodes.isEmpty, !ownership.isLost(address) else { return false }
-        return nodes.isolation.silentNodes.leaves(
+        guard !nodes.silentNodes.isEmpty, !ownership.isLost(address) else { return false }
+        return nodes.silentNodes.leaves(
             address, orderedBy: { candidates(for: address)?.subject ?? address }, by: settings.nodeName, at: now)
     }
 
@@ -107,9 +108,9 @@ extension Instance {
 
     /// Takes an answer, or the end of a question.
     mutating func judgeIsolation(_ report: ARP.Resolver.Report, in turn: inout Turn) {
-        if !nodes.isolation.silentNodes.isEmpty {
-            if nodes.isolation.silentNodes.hear(report, at: turn.now) {
-                nodes.gossip.answering = nodes.isolation.silentNodes.answering
+        if !nodes.silentNodes.isEmpty {
+            if nodes.silentNodes.hear(report, at: turn.now) {
+                nodes.gossip.answering = nodes.silentNodes.answering
                 turn.markNodes()
             }
             heedRival(report.question, in: &turn)
@@ -121,15 +122,16 @@ extension Instance {
     /// addresses over.
     mutating func askGateways(in turn: inout Turn) {
         if nodes.isolation.isToAsk(at: turn.now) { findGateways(on: interfacesToAsk, in: &turn) }
-        if nodes.isolation.silentNodes.forgetIfDue(at: turn.now) {
-            nodes.gossip.answering = nodes.isolation.silentNodes.answering
+        if nodes.silentNodes.forgetIfDue(at: turn.now) {
+            nodes.gossip.answering = nodes.silentNodes.answering
             turn.markNodes()
         }
-        let questions = nodes.isolation.silentNodes.takeDue(at: turn.now, isLost: ownership.isLost)
+        let questions = nodes.silentNodes.takeDue(at: turn.now, isLost: ownership.isLost)
         for question in questions { turn.emit(.network(.ask(question))) }
         let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
         nodes.isolation.endHoldIfDue(isWhole: isWhole, at: turn.now)
         if nodes.isolation.reachesNobody != nodes.reported.isCutOff { turn.markNodes() }
+        nodes.isolation.isAwaitingOwner = nodes.silentNodes.isAwaited(among: nodes.hosts.states)
         guard nodes.isolation.takeChange() else { return }
         presenceChanged(in: &turn)
     }

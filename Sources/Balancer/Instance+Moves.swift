@@ -47,7 +47,7 @@ extension Instance {
             if nodes.gossip.hasLeft(name) { return .stopped }
             switch nodes.gossip.verdict(on: name) {
             case .away: return .stopped
-            case .dead, .unheard: return .silent
+            case .dead: return .silent
             case .alive, .met, .unknown: break
             }
         }

@@ -115,7 +115,10 @@ public struct Instance: Sendable {
         case .gateways(let gateways, hosts: let hosts):
             note(gateways, in: &turn)
             ask(gateways, hosts: hosts, in: &turn)
+        case .connected(let address, let outcome):
+            nodes.hosts.hear(outcome, from: address, at: turn.now)
         case .asked(let report):
+            nodes.hosts.hear(report, at: turn.now)
             judgeIsolation(report, in: &turn)
             inspect(report, in: &turn)
             heedDoubt(report, in: &turn)
@@ -214,8 +217,7 @@ public struct Instance: Sendable {
             let old = cluster.nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
             if old?.labels != node.labels { turn.markAll() }
-            if old?.taints != node.taints || old?.isUnreachable != node.isUnreachable { turn.changes.insert(.nodes) }
-            if cluster.update(node) {
+            if cluster.update(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable {
                 turn.markNodes()
                 turn.changes.insert(.nodes)
             }

@@ -16,6 +16,8 @@ public enum NetworkDirective: Hashable, Sendable {
     case findGateways(on: [UInt32])
     /// Ask by ARP or NDP which host has an address; report the answers by `Event.asked`.
     case ask(ScopedAddress)
+    /// Try a TCP connection; report its end by `Event.connected`.
+    case connect(SocketAddress)
     /// Find out whether another host has an address; report the result by `Event.probed`.
     case probe(ScopedAddress)
     /// Report by `Event.probed` every host that claims a pool address on the interfaces with these indices, ascending;

@@ -12,7 +12,7 @@ struct Turn {
     private var events: [EventRecord] = []
     private var marked: Set<IPAddress> = []
     private var areAllMarked = false
-    private var areNodesMarked = false
+    private(set) var areNodesMarked = false
 
     init(at now: Instant, using rng: PRNG) {
         self.now = now

@@ -51,6 +51,9 @@ struct Handover: Hashable, Codable, Sendable {
 
     var bytes: [UInt8] { (try? JSONEncoder().encode(self)).map { Array($0) } ?? [] }
 
+    /// The addresses of the nodes that were unreachable.
+    var unreachable: [String: [IPAddress]] { nodes.filter { failed[$0.key]?.cause == .unreachable } }
+
     var failures: [String: Failure] {
         failed.mapValues {
             Failure(

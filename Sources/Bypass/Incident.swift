@@ -9,7 +9,7 @@ import Wire
 /// ```
 struct Incident {
     /// How long a host may be unreachable before connections are reset. A cable that is back by then breaks nothing.
-    private static let resetDelay = NodeSignal.graceTime
+    private static let resetDelay = HostState.graceTime
     /// How long a recovering node's endpoints are probed. By then Kubernetes knows their state, and a NetworkPolicy may
     /// be what refuses the probes.
     private static let recoveryLimit = Duration.seconds(120)
@@ -64,6 +64,7 @@ struct Incident {
         }
         lagEndsAt = failure?.isLagging == true ? deadline(lagEndsAt, Self.lagLimit) : nil
         if failure?.cause == .recovering { expiresAt = deadline(expiresAt, Self.recoveryLimit) }
+        if failure?.cause == .unreachable, !mayReset { failure?.isOverdue = false }
         if failure?.cause == .unreachable, failure?.isOverdue == false {
             expiresAt = mayReset ? expiresAt ?? now.advanced(by: Self.resetDelay) : nil
         }
@@ -79,17 +80,13 @@ struct Incident {
         guard let due = expiresAt, due <= now else { return }
         expiresAt = nil
         switch failure?.cause {
-        case .unreachable where due.duration(to: now) > Self.stallLimit: postponeResets(at: now)
+        // This process was stalled, so the verdict may be about to change.
+        case .unreachable where due.duration(to: now) > Self.stallLimit:
+            expiresAt = now.advanced(by: Self.stallLimit * 2)
         case .unreachable: failure?.isOverdue = true
         case .shuttingDown: enter(.recovering, daemon: nil, at: now)
         case .recovering, nil: end()
         }
-    }
-
-    /// Leaves time for another question. This process was stalled, and the host may be back by now, with new pods.
-    mutating func postponeResets(at now: Instant) {
-        failure?.isOverdue = false
-        expiresAt = now.advanced(by: Self.stallLimit * 2)
     }
 
     /// Notes that this process is heard on the node.

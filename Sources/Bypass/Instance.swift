@@ -1,21 +1,16 @@
-import ARP
 import KubeWatch
 import Reporting
 import Wire
 
-/// Decides which nodes have failed, and when their endpoints can be used again. What follows for each Service is a
+/// Follows the failed nodes, and decides when their endpoints can be used again. What follows for each Service is a
 /// `Plan`, which takes too long for the loop: it is made and applied on another thread, one at a time.
 struct Instance {
     enum Event {
         case surroundings(Surroundings)
         /// A Service, an EndpointSlice or a route has changed.
         case routingChanged
-        /// What became of a `Directive.ask`.
-        case resolved(Resolver.Report)
         /// What became of a `Directive.connect`.
         case connected(SocketAddress, ConnectOutcome)
-        /// The result of a `Directive.findPods`.
-        case foundPods(Set<SocketAddress>, on: String)
         /// The end of a `Directive.apply`.
         case applied(Outcome)
         case timer
@@ -23,12 +18,8 @@ struct Instance {
 
     enum Directive: Hashable {
         case wake(at: Instant)
-        /// Ask for this address by ARP or NDP.
-        case ask(ScopedAddress)
         /// Try a TCP connection, which the table must not redirect.
         case connect(SocketAddress)
-        /// Name a few pods of this node.
-        case findPods(on: String)
         /// Tell the Balancer whether this node has just booted.
         case justBooted(Bool)
         /// Make the plan for these failures and the `history`, and apply it.
@@ -38,10 +29,6 @@ struct Instance {
         case warn(about: ObjectKey, reason: String, message: String)
     }
 
-    /// The time between two questions to a host that sends no heartbeats.
-    private static let pollPeriod = Duration.seconds(1)
-    /// The same for all such hosts together, since each question is a broadcast.
-    private static let pollGap = Duration.milliseconds(100)
     /// When a plan is tried again that the kernel has refused.
     private static let retryDelay = Duration.seconds(5)
     /// How long the API server may refuse lbd before its endpoints are too old to redirect to. A server that is
@@ -99,18 +86,7 @@ struct Instance {
         case .routingChanged:
             guard !requested.isEmpty else { return [] }
             replanAt = now
-        case .resolved(.answered(let address, by: let sender)):
-            for name in hosts.keys { hosts[name]?.hearReply(for: address, from: sender, at: now) }
-        case .resolved(.ended(let address, answers: let answers)):
-            directives = end(address, answers: Set(answers), at: now)
-        case .resolved(.failed(let address)):
-            directives = end(address, answers: nil, at: now)
-        case .foundPods(let pods, on: let node):
-            let (port, period) = (surroundings.gossipPort, period)
-            directives = hosts[node]?.check(pods, port: port, period: period, at: now).map(Directive.connect) ?? []
         case .connected(let address, let result):
-            let period = period
-            for name in hosts.keys { hosts[name]?.end(address, hasReplied: result != .failed, period: period, at: now) }
             if let target = probes.finish(address) { hosts[target.node]?.incident.hear(result, from: address, target) }
         case .applied(let outcome):
             directives = finish(outcome, at: now)
@@ -133,19 +109,11 @@ struct Instance {
         let before = hosts
         hosts = before.filter { $0.key == new.nodeName }
         for name in new.nodes.keys where name != new.nodeName {
-            hosts[name] = before[name] ?? Host(askAt: now.advanced(by: Self.pollPeriod))
+            hosts[name] = before[name] ?? Host()
         }
         guard new.mayHaveBooted, new.hasKubeProxy, !hasSuspectedOwnPods, hosts[new.nodeName] == nil else { return }
         hasSuspectedOwnPods = true
         hosts[new.nodeName] = Host(Failure(cause: .recovering, since: now, isPresumed: true, isRouted: true), at: now)
-    }
-
-    private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.isPolled)) }
-
-    private mutating func end(_ address: ScopedAddress, answers: Set<MACAddress>?, at now: Instant) -> [Directive] {
-        let period = period
-        return hosts.keys.sorted().filter { hosts[$0]?.end(address, answers: answers, period: period, at: now) == true }
-            .map(Directive.findPods)
     }
 
     private mutating func finish(_ outcome: Outcome, at now: Instant) -> [Directive] {
@@ -157,7 +125,7 @@ struct Instance {
             guard hosts[name]?.failure == failure else { continue }
             if !outcome.lagging.contains(name) {
                 hosts[name]?.incident.end()
-            } else if let daemon = hosts[name]?.heardDaemon {
+            } else if let daemon = hosts[name]?.liveProcess {
                 hosts[name]?.incident.confirm(daemon: daemon)
             }
         }
@@ -167,9 +135,10 @@ struct Instance {
     /// Whether this node writes the Events: the first by name that lives. One that has lost several others and hears
     /// none is more likely cut off itself.
     private var isReporter: Bool {
-        let living = hosts.filter { !$0.value.isPolled }.keys
-        return living.allSatisfy { surroundings.nodeName < $0 } && (!living.isEmpty || surroundings.signals.count <= 1)
-            && !surroundings.unplugged.contains(surroundings.nodeName)
+        let living = hosts.filter(\.value.isAlive).keys
+        let daemonCount = surroundings.hosts.values.count { $0.daemon != .absent }
+        return living.allSatisfy { surroundings.nodeName < $0 } && (!living.isEmpty || daemonCount <= 1)
+            && !surroundings.isUnplugged
     }
 
     private mutating func act(at now: Instant) -> [Directive] {
@@ -177,14 +146,8 @@ struct Instance {
         let own = surroundings.nodeName
         // After a boot, this node's pods are probed while kube-proxy starts.
         if problem(at: now) != nil { hosts = hosts.filter { $0.key == own && !isStale(at: now) } }
-        for name in hosts.keys.sorted() {
-            hosts[name]?.follow(name, in: surroundings, reconnectedAt: reconnectedAt, at: now)
-            switch hosts[name]?.advance(to: now) {
-            case .neighbour(let address): directives.append(.ask(address))
-            case .connect(let address): directives.append(.connect(address))
-            case .anyOf, nil: break
-            }
-        }
+        let reconnectedAt = surroundings.isUpToDate ? reconnectedAt : nil
+        for name in hosts.keys { hosts[name]?.follow(surroundings.hosts[name], reconnectedAt: reconnectedAt, at: now) }
         if hosts[own]?.failure == nil { hosts[own] = nil }
         if hasJustBooted != (hosts[own]?.failure?.isPresumed == false) {
             hasJustBooted.toggle()
@@ -197,7 +160,7 @@ struct Instance {
             directives.insert(.apply(failures), at: 0)
         }
         let deadlines =
-            hosts.values.map(\.nextDeadline) + [
+            hosts.values.map(\.incident.nextDeadline) + [
                 probes.nextDeadline, isApplying ? nil : replanAt, hosts.isEmpty ? nil : staleAt,
             ]
         if let next = deadlines.compactMap({ $0 }).min(), next != wakeAt {

@@ -1,11 +1,10 @@
+import Model
 import Netfilter
 import Wire
 
 /// The rules of a plan. Their number does not grow with the Services: those are elements of maps, and routes that
 /// differ only in their addresses share a chain.
 extension Ruleset {
-    /// The SO_PRIORITY of lbd's probes, which have to reach the dead endpoint itself. The value is arbitrary.
-    static let probePriority: UInt32 = 0x6C62_6401
     /// kube-proxy's mark for packets to masquerade. Its rules also let them through a FORWARD policy of DROP.
     private static let masqueradeMark: UInt32 = 0x4000
     /// NF_CT_STATE_BIT of IP_CT_NEW and IP_CT_ESTABLISHED.
@@ -62,7 +61,7 @@ extension Ruleset {
     /// Each base chain comes just before kube-proxy's: `dstnat` is -100, `filter` 0 and `srcnat` 100.
     private static var fixedChains: [Chain] {
         let dispatch = [Statement.dispatch(frontend, map: "frontends")]
-        let skipProbes = [Statement.match(.priority, probePriority.nativeBytes), .accept]
+        let skipProbes = [Statement.match(.priority, HostState.probePriority.nativeBytes), .accept]
         let isMarked = Statement.match(.mark, masqueradeMark.nativeBytes, mask: masqueradeMark.nativeBytes)
         let isDead = Statement.lookup(originalFrontend + [.replySource], set: "dead")
         // kube-proxy has chosen a dead endpoint. The dropped packet leaves no conntrack entry, so its retransmission is

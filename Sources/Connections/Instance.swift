@@ -22,8 +22,6 @@ struct Instance {
         case held
         /// The end of a `Directive.findPods`.
         case foundPods([SocketAddress: Set<String>])
-        /// The end of a `Directive.probe`.
-        case probed(String, isReachable: Bool)
         case timer
     }
 
@@ -46,8 +44,6 @@ struct Instance {
         case holdUnknown(Takeovers.Held)
         /// Find the ports of these addresses that only have pods on nodes with a silent daemon.
         case findPods(of: Set<IPAddress>)
-        /// Find out whether the host of this node replies.
-        case probe(String)
         case report(HandoverReport)
         case log(String, MessageID)
         case wake(at: Instant)
@@ -76,7 +72,7 @@ struct Instance {
         var directives: [Directive] = []
         let wasDonating = responder.isDonating
         // A link that flaps in the middle of a handover also loses the messages that renew the rules.
-        if takeovers.isCutOff, releaseAt != nil, now < heldAt.advanced(by: NodeSignal.graceTime) {
+        if takeovers.isCutOff, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime) {
             releaseAt = now.advanced(by: Self.holdTime)
         }
         switch event {
@@ -84,8 +80,7 @@ struct Instance {
             if request.absent.isEmpty { receiver.add(request, at: now) } else { takeovers.add(request, at: now) }
         case .surroundings(let new): takeovers.follow(new, at: now)
         case .held: takeovers.finishApplying()
-        case .foundPods(let nodes): takeovers.note(nodes, at: now, &directives)
-        case .probed(let node, let isReachable): takeovers.note(node, isReachable: isReachable)
+        case .foundPods(let nodes): takeovers.note(nodes, at: now)
         case .received(let message):
             switch message.body {
             case .page, .done, .busy, .unknown: receiver.receive(message, at: now, &directives)

@@ -11,11 +11,11 @@ struct Plan: Hashable, Sendable {
     /// How many open ones cannot: their endpoint is on none of the participating nodes, or is not listed any more.
     var strandedCount = 0
 
-    /// `participants` are the nodes that can rewrite connections, this one included. `signals` show which nodes are
+    /// `participants` are the nodes that can rewrite connections, this one included. `hosts` show which nodes are
     /// shutting down.
     init(
         _ all: [TrackedConnection], slices: EndpointSlices, participants: Set<String>,
-        signals: [String: NodeSignal]
+        hosts: [String: HostState]
     ) {
         guard !all.isEmpty else { return }
         var nodes: [IPAddress: String] = [:]
@@ -30,7 +30,7 @@ struct Plan: Hashable, Sendable {
         for connection in all where !connection.isFinishedQuery {
             if let node = nodes[connection.server.address], participants.contains(node) {
                 // An entry would pin the flow to a pod that is about to end. Without one, the bypass picks another.
-                if connection.transport == TrackedConnection.udp, signals[node] == .shuttingDown { continue }
+                if connection.transport == TrackedConnection.udp, hosts[node]?.daemon == .shuttingDown { continue }
                 connections[node, default: []].append(connection)
             } else if connection.isOpen {
                 strandedCount += 1

@@ -201,7 +201,7 @@ struct Receiver {
         if case .telling(let rest) = step {
             // Half of a handover would break the connections, so a node gets the grace time, unless the owner must go.
             let isUrgent = !round.request.isOptional && round.request.absent.isEmpty
-            let isLate = isUrgent || round.dueAt.advanced(by: NodeSignal.graceTime) <= now
+            let isLate = isUrgent || round.dueAt.advanced(by: HostState.graceTime) <= now
             let again = isLate ? [] : [(call.node, call.message.body)] + rest.filter { $0.node == call.node }
             return tell(rest.filter { $0.node != call.node } + again, at: now, &directives)
         }

@@ -24,6 +24,8 @@ struct Takeovers {
         var owned: Set<IPAddress> = []
         /// Whether this node reaches nobody.
         var isCutOff = false
+        /// The nodes whose hosts are unreachable.
+        var unreachable: Set<String> = []
     }
 
     /// How often the pods are looked for, and a fetch that has failed is repeated.
@@ -46,8 +48,6 @@ struct Takeovers {
     private var byAddress: [IPAddress: Takeover] = [:]
     /// The ports that have had no reachable pod, and until when their clients wait.
     private var waiting: [SocketAddress: Instant] = [:]
-    /// The nodes whose hosts did not reply to the last probe.
-    private var unreachable: Set<String> = []
     private var surroundings = Surroundings()
     /// The addresses for which the Balancer waits.
     private var requested: [IPAddress] = []
@@ -66,13 +66,14 @@ struct Takeovers {
         guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }
         let addresses = (view.isCutOff ? view.announced : []).union(byAddress.keys)
         let new = Surroundings(
-            participants: view.participants, owned: addresses.filter(view.owns), isCutOff: view.isCutOff)
+            participants: view.participants, owned: addresses.filter(view.owns), isCutOff: view.isCutOff,
+            unreachable: Set(view.hosts.filter { $0.value.reachability == .unreachable }.keys))
         return new == surroundings ? nil : new
     }
 
     /// This node is about to take these addresses.
     mutating func add(_ request: HandoverRequest, at now: Instant) {
-        let endsAt = now.advanced(by: mutations.contains(.hasNoGrace) ? .zero : NodeSignal.graceTime)
+        let endsAt = now.advanced(by: mutations.contains(.hasNoGrace) ? .zero : HostState.graceTime)
         for address in request.addresses {
             let absent = request.absent.union(byAddress[address]?.absent ?? [])
             byAddress[address] = Takeover(absent: absent, since: now, endsAt: endsAt)
@@ -99,30 +100,24 @@ struct Takeovers {
         return awaited.count == addresses.count
     }
 
-    /// The end of a `Directive.probe`.
-    mutating func note(_ node: String, isReachable: Bool) {
-        if isReachable || byAddress.isEmpty { unreachable.remove(node) } else { unreachable.insert(node) }
-    }
-
     /// The end of a `Directive.findPods`: the ports whose pods are all on these silent nodes.
-    mutating func note(_ nodes: [SocketAddress: Set<String>], at now: Instant, _ directives: inout [Instance.Directive])
-    {
-        for (port, nodes) in nodes where byAddress[port.address] != nil && nodes.isSubset(of: unreachable) {
-            waiting[port] = now.advanced(by: NodeSignal.graceTime)
+    mutating func note(_ nodes: [SocketAddress: Set<String>], at now: Instant) {
+        for (port, nodes) in nodes where byAddress[port.address] != nil && nodes.isSubset(of: surroundings.unreachable)
+        {
+            waiting[port] = now.advanced(by: HostState.graceTime)
         }
-        directives += Set(nodes.values.joined()).sorted().map(Instance.Directive.probe)
     }
 
     /// Does what is due. Returns the handovers to begin.
     mutating func act(at now: Instant, _ directives: inout [Instance.Directive]) -> [HandoverRequest] {
         let isDue = reviewAt.map { $0 <= now } ?? false
         if surroundings.isCutOff {
-            for address in byAddress.keys { byAddress[address]?.endsAt = now.advanced(by: NodeSignal.graceTime) }
+            for address in byAddress.keys { byAddress[address]?.endsAt = now.advanced(by: HostState.graceTime) }
         }
         let requests = takeRequests(isRepeating: isDue)
         forget(at: now)
         if byAddress.isEmpty {
-            (reviewAt, unreachable) = (nil, [])
+            reviewAt = nil
         } else if isDue || reviewAt == nil {
             reviewAt = now.advanced(by: Self.period)
             let taken = Set(byAddress.filter { !$0.value.absent.isEmpty }.keys)
@@ -180,5 +175,5 @@ struct Takeovers {
 
 extension ClusterView {
     /// The other nodes whose daemons have run and are not heard now.
-    var silentNodes: Set<String> { Set(signals.filter { $0.value != .alive }.keys) }
+    var silentNodes: Set<String> { Set(hosts.filter(\.value.isDaemonMissing).keys) }
 }

@@ -9,16 +9,12 @@ struct Instance {
     enum Event {
         /// The situation has changed, or the instant of the last `Directive.wake` has come.
         case changed
-        /// The end of a `Directive.probe`; nil if it could not be sent.
-        case probed(String, hasReplied: Bool?)
         /// The end of a `Directive.call`.
         case answered(Step, Step.Answer)
     }
 
     enum Directive {
         case wake(at: Instant)
-        /// Ask the kernel of this node's host for a reply.
-        case probe(String)
         case call(Step)
         case tell(FeatureReport)
         case log(String, MessageID)
@@ -40,8 +36,6 @@ struct Instance {
         var directives: [Directive] = []
         switch event {
         case .changed: break
-        case .probed(let node, let hasReplied):
-            if suspects[node]?.note(hasReplied: hasReplied) == true { directives = [.call(.lease(node: node))] }
         case .answered(.lease(let node), let answer): suspects[node]?.note(answer, at: now)
         case .answered(.permission, .failed(let status, _)):
             isEnabled = false
@@ -54,7 +48,7 @@ struct Instance {
         guard situation.isConnected else { return directives }
         var deadlines = [evictor.nextDeadline(after: now)]
         if !suspects.isEmpty { deadlines.append(permissionAt) }
-        if isEnabled { deadlines += suspects.values.map(\.roundAt) }
+        if isEnabled { deadlines += suspects.values.filter(\.isSilent).map(\.roundAt) }
         if situation.nodes.values.contains(where: \.isTainted) { deadlines.append(now.advanced(by: Self.taintPeriod)) }
         return directives + (deadlines.compactMap { $0 }.min().map { [.wake(at: $0)] } ?? [])
     }
@@ -64,9 +58,11 @@ struct Instance {
         if permissionAt != nil, doubtful.contains(where: { suspects[$0] == nil }) { permissionAt = now }
         suspects = Dictionary(uniqueKeysWithValues: doubtful.map { ($0, suspects[$0] ?? Suspect()) })
         for node in doubtful { suspects[node]?.isTainted = situation.nodes[node]?.isTainted == true }
+        for node in doubtful where isEnabled { suspects[node]?.follow(situation.hosts[node]) }
         if !isEnabled || doubt(in: situation) != nil { for node in doubtful { suspects[node]?.restartWait() } }
         guard situation.isConnected, !doubtful.isEmpty else { return [] }
-        var directives = doubtful.filter { isEnabled && suspects[$0]?.beginRound(at: now) == true }.map(Directive.probe)
+        var directives = doubtful.filter { isEnabled && suspects[$0]?.beginRound(at: now) == true }
+            .map { Directive.call(.lease(node: $0)) }
         if let due = permissionAt, due <= now {
             permissionAt = nil
             directives.append(.call(.permission))

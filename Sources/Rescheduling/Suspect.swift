@@ -1,6 +1,7 @@
+import Model
 import Wire
 
-/// Finds out whether a node is lost. Each round probes its host and, if that is silent, reads its kubelet's Lease.
+/// Finds out whether a node is lost. While its host is unreachable, each round reads its kubelet's Lease.
 struct Suspect {
     enum State {
         case unknown
@@ -49,9 +50,9 @@ struct Suspect {
     /// Whether a round has just found it lost.
     func isConfirmed(at now: Instant) -> Bool { state == .lost && confirmedAt.duration(to: now) < Self.freshTime }
 
-    /// Returns whether to probe the host now.
+    /// Returns whether to read the Lease now.
     mutating func beginRound(at now: Instant) -> Bool {
-        guard let due = roundAt, due <= now else { return false }
+        guard isSilent, let due = roundAt, due <= now else { return false }
         // This process has stalled, and the host may have been back meanwhile.
         if begunAt.duration(to: now) > period + Self.freshTime { restartWait() }
         (roundAt, begunAt) = (nil, now)
@@ -64,16 +65,15 @@ struct Suspect {
         if state == .lost { state = .silent }
     }
 
-    /// Notes the end of a probe; nil if it could not be sent. Returns whether to read the Lease now.
-    mutating func note(hasReplied: Bool?) -> Bool {
-        guard hasReplied != false else {
+    /// Follows the verdict about its host.
+    mutating func follow(_ host: HostState?) {
+        if host?.reachability == .unreachable, host?.isCertain == true {
             if !isSilent { state = .silent }
-            return true
+            return
         }
-        state = hasReplied == true ? .replying : .unknown
-        restartWait()
-        roundAt = begunAt.advanced(by: period)
-        return false
+        let new: State = host?.reachability == .reachable ? .replying : .unknown
+        if new != state { restartWait() }
+        state = new
     }
 
     /// Ends the round with the answer about the Lease.

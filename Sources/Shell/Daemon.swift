@@ -77,7 +77,10 @@ package final class Daemon: FeatureHost {
                 deliver: { [unowned self] in handle($0) }, reload: { [unowned self] in reload(path) })
             // This timer runs before everything else that is ready. A leader that wakes past its deadline must close
             // its connections before their sockets are served.
-            deadline = try loop.timer(priority: -100) { [unowned self] in handle(.timer) }
+            deadline = try loop.timer(priority: -100) { [unowned self] in
+                self.network?.receiveReplies()
+                handle(.timer)
+            }
             report.problem(.state, state.problem)
             let handover = RuntimeFolder(configuration.runtime).takeHandover()
             let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in handle($0) }

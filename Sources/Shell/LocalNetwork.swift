@@ -10,6 +10,8 @@ import Wire
 /// This node's interfaces: answers on them for the addresses that the Balancer takes, places these addresses, and finds
 /// out what other hosts do.
 final class LocalNetwork {
+    private static let connectTimeout = Duration.milliseconds(500)
+
     /// The settings `interfaces`.
     var patterns: InterfacePatterns {
         didSet { if let interfaces { update(interfaces) } }
@@ -26,6 +28,7 @@ final class LocalNetwork {
     private let resolver: ResolverTransport
     private let introductions: Introductions
     private let prober: ProberTransport
+    private var connections: [SocketAddress: TCPProbe] = [:]
     private var monitor: MonitorTransport?
     private var onLinks: ([Link]?) -> Void = { _ in }
     /// All of them; nil until they are known.
@@ -143,6 +146,7 @@ final class LocalNetwork {
         case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
         case .findGateways(on: let interfaces): findGateways(on: interfaces)
         case .ask(let question): resolver.ask(question)
+        case .connect(let address): connect(to: address)
         case .probe(let probe): prober.probe(probe)
         case .watch(on: let interfaces): prober.watched = Set(interfaces)
         case .listen(for: let ranges):
@@ -151,6 +155,20 @@ final class LocalNetwork {
             resolver.overheard = ranges
         }
     }
+
+    private func connect(to address: SocketAddress) {
+        var options = TCPOptions()
+        options.priority = HostState.probePriority
+        let probe = TCPProbe(address, options: options)
+        connections[address] = probe
+        probe.wait(on: loop, timeout: Self.connectTimeout) { [unowned self] result in
+            connections[address] = nil
+            deliver(.connected(address, ConnectOutcome(result)))
+        }
+    }
+
+    /// Reads the replies to ARP and NDP that have arrived, so that no host counts as silent because one was not read.
+    func receiveReplies() { resolver.receiveWaiting() }
 
     private func answer(_ isOn: Bool) {
         if isOn {

@@ -24,22 +24,22 @@ extension Checker {
         check(.routes) { $0.routing.routes }
         check(.nodes) { $0.nodes }
         check(.liveNodes) { $0.liveNodes }
-        check(.signals) { $0.signals }
-        check(.signals) { $0.gossipPort }
-        check(.signals) { $0.hasKubeProxy }
-        check(.signals) { $0.participants }
-        check(.signals) { $0.isCutOff }
+        check(.hosts) { $0.hosts }
+        check(.hosts) { $0.gossipPort }
+        check(.hosts) { $0.hasKubeProxy }
+        check(.hosts) { $0.participants }
+        check(.hosts) { $0.isCutOff }
         check(.kubeProxy) { $0.isKubeProxyHealthy }
         check(.networks) { $0.interfaces }
         check(.networks) { $0.networks }
         check(.networks) { $0.gateways }
     }
 
-    /// The view has a copy of the part `signals`, which must not fall behind.
-    mutating func checkSignals(of balancer: Balancer.Instance, at now: Instant) {
+    /// The view has a copy of the part `hosts`, which must not fall behind.
+    mutating func checkHosts(of balancer: Balancer.Instance, at now: Instant) {
         let (view, nodes) = (balancer.view, balancer.nodes)
         guard view.phase != .leaving else { return }
-        require(view.signals == nodes.gossip.signals, "\(view.nodeName) shows old signals", at: now)
+        require(view.hosts == nodes.hosts.states, "\(view.nodeName) shows old verdicts", at: now)
         require(view.hasKubeProxy == nodes.dataPath.isExpected, "\(view.nodeName) overlooks a kube-proxy", at: now)
     }
 }

@@ -51,7 +51,6 @@ final class Daemon {
         case prober
         case speaker
         case dhcp
-        case hostResolver
         case bypass
         case mover
         case mapper

@@ -78,15 +78,16 @@ struct ReschedulingRun {
         for event in events {
             guard var situation = daemon.balancer.map({ Situation($0.view) }) else { return }
             if blindness == .ownIsolation { situation.isConnected = true }
+            for name in situation.hosts.keys {
+                if blindness == .ownIsolation { situation.hosts[name]?.isCertain = true }
+                if blindness == .replies { situation.hosts[name]?.reachability = .unreachable }
+            }
             for number in 0..<9 where blindness == .majority {
                 situation.nodes["\(number)"] = Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: "extra")))
             }
             for directive in shell.instance.handle(event, in: situation, at: now) {
                 switch directive {
                 case .wake(at: let instant): shell.wakeAt = instant
-                case .probe(let node):
-                    let hasReplied = world.connects(daemon.index, index(of: node)) && blindness != .replies
-                    shell.pending.append((now.advanced(by: .milliseconds(300)), .probed(node, hasReplied: hasReplied)))
                 case .call(let step):
                     let reply = reachesAPI(daemon) ? reply(to: step) : nil
                     let end = now.advanced(by: reply == nil ? .seconds(5) : Self.tick)

@@ -19,7 +19,7 @@ enum ShortOutage: CaseIterable {
     /// The number of the Service with one pod.
     static let single = 2
     /// A node needs a moment to be heard again, so the longest outage is a little shorter than the grace time.
-    private static let longest = NodeSignal.graceTime - .milliseconds(200)
+    private static let longest = HostState.graceTime - .milliseconds(200)
 
     /// A cluster at rest whose client has a connection to each pod.
     static func world(seed: UInt64, _ mutations: Mutations = .nothing, hasAffinity: Bool = false) -> World {

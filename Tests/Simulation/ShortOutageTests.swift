@@ -26,7 +26,7 @@ import Wire
                 let time = connection.resetAt.map(cut.duration)
                 let isRight =
                     isHostUp || service != ShortOutage.single
-                    ? time.map { NodeSignal.graceTime < $0 && $0 < NodeSignal.graceTime + .seconds(1) } == true
+                    ? time.map { HostState.graceTime < $0 && $0 < HostState.graceTime + .seconds(1) } == true
                     : time == nil
                 report(isRight ? nil : "\(connection) is reset after \(time?.description ?? "no time")", seed: seed)
             }

@@ -1,4 +1,3 @@
-import ARP
 import Reporting
 import Wire
 
@@ -17,7 +16,6 @@ final class BypassShell {
     /// Whether the daemon has started before kube-proxy.
     let mayHaveBooted: Bool
     var events = Mailbox<Bypass.Instance.Event>()
-    var resolver = Resolver()
     var handover: Bypass.Handover?
     /// Since when the lists are complete.
     var listedSince: Instant?
@@ -43,6 +41,7 @@ extension World {
     mutating func startBypass(of daemon: Daemon) {
         guard scenario.hasPods else { return }
         let handover = daemon.bypassHandover.take().flatMap { Bypass.Handover($0, at: now) }
+        if let handover { deliver(.feature(.inherited(unreachable: handover.unreachable)), to: daemon) }
         daemon.bypass = BypassShell(
             nodeName: daemon.name, handover: handover, mayHaveBooted: !machines[daemon.index].hasProxyListed, at: now)
         if handover == nil { machines[daemon.index].table = Plan.Table() }
@@ -68,16 +67,12 @@ extension World {
         guard !changes.isEmpty, let shell = daemon.bypass, let view = daemon.balancer?.view else {
             return
         }
-        if changes.contains(.networks) { resolveHosts(.interfaces(view.interfaces), by: daemon) }
         let isNewlyListed = shell.listedSince == nil && view.phase == .current
         if isNewlyListed { (shell.listedSince, shell.handover) = (now, nil) }
         guard shell.listedSince != nil || shell.handover != nil && !view.interfaces.isEmpty else { return }
-        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks]) {
+        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .hosts, .networks]) {
             var surroundings = Surroundings(view, inherited: shell.handover?.nodes)
             surroundings.mayHaveBooted = shell.mayHaveBooted
-            if surroundings.signals != shell.instance.surroundings.signals {
-                Log.line("\(daemon.name) has the signals \(Self.text(surroundings.signals))", at: now)
-            }
             if surroundings != shell.instance.surroundings { bypass(.surroundings(surroundings), by: daemon) }
         }
         if isNewlyListed || !changes.isDisjoint(with: [.services, .endpoints, .routes]) {
@@ -86,17 +81,6 @@ extension World {
     }
 
     mutating func ringBypass(of daemon: Daemon) { bypass(.timer, by: daemon) }
-
-    mutating func resolveHosts(_ event: Resolver.Event, by daemon: Daemon) {
-        for directive in daemon.bypass?.resolver.handle(event, at: now) ?? [] {
-            switch directive {
-            case .send(.arp(let frame), for: _): send(frame, by: daemon)
-            case .send(.ndp, for: _): break
-            case .wake(at: let instant): wake(.hostResolver, of: daemon, at: instant)
-            case .report(let report): bypass(.resolved(report), by: daemon)
-            }
-        }
-    }
 
     mutating func complete(_ completion: BypassShell.Completion, of daemon: Daemon) {
         // Judged when it is due: a process that is frozen while it applies a plan cannot take that back.
@@ -129,13 +113,10 @@ extension World {
     private mutating func carryOut(_ directive: Bypass.Instance.Directive, in shell: BypassShell, of daemon: Daemon) {
         switch directive {
         case .wake(at: let instant): wake(.bypass, of: daemon, at: instant)
-        case .ask(let address): resolveHosts(.ask(address), by: daemon)
         case .connect(let address):
             let result = connect(to: address, from: daemon)
             let end = now.advanced(by: result == .failed ? Self.connectTimeout : delay() + delay())
             schedule.add(.bypass(daemon.index, process: daemon.process, .connected(address, result)), at: end)
-        case .findPods(on: let node):
-            bypass(.foundPods(daemon.balancer?.view.routing.pods(on: node, besides: []) ?? [], on: node), by: daemon)
         case .justBooted(let hasJustBooted): deliver(.feature(.justBooted(hasJustBooted)), to: daemon)
         case .apply(let failures):
             guard let view = daemon.balancer?.view else { return }

@@ -37,7 +37,7 @@ extension World {
     }
 
     mutating func updateMover(_ changes: Set<ViewPart>, of daemon: Daemon) {
-        guard !changes.isDisjoint(with: [.signals, .owned]), let view = daemon.balancer?.view,
+        guard !changes.isDisjoint(with: [.hosts, .owned]), let view = daemon.balancer?.view,
             let surroundings = daemon.mover?.instance.takeovers.surroundings(in: view)
         else { return }
         move(.surroundings(surroundings), by: daemon)
@@ -81,7 +81,7 @@ extension World {
         case .install(let connections, let participants, let isOptional):
             guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(
-                connections, slices: view.routing.slices, participants: participants, signals: view.signals)
+                connections, slices: view.routing.slices, participants: participants, hosts: view.hosts)
             var result = Installation(strandedCount: plan.strandedCount)
             for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
             where !isOptional || plan.strandedCount == 0 {
@@ -101,12 +101,6 @@ extension World {
         case .findPods(of: let addresses):
             guard let view = daemon.balancer?.view else { return }
             finish(.foundPods(view.routing.ports(of: addresses, onlyOn: view.silentNodes)), of: daemon)
-        case .probe(let node):
-            guard let other = daemons.first(where: { $0.name == node }) else { return }
-            let isReachable = connect(to: other.gossipAddress, from: daemon) != .failed
-            schedule.add(
-                .mover(daemon.index, process: daemon.process, .probed(node, isReachable: isReachable)),
-                at: now.advanced(by: isReachable ? Self.kernelTime : Self.connectTimeout))
         case .report(let report): deliver(.feature(.handover(report)), to: daemon)
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .wake(at: let instant): wake(.mover, of: daemon, at: instant)

@@ -169,9 +169,7 @@ extension World {
         guard let frame = try? EthernetFrame(bytes) else { return }
         probe(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
         switch frame.packet.operation {
-        case .reply:
-            resolve(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
-            resolveHosts(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
+        case .reply: resolve(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
         default: respond(to: .received(bytes, on: Daemon.interfaceIndex), by: daemon)
         }
     }

@@ -30,7 +30,6 @@ extension World {
         if instance.isMultiple(of: 3) { daemon.balancer?.allocator.pacer.limit = 2 }
         daemon.isAlive = true
         startBeats(of: daemon, instance: instance)
-        startBypass(of: daemon)
         startMover(of: daemon, instance: instance)
         daemon.rendezvous = Rendezvous(
             node: daemon.name, port: Daemon.port, families: [.ipv4], remembered: daemon.remembered, at: now)
@@ -38,6 +37,7 @@ extension World {
         respond(to: .clients(daemon.keptClients), by: daemon)
         deliver(.started(saved: daemon.saved, handover: daemon.handover), to: daemon)
         daemon.handover = nil
+        startBypass(of: daemon)
         startMapper(of: daemon)
         deliver(.links(daemon.links), to: daemon)
         tellKubeProxy(of: daemon)
@@ -151,8 +151,6 @@ extension World {
             talk(.timer, by: daemon)
         case .dhcp:
             lease(.timer, by: daemon)
-        case .hostResolver:
-            resolveHosts(.timer, by: daemon)
         case .bypass:
             ringBypass(of: daemon)
         case .mover:
@@ -197,10 +195,11 @@ extension World {
         guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return [] }
         if let before, let after = daemon.balancer {
             checker.checkChanges(changes, from: before, to: after.view, at: now)
-            checker.checkSignals(of: after, at: now)
+            checker.checkHosts(of: after, at: now)
         }
         trace.mix(UInt64(daemon.index) << 32 | UInt64(directives.count))
         trace.mix(directives)
+        if changes.contains(.hosts) { logHosts(of: daemon) }
         let hadBegun = daemon.hasBegun
         for directive in directives { carryOut(directive, of: daemon) }
         daemon.hasBegun = daemon.balancer?.knowledge.isCurrent ?? false
@@ -209,6 +208,14 @@ extension World {
         // Most events lead to nothing, and this takes longer than they do.
         if !directives.isEmpty { checker.checkState(of: daemon, at: now) }
         return changes
+    }
+
+    private func logHosts(of daemon: Daemon) {
+        func text() -> String {
+            let hosts = daemon.balancer?.view.hosts ?? [:]
+            return hosts.map { "\($0) \($1.daemon) \($1.reachability)" }.sorted().joined(separator: ", ")
+        }
+        Log.line("\(daemon.name) judges: \(text())", at: now)
     }
 
     private mutating func carryOut(_ directive: Balancer.Directive, of daemon: Daemon) {
@@ -273,6 +280,11 @@ extension World {
         case .findGateways(on: let interfaces):
             deliver(.gateways(gateways(on: interfaces), hosts: hostsToAsk(by: daemon)), to: daemon)
         case .ask(let question): resolve(.ask(question), by: daemon)
+        case .connect(let address):
+            let outcome = connect(to: address, from: daemon)
+            let end = now.advanced(by: outcome == .failed ? Self.connectTimeout : delay() + delay())
+            schedule.add(
+                .tell(daemon.index, process: daemon.process, stream: nil, .connected(address, outcome)), at: end)
         case .probe(let probe): self.probe(.probe(probe), by: daemon)
         case .watch(on: let interfaces): probe(.watch(interfaces.isEmpty ? [] : Self.watched), by: daemon)
         case .defend(let claim): respond(to: .defend(claim.address, on: claim.interfaceIndex), by: daemon)

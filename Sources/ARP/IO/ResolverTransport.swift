@@ -30,6 +30,7 @@ public final class ResolverTransport {
         self.loop = loop
         self.onReport = onReport
         timer = try loop.timer { [unowned self] in
+            receiveWaiting()
             handle(.timer)
             closer?.arm(at: loop.now.advanced(by: Self.lingerTime))
         }
@@ -45,6 +46,11 @@ public final class ResolverTransport {
     /// Asks who has an address.
     public func ask(_ question: ScopedAddress) {
         handle(.ask(question))
+    }
+
+    /// Reads the replies that wait in the sockets.
+    public func receiveWaiting() {
+        for (id, port) in ports where resolver.isAsking(on: id.interfaceIndex) { port.receiveWaiting() }
     }
 
     private func handle(_ event: Resolver.Event) {

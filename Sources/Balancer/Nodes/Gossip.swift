@@ -1,4 +1,5 @@
 import Heartbeat
+import Liveness
 import SWIM
 import Wire
 
@@ -35,6 +36,11 @@ struct Gossip {
         /// Whether it can be reached, for all that is known.
         var isHeard: Bool { isWatched && !isSilent && !lacksDatagrams }
 
+        var status: Evidence.Status {
+            guard isHeard else { return member.status == .left ? .left : .silent }
+            return isLost || member.status != .alive ? .suspected : .heard
+        }
+
         /// The same member after the gossip has reported `fresh`.
         func updated(_ fresh: SWIM.Member, at now: Instant) -> Known {
             var known = self
@@ -65,8 +71,6 @@ struct Gossip {
         case alive(Presence, knowsRegisters: Bool)
         /// It can be reached and answers for nothing: it has just begun, or is about to leave.
         case away
-        /// It answers by TCP, or for an address on the network, and the gossip brings no news of it.
-        case unheard(Presence)
         /// It cannot be reached, since this instant.
         case dead(since: Instant)
         /// The gossip does not know it yet, but it has answered directly: it hears of registers.
@@ -120,7 +124,6 @@ struct Gossip {
     var isPortOpen = true
     /// The nodes that still answer for an address on the network, of those that are not heard.
     var answering: Set<String> = []
-    private var blocked = BlockedNodes()
 
     init(nodeName: String) {
         self.nodeName = nodeName
@@ -274,9 +277,6 @@ struct Gossip {
         return true
     }
 
-    /// Returns whether a node that replies but sends no heartbeats has just begun to count as blocked.
-    mutating func reviewBlocked(at now: Instant) -> Bool { blocked.review(replying: replyingPresences.keys, at: now) }
-
     /// Notes what the member `name` has told directly about itself. Returns whether that is news.
     mutating func hear(metadata bytes: [UInt8], from name: String) -> Bool {
         guard let new = Metadata(bytes), let known = members[name]?.metadata, new.instance == known.instance,
@@ -334,8 +334,8 @@ struct Gossip {
         turn.record(.info, .gossipPace, "gossip: \(text)", node: pace.foreigner)
     }
 
-    /// When the pace may change, a node counts as blocked, or a daemon that is no member is forgotten.
-    var nextDeadline: Instant? { .earlier(.earlier(pace.nextDeadline, blocked.nextDeadline), strangers.values.min()) }
+    /// When the pace may change, or a daemon that is no member is forgotten.
+    var nextDeadline: Instant? { .earlier(pace.nextDeadline, strangers.values.min()) }
 
     // MARK: What follows from it
 
@@ -372,9 +372,9 @@ struct Gossip {
         return lastPresences.filter { name, _ in (members[name] ?? former[name]).map(onlyReplies) == true }
     }
 
-    /// The same of those among them that have had time to send a heartbeat.
-    var unheardPresences: [String: Presence] {
-        blocked.names.isEmpty ? [:] : replyingPresences.filter { blocked.names.contains($0.key) }
+    /// What the daemon of the node `name` has last published, if it took part then.
+    func servingPresence(of name: String) -> Presence? {
+        (members[name] ?? former[name])?.metadata.flatMap { $0.takesPart ? $0.presence : nil }
     }
 
     /// Whether a node sends no datagrams, but replies. After it has left the group, replies come from another program.
@@ -407,35 +407,33 @@ struct Gossip {
     /// What is known of the node `name`. A member that says nothing about itself is a speaker of MetalLB's.
     func verdict(on name: String) -> Verdict {
         guard let known = members[name] ?? former[name] else { return strangers[name] == nil ? .unknown : .met }
-        guard known.isHeard || onlyReplies(known) else {
+        guard known.isHeard else {
             // The farewell of a speaker of MetalLB says nothing of the lbd that follows on its node.
             return known.member.status == .left && known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
         }
         if let metadata = known.metadata {
-            if !known.isHeard, blocked.names.contains(name) { return .unheard(metadata.presence) }
             return metadata.takesPart ? .alive(metadata.presence, knowsRegisters: true) : .away
         }
         if known.member.metadata.isEmpty { return .alive(.anywhere, knowsRegisters: false) }
         return Metadata.isYetToCome(known.member.metadata) ? .away : .unknown
     }
 
-    /// What the other members' daemons show of their hosts.
-    var signals: [String: NodeSignal] {
-        members.merging(former) { $1 }.filter { $0.key != nodeName }.compactMapValues { known in
-            let presence = known.metadata?.presence
-            if presence?.isShuttingDown == true { return .shuttingDown }
-            if known.isSilent || known.isLost { return presence?.isWireless == true ? .absent : .silent }
-            return known.isHeard && known.member.status == .alive ? .alive : .absent
+    /// What the gossip and the heartbeats show of each other member, also of a former one.
+    var evidence: [String: Evidence] {
+        members.merging(former) { $1 }.filter { $0.key != nodeName }.mapValues { known in
+            var evidence = Evidence(known.status)
+            (evidence.since, evidence.hasMissedHeartbeats) = (known.since, known.isSilent || known.isLost)
+            evidence.process = known.isReplaced ? nil : known.metadata?.instance
+            (evidence.presence, evidence.isReplying) = (known.metadata?.presence, onlyReplies(known))
+            evidence.addresses = [known.member.address.address]
+            return evidence
         }
     }
 
-    /// What the other members' daemons have last told about themselves.
-    var daemons: [String: NodeDaemon] {
-        members.merging(former) { $1 }.filter { $0.key != nodeName }.compactMapValues { known in
-            known.metadata.map {
-                NodeDaemon(instance: known.isReplaced ? nil : $0.instance, networks: $0.presence.prefixes)
-            }
-        }
+    /// The other members whose heartbeats have not stopped, unless they are on Wi-Fi, where that says little.
+    var responsive: [String] {
+        members.filter { $0.key != nodeName && (!$0.value.isLost || $0.value.metadata?.presence.isWireless == true) }
+            .map(\.key)
     }
 
     /// The members' addresses, in no order.

@@ -1,11 +1,10 @@
+import Liveness
 import Wire
 
 /// Which nodes' daemons answer for addresses, and what their networks look like: the Leases, the gossip and the beats
 /// on the network taken together. The gossip is quick and needs no API server; the Leases know of those that it does
 /// not reach.
 struct LiveNodes: Hashable {
-    /// How late the last renewal of a node that has died may arrive.
-    private static let renewalDelay = Duration.seconds(3)
     /// How long the gossip has to hear of a daemon after that has renewed its Lease.
     private static let meetingTime = Duration.seconds(3)
     /// How long a daemon waits before it tries the gossip's port again.
@@ -35,10 +34,10 @@ struct LiveNodes: Hashable {
 
     /// Combines the Leases and the gossip. This node, `nodeName`, is alive by its Lease, which all nodes see at the
     /// same time. Its network is taken from what it told the gossip, since the others know that sooner; and while it
-    /// `isCutOff`, since its Lease may not have been written. `unleased` is its network if it takes part without a
+    /// is cut off, since its Lease may not have been written. `unleased` is its network if it takes part without a
     /// Lease. `previous` is what was so until now.
     init(
-        _ leases: Membership, _ gossip: Gossip, nodeName: String, isCutOff: Bool, unleased: Presence?,
+        _ leases: Membership, _ gossip: Gossip, _ hosts: Hosts, nodeName: String, unleased: Presence?,
         after previous: LiveNodes, at now: Instant
     ) {
         byName = leases.alive
@@ -46,7 +45,7 @@ struct LiveNodes: Hashable {
         let isInCompany = gossip.names.contains { $0 != nodeName && gossip.verdict(on: $0).isAlive }
         if let unleased {
             byName[nodeName] = unleased
-        } else if isInCompany || isCutOff, byName[nodeName] != nil, let told = gossip.told {
+        } else if isInCompany || hosts.isolation.isCutOff, byName[nodeName] != nil, let told = gossip.told {
             byName[nodeName] = told.presence
         }
         for name in Set(byName.keys).union(gossip.names) where name != nodeName {
@@ -64,17 +63,18 @@ struct LiveNodes: Hashable {
                 if presence.hears(nodeName) { registrars.insert(name) }
             case .away:
                 byName[name] = nil
-            case .unheard(let presence):
-                byName[name] = byName[name] ?? presence
-                unheard.insert(name)
-            case .dead(let since):
-                // Its gossip may be cut off while it lives: then its Lease goes on being renewed.
-                let limit = since.advanced(by: Self.renewalDelay)
-                guard let renewedAt = leases.renewedAt(name), limit <= renewedAt else {
-                    byName[name] = nil
-                    continue
+            case .dead where hosts.states[name]?.daemon == .stalled:
+                byName[name] = gossip.servingPresence(of: name)
+                if byName[name]?.hears(nodeName) == true { registrars.insert(name) }
+            case .dead where hosts.states[name]?.daemon == .blocked:
+                if let presence = gossip.replyingPresences[name] {
+                    byName[name] = byName[name] ?? presence
+                    unheard.insert(name)
+                } else if let renewedAt = leases.renewedAt(name) {
+                    miss(name, since: renewedAt, after: previous, at: now)
                 }
-                miss(name, since: renewedAt, after: previous, at: now)
+            case .dead:
+                byName[name] = nil
             case .met:
                 hasUnmet = true
                 if byName[name] != nil { strangers.insert(name) }

@@ -60,6 +60,9 @@ struct Membership {
         members[name].flatMap { $0.isExpired ? nil : $0.renewedAt }
     }
 
+    /// Whether the node `name` has a Lease, expired or not.
+    func hasLease(_ name: String) -> Bool { members[name] != nil }
+
     /// The `Edition` in the Lease of the node `name`; nil for an older daemon's Lease.
     func edition(of name: String) -> Edition? { members[name]?.edition }
 

@@ -2,7 +2,7 @@
 /// `LiveNodes`.
 extension Nodes {
     /// The nodes that live and are not heard here.
-    private var unheard: Set<String> { live.unheard.union(gossip.unheardPresences.keys) }
+    private var unheard: Set<String> { live.unheard.union(blockedPresences.keys) }
 
     /// The same, as the others are told.
     var toldUnheard: Set<String> {

@@ -1,4 +1,5 @@
 import KubeWatch
+import Liveness
 import Wire
 
 /// Which nodes are alive and which of them may answer for addresses, this one included.
@@ -8,8 +9,12 @@ struct Nodes {
     var membership: Membership
     /// What the gossip and the beats show.
     var gossip: Gossip
-    /// Whether this node is cut off.
-    var isolation: Isolation
+    /// The verdicts that follow from both, and from the probes.
+    var hosts: Hosts
+    /// The addresses of hosts that the previous daemon knew. They count until the Nodes are listed.
+    var inheritedAddresses: [String: [IPAddress]] = [:]
+    /// The owners that may only be behind a firewall.
+    var silentNodes = SilentNodes()
     /// Whether this node forwards the traffic that it attracts.
     var dataPath = DataPath()
     /// Whether this node's view of the cluster is up to date.
@@ -24,13 +29,13 @@ struct Nodes {
     private(set) var election = Election()
     /// Whether the cluster has no Node of this node's name.
     private(set) var isUnknown = false
-    /// The part `signals` of the `ClusterView`, as it was last reported.
-    private(set) var reported = Signals()
+    /// The part `hosts` of the `ClusterView`, as it was last reported.
+    private(set) var reported = Reported()
 
     /// See `ClusterView`.
-    struct Signals: Hashable {
-        var signals: [String: NodeSignal] = [:]
-        var daemons: [String: NodeDaemon] = [:]
+    struct Reported: Hashable {
+        var hosts: [String: HostState] = [:]
+        var isUnplugged = false
         var port: UInt16 = 7946
         var hasKubeProxy = false
         var participants: Set<String> = []
@@ -41,7 +46,13 @@ struct Nodes {
         ownName = settings.nodeName
         membership = Membership(settings)
         gossip = Gossip(nodeName: settings.nodeName)
-        isolation = Isolation(mutations: mutations)
+        hosts = Hosts(mutations: mutations)
+    }
+
+    /// Whether this node is cut off.
+    var isolation: Isolation {
+        get { hosts.isolation }
+        set { hosts.isolation = newValue }
     }
 
     // MARK: Which are alive
@@ -55,23 +66,27 @@ struct Nodes {
     /// Combines Leases and gossip anew. `own` is what this node tells of itself.
     mutating func findLive(own: Presence, at now: Instant) {
         live = LiveNodes(
-            membership, gossip, nodeName: ownName, isCutOff: isolation.isCutOff, unleased: lacksLease ? own : nil,
-            after: live, at: now)
+            membership, gossip, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: live, at: now)
     }
 
-    /// Tells the features what the other daemons show of their hosts, if that has changed.
-    mutating func noteSignals(in turn: inout Turn) {
-        let fresh = Signals(
-            signals: gossip.signals, daemons: gossip.daemons, port: gossip.port, hasKubeProxy: dataPath.isExpected,
-            participants: participants, isCutOff: isolation.reachesNobody)
-        if fresh != reported { turn.changes.insert(.signals) }
+    /// Tells the features the verdicts about the hosts, if they have changed.
+    mutating func noteHosts(in turn: inout Turn) {
+        let fresh = Reported(
+            hosts: hosts.states, isUnplugged: hosts.surroundings.isUnplugged, port: gossip.port,
+            hasKubeProxy: dataPath.isExpected, participants: participants, isCutOff: isolation.reachesNobody)
+        if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
         if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }
         reported = fresh
     }
 
     /// The other nodes that can give and take open connections now.
-    var participants: Set<String> { Set(gossip.signals.filter { $0.value != .silent && canHandOver($0.key) }.keys) }
+    var participants: Set<String> { Set(gossip.responsive.filter(canHandOver)) }
+
+    /// What the nodes have last published that reply by TCP, ARP or NDP, and whose datagrams are blocked.
+    var blockedPresences: [String: Presence] {
+        gossip.replyingPresences.filter { hosts.states[$0.key]?.daemon == .blocked }
+    }
 
     /// Whether the node `name` can give and take open connections now.
     func canHandOver(_ name: String) -> Bool {
@@ -124,7 +139,7 @@ struct Nodes {
     /// The nodes that can answer for `address`, one of `hostAddresses`: those whose check passes; if there are none,
     /// all that have it in their settings. `own` is what this node tells of itself; nil if it cannot answer.
     func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: Presence?) -> Candidates {
-        let unheard = gossip.unheardPresences
+        let unheard = blockedPresences
         var presences = gossip.presences.merging(gossip.replyingPresences) { $1 }
         presences[ownName] = own
         let able = presences.filter { $0.value.hostAddresses[address] != nil }.map { name, presence in

@@ -1,4 +1,5 @@
 import ARP
+import Liveness
 import Wire
 
 /// The nodes that this node gets no registers of, and whether they answer for addresses by ARP or NDP: those that had
@@ -16,12 +17,8 @@ struct SilentNodes {
     private static let agreementTime = Duration.seconds(3)
     /// How long a rival may go on answering that comes later in the order.
     private static let patience = Duration.seconds(8)
-    /// How long after the first packet of any node the heartbeats of all the others may take.
-    private static let reunionTime = Duration.milliseconds(300)
     /// The most addresses that are asked for.
     private static let limit = 64
-    /// The most hosts that are asked for too. The resolver needs room for the gateways.
-    private static let hostLimit = 8
 
     private struct Subject {
         var name: String
@@ -30,11 +27,12 @@ struct SilentNodes {
         /// When it is asked first. An answer from before does not show that the daemon lives and knows no better.
         var askFrom: Instant
         var isAnswering = false
-        /// The question for the node's own address, until `question` has had its first result.
-        var host: ScopedAddress?
-        var isHostUp = false
+        /// Whether the first result is worth waiting for, as long as the node's host is up.
+        var isAwaited = false
 
-        var isAwaited: Bool { host != nil && isHostUp }
+        func isAwaited(among hosts: [String: HostState]) -> Bool {
+            isAwaited && hosts[name]?.reachability == .reachable
+        }
     }
 
     private var subjects: [Subject] = []
@@ -43,14 +41,12 @@ struct SilentNodes {
     private var forgetAt: Instant?
 
     /// Begins to ask the node `name` for the address in `question`. `isBorne` says that the kernel there bears the
-    /// address, too. If the kernel replies for `host`, the result `isAwaited`.
-    mutating func begin(
-        _ name: String, _ question: ScopedAddress, host: ScopedAddress? = nil, isBorne: Bool, at now: Instant
-    ) {
+    /// address, too.
+    mutating func begin(_ name: String, _ question: ScopedAddress, isAwaited: Bool, isBorne: Bool, at now: Instant) {
         forgetAt = nil
         guard !subjects.contains(where: { $0.name == name }) else { return }
-        let host = isBorne || subjects.count >= Self.hostLimit ? nil : host
-        begin(name, question, host: host, isRival: false, after: isBorne ? Self.afterlife : .zero, at: now)
+        let delay = isBorne ? Self.afterlife : .zero
+        begin(name, question, isAwaited: isAwaited && !isBorne, isRival: false, after: delay, at: now)
     }
 
     /// The same for a node that claims the address in `question`, which is this node's. One that `mayLetGo` by itself
@@ -62,24 +58,26 @@ struct SilentNodes {
         guard !subjects.contains(where: { $0.isRival && $0.name == name && $0.question == question }) else { return }
         let delay = mayLetGo ? Self.agreementTime : isBorne ? max(.zero, Self.afterlife - silence) : .zero
         // A node that is just back from an outage lets go as soon as it hears of this node's claim.
-        begin(name, question, isRival: true, after: max(delay, Self.reunionTime), at: now)
+        begin(name, question, isRival: true, after: max(delay, Hosts.heartbeatTime), at: now)
     }
 
     private mutating func begin(
-        _ name: String, _ question: ScopedAddress, host: ScopedAddress? = nil, isRival: Bool, after delay: Duration,
+        _ name: String, _ question: ScopedAddress, isAwaited: Bool = false, isRival: Bool, after delay: Duration,
         at now: Instant
     ) {
         guard subjects.count < Self.limit else { return }
         let askFrom = now.advanced(by: delay)
-        subjects.append(Subject(name: name, question: question, isRival: isRival, askFrom: askFrom, host: host))
+        subjects.append(
+            Subject(name: name, question: question, isRival: isRival, askFrom: askFrom, isAwaited: isAwaited))
         askAt = .earlier(askAt, askFrom)
     }
 
     /// Other nodes are heard, which tell of those that had addresses. One that shows signs of life gets time for its
     /// next heartbeat, or it would count as dead until then. Rivals remain until they let go.
-    mutating func hearSomebody(at now: Instant) {
-        subjects.removeAll { !$0.isRival && !$0.isAnswering && !$0.isAwaited }
-        if forgetAt == nil, subjects.contains(where: { !$0.isRival }) { forgetAt = now.advanced(by: Self.reunionTime) }
+    mutating func hearSomebody(among hosts: [String: HostState], at now: Instant) {
+        subjects.removeAll { !$0.isRival && !$0.isAnswering && !$0.isAwaited(among: hosts) }
+        guard forgetAt == nil, subjects.contains(where: { !$0.isRival }) else { return }
+        forgetAt = now.advanced(by: Hosts.heartbeatTime)
     }
 
     /// Forgets those whose time for a heartbeat is over. Returns whether that was due.
@@ -107,13 +105,15 @@ struct SilentNodes {
         guard let due = askAt, due <= now else { return [] }
         subjects.removeAll { $0.isRival && isLost($0.question.address) }
         askAt = subjects.map { max($0.askFrom, now.advanced(by: Self.period)) }.min()
-        return Set(subjects.filter { $0.askFrom <= now }.map(\.question) + subjects.compactMap(\.host)).sorted()
+        return Set(subjects.filter { $0.askFrom <= now }.map(\.question)).sorted()
     }
 
     /// Notes an answer or the end of a question, also of one that was asked for another reason. Returns whether that is
     /// news.
     mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) -> Bool {
-        for index in subjects.indices where subjects[index].question == report.question { subjects[index].host = nil }
+        for index in subjects.indices where subjects[index].question == report.question {
+            subjects[index].isAwaited = false
+        }
         let (asked, isAnswered): (ScopedAddress, Bool)
         switch report {
         case .answered(let question, by: _): (asked, isAnswered) = (question, true)
@@ -124,7 +124,6 @@ struct SilentNodes {
         for index in subjects.indices where subjects[index].question == asked {
             subjects[index].isAnswering = isAnswered && subjects[index].askFrom <= now
         }
-        for index in subjects.indices where subjects[index].host == asked { subjects[index].isHostUp = isAnswered }
         // It has let the address go.
         if !isAnswered { subjects.removeAll { $0.isRival && $0.question == asked } }
         return answering != before
@@ -134,7 +133,9 @@ struct SilentNodes {
     var answering: Set<String> { Set(subjects.filter(\.isAnswering).map(\.name)) }
 
     /// Whether a silent node's host is up, and its daemon may still reply for its address.
-    var isAwaited: Bool { subjects.contains(where: \.isAwaited) }
+    func isAwaited(among hosts: [String: HostState]) -> Bool {
+        subjects.contains { $0.isAwaited(among: hosts) && hosts[$0.name]?.daemon != .alive }
+    }
 
     var isEmpty: Bool { subjects.isEmpty }
 

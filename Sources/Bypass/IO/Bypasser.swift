@@ -1,4 +1,3 @@
-import ARP
 import EventLoop
 import FeatureAPI
 internal import Glibc
@@ -19,7 +18,6 @@ package final class Bypasser: Feature {
     private var instance: Instance
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
-    private var resolver: ResolverTransport?
     private var probes: [SocketAddress: TCPProbe] = [:]
     /// What the previous daemon knew. It stands in for the cluster's objects until they are listed.
     private var handover: Handover?
@@ -37,7 +35,7 @@ package final class Bypasser: Feature {
         plane = DataPlane(inherited: handover == nil ? nil : inherited)
         instance = Instance(nodeName: host.view.nodeName, after: handover, at: loop.now)
         timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
-        resolver = try ResolverTransport(loop: loop) { [unowned self] in handle(.resolved($0)) }
+        if let handover { host.tell(.inherited(unreachable: handover.unreachable)) }
         update([.networks])
     }
 
@@ -45,10 +43,9 @@ package final class Bypasser: Feature {
 
     /// Passes the changes on, once the lists are complete or a handover stands in for them.
     package func update(_ changes: Set<ViewPart>) {
-        if changes.contains(.networks) { resolver?.update(interfaces: host.view.interfaces) }
         let isNewlyListed = !isListed && !changes.isDisjoint(with: [.phase, .routes]) && noticeLists()
         guard isListed || handover != nil && !host.view.interfaces.isEmpty else { return }
-        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .signals, .networks, .kubeProxy]) {
+        if isNewlyListed || !changes.isDisjoint(with: [.phase, .nodes, .hosts, .networks, .kubeProxy]) {
             var surroundings = Surroundings(host.view, inherited: handover?.nodes)
             surroundings.hasKubeProxyRules = handover != nil || host.hasKubeProxyRules
             surroundings.mayHaveBooted = host.wereKubeProxyRulesMissing
@@ -124,11 +121,7 @@ package final class Bypasser: Feature {
     private func carryOut(_ directive: Instance.Directive) {
         switch directive {
         case .wake(at: let instant): timer?.arm(at: instant)
-        case .ask(let address): resolver?.ask(address)
         case .connect(let address): connect(to: address)
-        case .findPods(on: let node):
-            let pods = host.view.routing.pods(on: node, besides: instance.surroundings.nodes[node] ?? [])
-            handle(.foundPods(pods, on: node))
         case .justBooted(let hasJustBooted): host.tell(.justBooted(hasJustBooted))
         case .apply(let failures):
             let (history, surroundings) = (instance.history, instance.surroundings)
@@ -146,7 +139,7 @@ package final class Bypasser: Feature {
     private func connect(to address: SocketAddress) {
         var options = TCPOptions()
         // The table does not redirect packets with this priority.
-        options.priority = Ruleset.probePriority
+        options.priority = HostState.probePriority
         let probe = TCPProbe(address, options: options)
         probes[address] = probe
         probe.wait(on: host.loop, timeout: Probes.timeout) { [unowned self] result in

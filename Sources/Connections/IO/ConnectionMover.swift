@@ -8,14 +8,11 @@ import Wire
 
 /// Hands open connections over between nodes: it carries out the directives of `Instance`.
 package final class ConnectionMover: Feature {
-    private static let probeTimeout = Duration.milliseconds(500)
-
     private unowned let host: any FeatureHost
     private let worker: Worker
     private let kernel = Kernel()
     private let takeoverTable = KernelTable("lbd-takeover", isOwned: true)
     private var instance: Instance
-    private var probes: [String: TCPProbe] = [:]
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
     private var isStarted = false
@@ -30,7 +27,7 @@ package final class ConnectionMover: Feature {
 
     /// Checks the kernel, once, and reports if it supports handovers. After a takeover it follows the other nodes.
     package func update(_ changes: Set<ViewPart>) {
-        if isStarted, !changes.isDisjoint(with: [.signals, .owned]),
+        if isStarted, !changes.isDisjoint(with: [.hosts, .owned]),
             let surroundings = instance.takeovers.surroundings(in: host.view)
         {
             handle(.surroundings(surroundings))
@@ -74,15 +71,15 @@ package final class ConnectionMover: Feature {
             run { .listed($0.list(addresses, uplinks: uplinks), for: node) }
         case .examine(let connections, let participants, let donor):
             let view = host.view
-            run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in
-                let plan = Plan(connections, slices: slices, participants: participants, signals: signals)
+            run { [slices = view.routing.slices, hosts = view.hosts, name = view.nodeName] kernel in
+                let plan = Plan(connections, slices: slices, participants: participants, hosts: hosts)
                 return .installed(kernel.examine(plan, on: name, donor: donor))
             }
         case .check(let entries, for: let node): run { .checked(areKnown: $0.knows(entries), for: node) }
         case .install(let connections, let participants, let isOptional):
             let view = host.view
-            run { [slices = view.routing.slices, signals = view.signals, name = view.nodeName] kernel in
-                let plan = Plan(connections, slices: slices, participants: participants, signals: signals)
+            run { [slices = view.routing.slices, hosts = view.hosts, name = view.nodeName] kernel in
+                let plan = Plan(connections, slices: slices, participants: participants, hosts: hosts)
                 return .installed(kernel.install(plan, on: name, isOptional: isOptional))
             }
         case .redirect(let connections, for: let node):
@@ -102,7 +99,6 @@ package final class ConnectionMover: Feature {
             run { [routing = host.view.routing, silent = host.view.silentNodes] _ in
                 .foundPods(routing.ports(of: addresses, onlyOn: silent))
             }
-        case .probe(let node): probe(node)
         case .report(let news): host.tell(.handover(news))
         case .log(let text, let id): host.report.notify(text, id)
         case .wake(at: let instant): timer?.arm(at: instant)
@@ -120,17 +116,6 @@ package final class ConnectionMover: Feature {
                 host.report.notify("\(error): this failover may reset open connections", .cannotMoveConnections)
             }
             handle(.held)
-        }
-    }
-
-    /// The host's kernel accepts or refuses a connection to the gossip's port, whatever has become of the daemon.
-    private func probe(_ node: String) {
-        guard probes[node] == nil, let address = host.view.nodes[node]?.first else { return }
-        let probe = TCPProbe(SocketAddress(address, port: host.view.gossipPort))
-        probes[node] = probe
-        probe.wait(on: host.loop, timeout: Self.probeTimeout) { [unowned self] result in
-            probes[node] = nil
-            handle(.probed(node, isReachable: ConnectOutcome(result) != .failed))
         }
     }
 

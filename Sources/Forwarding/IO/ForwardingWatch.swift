@@ -14,7 +14,7 @@ package final class ForwardingWatch: Feature {
     /// How much later a reading may be taken, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
     private static let parts: Set<ViewPart> = [
-        .phase, .services, .endpoints, .nodes, .liveNodes, .signals, .networks, .kubeProxy,
+        .phase, .services, .endpoints, .nodes, .liveNodes, .hosts, .networks, .kubeProxy,
     ]
 
     private unowned let host: any FeatureHost
@@ -76,8 +76,8 @@ package final class ForwardingWatch: Feature {
         if observer != nil, table.isFlushed { (observer, isOutdated) = (nil, true) }
         guard isOutdated, case let view = host.view, view.phase == .current else { return read() }
         isOutdated = false
-        let (name, signals, port) = (view.nodeName, view.signals, view.gossipPort)
-        let live = view.liveNodes.filter { $0 == name || signals[$0] == .alive }
+        let (name, hosts, port) = (view.nodeName, view.hosts, view.gossipPort)
+        let live = view.liveNodes.filter { $0 == name || hosts[$0]?.daemon == .alive }
         worker.run { [services = view.services, slices = view.routing.slices, hosts = view.nodes] in
             Targets(services, slices: slices, hosts: hosts, liveNodes: live, nodeName: name, gossipPort: port)
         } completion: { [unowned self] in

@@ -47,17 +47,17 @@ package protocol ClusterView: AnyObject, Sendable {
     var nodeObjects: [String: Node] { get }
     /// The nodes on which lbd is alive. A dead one leaves this set with the event that starts the failover.
     var liveNodes: Set<String> { get }
-    /// What the other nodes' daemons show of their hosts. A node without lbd has no entry.
-    var signals: [String: NodeSignal] { get }
-    /// What those daemons have last told about themselves. Part of `signals`.
-    var daemons: [String: NodeDaemon] { get }
-    /// The other nodes that can give and take open connections now. Part of `signals`.
+    /// The verdict about each other node's host.
+    var hosts: [String: HostState] { get }
+    /// Whether this node has lost the link with its address, and is still on that network by another. Part of `hosts`.
+    var isUnplugged: Bool { get }
+    /// The other nodes that can give and take open connections now. Part of `hosts`.
     var participants: Set<String> { get }
-    /// Whether this node reaches nobody, so that the fault may be its own. Part of `signals`.
+    /// Whether this node reaches nobody, so that the fault may be its own. Part of `hosts`.
     var isCutOff: Bool { get }
-    /// The port on which each daemon listens. Part of `signals`.
+    /// The port on which each daemon listens. Part of `hosts`.
     var gossipPort: UInt16 { get }
-    /// Whether a kube-proxy has been seen, on this node or another. Part of `signals`.
+    /// Whether a kube-proxy has been seen, on this node or another. Part of `hosts`.
     var hasKubeProxy: Bool { get }
     /// Whether this node's kube-proxy has passed its last health check. Part of `kubeProxy`.
     var isKubeProxyHealthy: Bool { get }
@@ -89,7 +89,7 @@ package protocol ClusterView: AnyObject, Sendable {
 
 /// The parts of a `ClusterView` that an event can change. One may be reported although it is the same as before.
 package enum ViewPart: Hashable, Sendable {
-    case phase, leadership, services, endpoints, routes, nodes, liveNodes, signals, networks, announced
+    case phase, leadership, services, endpoints, routes, nodes, liveNodes, hosts, networks, announced
     case owned, kubeProxy
     case lease(String)
 }

@@ -1,4 +1,5 @@
 public import KubeWatch
+public import Wire
 
 /// What a feature can tell the Balancer.
 public enum FeatureReport: Hashable, Sendable {
@@ -18,6 +19,8 @@ public enum FeatureReport: Hashable, Sendable {
     case diagnosis(Diagnosis?)
     /// Whether this node has just booted and lost its pods, after each change. Meanwhile other nodes come first.
     case justBooted(Bool)
+    /// The hosts that the previous daemon has found unreachable, with their addresses.
+    case inherited(unreachable: [String: [IPAddress]])
     /// The progress of a handover of open connections.
     case handover(HandoverReport)
 }

@@ -1,7 +1,8 @@
-import ARP
 import TestClock
 import Testing
 import Wire
+
+@testable import ARP
 
 /// A resolver on the network of the captures: interface 2 is 10.77.0.11 at 02:00:0a:4d:00:0b.
 private struct Host: Clocked {
@@ -130,7 +131,7 @@ private struct Host: Clocked {
 
     @Test func thereAreNoMoreThanAFewQuestionsAtOnce() {
         var host = Host()
-        for low in UInt32(0)..<64 { host.handle(.ask(ScopedAddress(.v4(address(4, low)), on: 2))) }
+        for low in 0..<UInt32(Resolver.questionLimit) { host.handle(.ask(ScopedAddress(.v4(address(4, low)), on: 2))) }
         #expect(host.reports.isEmpty)
         host.handle(.ask(Self.gateway))
         #expect(host.reports == [.failed(Self.gateway)])

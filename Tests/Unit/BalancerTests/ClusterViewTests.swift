@@ -15,39 +15,39 @@ import Wire
         var (changes, rng) = (Set<ViewPart>(), PRNG(seed: 1))
         let silence = Event.heartbeat(.silent("pi2", for: .milliseconds(214)))
         _ = rig.node.handle(silence, at: rig.now, using: &rng, noting: &changes)
-        #expect(changes == [.liveNodes, .signals])
+        #expect(changes == [.liveNodes, .hosts])
         #expect(rig.node.view.liveNodes == ["pi1"])
     }
 
-    @Test func aDaemonsStateIsItsNodesSignal() {
+    @Test func theViewShowsEachDaemonsState() {
         var rig = Rig.leader()
-        func signal() -> NodeSignal? { rig.node.view.signals["pi2"] }
-        #expect(signal() == nil)
+        func daemon() -> HostState.Daemon? { rig.node.view.hosts["pi2"]?.daemon }
+        #expect(daemon() == .absent)
         rig.renew("pi2")
         rig.send(Group.member("pi2"))
-        #expect(signal() == .alive)
+        #expect(daemon() == .alive)
         rig.send(.heartbeat(.lost("pi2")))
-        #expect(signal() == .silent)
+        #expect(daemon() == .silent)
         #expect(
             rig.node.view.liveNodes.contains("pi2"), "only the gossip decides about a node without addresses")
         rig.send(.heartbeat(.heard("pi2")))
-        #expect(signal() == .alive)
+        #expect(daemon() == .alive)
         rig.send(Group.member("pi2", .left))
-        #expect(signal() == .absent)
+        #expect(daemon() == .left)
         rig.send(Group.member("pi2", instance: 8, presence: "192.168.1.12/24,wireless"))
         rig.send(.heartbeat(.lost("pi2")))
-        #expect(signal() == .absent)
+        #expect(daemon() == .silent)
     }
 
     /// Its heartbeats may come before the gossip tells of it.
     @Test func aNewDaemonIsNotTakenForTheOldOne() {
         var rig = Rig.leader()
         rig.send(Group.member("pi2"))
-        #expect(rig.node.view.daemons["pi2"]?.instance == 7)
+        #expect(rig.node.view.hosts["pi2"]?.process == 7)
         for report in [.lost("pi2"), .replaced("pi2"), .heard("pi2")].map(Balancer.Event.heartbeat) { rig.send(report) }
-        #expect(rig.node.view.signals["pi2"] == .alive && rig.node.view.daemons["pi2"]?.instance == nil)
+        #expect(rig.node.view.hosts["pi2"] == HostState(.alive, .reachable, process: nil))
         rig.send(Group.member("pi2", instance: 8, incarnation: 2))
-        #expect(rig.node.view.daemons["pi2"]?.instance == 8)
+        #expect(rig.node.view.hosts["pi2"]?.process == 8)
     }
 
     @Test func aNodeWithoutAddressesSendsHeartbeatsInASmallGroup() {
@@ -64,9 +64,9 @@ import Wire
         var rig = Rig.leader()
         rig.send(Group.member("pi2", .left, takesPart: false, presence: "192.168.1.12/24,shutdown"))
         rig.send(.gossip(.forgotten("pi2")))
-        #expect(rig.node.view.signals == ["pi2": .shuttingDown])
+        #expect(rig.node.view.hosts["pi2"]?.daemon == .shuttingDown)
         rig.send(Group.member("pi2", instance: 8))
-        #expect(rig.node.view.signals == ["pi2": .alive])
+        #expect(rig.node.view.hosts["pi2"]?.daemon == .alive)
     }
 
     @Test func anIdleClusterReportsNoChange() {

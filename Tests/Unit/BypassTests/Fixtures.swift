@@ -15,11 +15,9 @@ func socket(_ text: String) -> SocketAddress { SocketAddress(text) ?? SocketAddr
 func key(_ name: String) -> ObjectKey { ObjectKey(namespace: "default", name: name) }
 
 extension Surroundings {
-    /// pi1 among three nodes on one link, whose daemons all run.
+    /// pi1 among three nodes on one link.
     static var home: Surroundings {
         let nodes = ["pi1": [ip("192.168.1.11")], "pi2": [ip("192.168.1.12")], "pi3": [ip("192.168.1.13")]]
-        return Surroundings(
-            nodeName: "pi1", nodes: nodes, neighbours: nodes.mapValues { ScopedAddress($0[0], on: 2) },
-            signals: ["pi2": .alive, "pi3": .alive], uplinks: [2])
+        return Surroundings(nodeName: "pi1", nodes: nodes, uplinks: [2])
     }
 }

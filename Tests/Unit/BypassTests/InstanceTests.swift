@@ -1,4 +1,5 @@
 import KubeWatch
+import Liveness
 import Model
 import Reporting
 import TestClock
@@ -12,13 +13,13 @@ import Wire
         var rig = Rig()
         rig.send(.routingChanged)
         rig.pass(.seconds(600))
-        #expect(rig.directives.isEmpty)
+        #expect(rig.directives.isEmpty && rig.probes.isEmpty)
     }
 
     @Test func aPowerCutIsBypassedAfterOneShortQuestion() {
         var rig = Rig()
         rig.isHostUp = false
-        rig.surroundings.signals["pi2"] = .silent
+        rig.setDaemon(.silent)
         rig.pass(.milliseconds(79))
         #expect(rig.failure == nil)
         rig.pass(.milliseconds(10))
@@ -30,10 +31,10 @@ import Wire
         #expect(rig.failure?.isOverdue == true && rig.lines.count == 1)
     }
 
-    @Test(arguments: [NodeSignal.silent, .absent, nil])
-    func aHostThatRepliesIsNotBypassedUntilItStops(signal: NodeSignal?) {
+    @Test(arguments: [Evidence.Status.silent, .suspected, .unknown])
+    func aHostThatRepliesIsNotBypassedUntilItStops(status: Evidence.Status) {
         var rig = Rig()
-        rig.surroundings.signals["pi2"] = signal
+        rig.setDaemon(status)
         rig.pass(.seconds(60))
         #expect(rig.planCount == 0 && (50...60).contains(rig.questionCount))
         rig.isHostUp = false
@@ -44,7 +45,7 @@ import Wire
     @Test func oneUnansweredQuestionIsNotEnoughWithoutHeartbeats() {
         var rig = Rig()
         rig.isHostUp = false
-        rig.surroundings.signals["pi2"] = .absent
+        rig.setDaemon(.suspected)
         rig.isHostUp = true
         rig.pass(.seconds(5))
         #expect(rig.planCount == 0)
@@ -55,7 +56,6 @@ import Wire
         var large = rig.surroundings
         for number in 20..<70 {
             large.nodes["worker\(number)"] = [ip("192.168.1.\(number)")]
-            large.neighbours["worker\(number)"] = ScopedAddress(ip("192.168.1.\(number)"), on: 2)
         }
         rig.surroundings = large
         rig.pass(.seconds(20))
@@ -64,10 +64,10 @@ import Wire
 
     @Test func aHostBehindARouterIsAskedByTCPOnlyIfLbdHasRunThere() {
         var rig = Rig()
-        rig.surroundings.neighbours = [:]
-        rig.surroundings.signals = ["pi2": .silent]
+        rig.network = "10.0.0.11/24"
+        rig.daemons = ["pi2": Evidence(.silent)]
         rig.pass(.seconds(5))
-        #expect(rig.directives.contains(.connect(socket("192.168.1.12:7946"))) && rig.planCount == 0)
+        #expect(rig.probes.contains(.connect(socket("192.168.1.12:7946"))) && rig.planCount == 0)
         rig.isHostUp = false
         rig.pass(.seconds(3))
         #expect(rig.instance.failures.keys.sorted() == ["pi2"])
@@ -97,20 +97,21 @@ import Wire
         rig.cutPower()
         rig.pass(.seconds(10))
         rig.now = rig.now.advanced(by: .seconds(60))
+        rig.pass(.milliseconds(10))
         rig.ports[0].endpoints[1].address = socket("10.42.2.6:8080")
         #expect(rig.plan?.overdue.isEmpty == true)
-        rig.pass(.seconds(1))
+        rig.pass(.seconds(6))
         #expect(rig.plan?.overdue.contains(ip("10.42.2.6")) == true, "the host is still unreachable")
     }
 
     @Test func aNodeWhoseOwnLinkIsBackAsksAtOnce() {
         var rig = Rig()
-        rig.surroundings.neighbours = [:]
+        rig.network = "10.0.0.11/24"
         rig.cutPower()
         rig.pass(.milliseconds(7_200))
         #expect(rig.hasReset)
         rig.isHostUp = true
-        rig.surroundings = .home
+        rig.network = "192.168.1.11/24"
         rig.pass(.milliseconds(10))
         #expect(rig.failure?.cause == .recovering)
     }
@@ -151,9 +152,9 @@ import Wire
     @Test func timeInWhichThisNodeReachesNobodyDoesNotCount() {
         var rig = Rig()
         rig.cutPower()
-        rig.surroundings.isCutOff = true
+        rig.isCutOff = true
         rig.pass(.seconds(60))
-        rig.surroundings.isCutOff = false
+        rig.isCutOff = false
         rig.pass(.milliseconds(4_900))
         #expect(!rig.hasReset)
         rig.pass(.milliseconds(200))
@@ -162,23 +163,23 @@ import Wire
 
     @Test func aShutdownIsBypassedWhileItsPodsStillAccept() {
         var rig = Rig()
-        rig.surroundings.signals["pi2"] = .shuttingDown
+        rig.setDaemon(.heard, isShuttingDown: true)
         rig.pass(.seconds(30))
         #expect(rig.lines == [#"bypassing node "pi2" (shutting down) for 1 Service: default/web"#])
         #expect(rig.failure?.isOverdue == false)
-        rig.surroundings.signals["pi2"] = .alive
+        rig.setDaemon(.heard)
         rig.pass(.seconds(1))
         #expect(rig.failure == nil)
     }
 
     @Test func aShutdownThatNeverEndsIsGivenUp() {
         var rig = Rig()
-        rig.surroundings.signals["pi2"] = .shuttingDown
+        rig.setDaemon(.heard, isShuttingDown: true)
         rig.pass(.seconds(301))
         #expect(rig.failure == nil)
     }
 
-    @Test(arguments: [false, true]) func withoutKubeProxyNothingIsAsked(isImitated: Bool) {
+    @Test(arguments: [false, true]) func withoutKubeProxyNothingIsBypassed(isImitated: Bool) {
         var rig = Rig()
         (rig.surroundings.hasKubeProxy, rig.surroundings.hasKubeProxyRules) = (isImitated, false)
         rig.cutPower()
@@ -222,9 +223,8 @@ import Wire
 
     @Test func onlyTheFirstLivingNodeWritesEvents() {
         var rig = Rig()
-        var seenByLast = rig.surroundings
-        (seenByLast.nodeName, seenByLast.signals) = ("pi3", ["pi1": .alive, "pi2": .alive])
-        rig.surroundings = seenByLast
+        (rig.daemons["pi1"], rig.surroundings.nodeName) = (Evidence(.heard), "pi3")
+        rig.pass(.seconds(1))
         rig.cutPower()
         #expect(rig.lines.count == 1 && rig.reasons.isEmpty)
     }
@@ -232,7 +232,7 @@ import Wire
     @Test func aNodeThatHearsNobodyWritesNoEvents() {
         var rig = Rig()
         rig.isHostUp = false
-        rig.surroundings.signals = ["pi2": .silent, "pi3": .silent]
+        rig.daemons = ["pi2": Evidence(.silent), "pi3": Evidence(.silent)]
         rig.pass(.seconds(1))
         #expect(rig.lines.count == 2 && rig.reasons.isEmpty)
     }
@@ -262,7 +262,8 @@ import Wire
         let read = try #require(Handover(left.bytes, at: rig.now.advanced(by: .seconds(1))))
         #expect(read == left)
         var next = Instance(nodeName: "pi1", after: read, at: rig.now)
-        #expect(next.handle(.surroundings(rig.surroundings), at: rig.now).first == .apply(rig.instance.failures))
+        #expect(
+            next.handle(.surroundings(rig.instance.surroundings), at: rig.now).first == .apply(rig.instance.failures))
         #expect(next.history == rig.instance.history && next.history != History())
         #expect(Handover(left.bytes, at: rig.now.advanced(by: .seconds(61))) == nil)
         #expect(Handover(Array(left.bytes.dropLast()), at: rig.now) == nil)

@@ -1,4 +1,5 @@
 import KubeWatch
+import Liveness
 import Model
 import Reporting
 import TestClock
@@ -15,15 +16,15 @@ import Wire
     /// pi2 has been off for ten seconds, and its new daemon is heard.
     private static func rebooted(_ change: (inout Rig) -> Void = { _ in }) -> Rig {
         var rig = Rig { rig in
-            rig.surroundings.daemons["pi2"] = 1
+            rig.daemons["pi2"]?.process = 1
             change(&rig)
         }
         rig.cutPower()
         rig.pass(.seconds(10))
         rig.isHostUp = true
         rig.pass(.seconds(2))
-        rig.surroundings.daemons["pi2"] = 2
-        rig.surroundings.signals["pi2"] = .alive
+        rig.daemons["pi2"]?.process = 2
+        rig.setDaemon(.heard)
         rig.pass(.seconds(1))
         return rig
     }
@@ -134,22 +135,22 @@ import Wire
     }
 
     @Test func aFlapEndsWhenTheSameDaemonIsHeardWhateverTheProbesSay() {
-        var rig = Rig { $0.surroundings.daemons["pi2"] = 1 }
+        var rig = Rig { $0.daemons["pi2"]?.process = 1 }
         rig.cutPower()
         rig.pass(.seconds(8))
         rig.isHostUp = true
-        rig.surroundings.signals["pi2"] = .alive
+        rig.setDaemon(.heard)
         rig.pass(.seconds(2))
         #expect(rig.failure == nil && rig.living() == nil)
     }
 
     /// The daemon is heard by IPv4, while a kernel may still be giving up on its IPv6 neighbour.
     @Test func justAfterAFlapAPodIsUsedOnlyOnceItAccepts() {
-        var rig = Rig { $0.surroundings.daemons["pi2"] = 1 }
+        var rig = Rig { $0.daemons["pi2"]?.process = 1 }
         rig.cutPower()
         rig.pass(.seconds(8))
         rig.isHostUp = true
-        rig.surroundings.signals["pi2"] = .alive
+        rig.setDaemon(.heard)
         rig.pass(.milliseconds(400))
         #expect(rig.failure?.cause == .recovering && rig.living() == Self.others)
         rig.podResult = .accepted
@@ -161,7 +162,7 @@ import Wire
         var rig = Self.rebooted()
         rig.cutPower()
         rig.isHostUp = true
-        rig.surroundings.signals["pi2"] = .alive
+        rig.setDaemon(.heard)
         rig.pass(.seconds(2))
         #expect(rig.living() == Self.others)
     }
@@ -173,7 +174,7 @@ import Wire
         rig.pass(.seconds(2))
         rig.cutPower()
         rig.isHostUp = true
-        rig.surroundings.signals["pi2"] = .alive
+        rig.setDaemon(.heard)
         rig.pass(.seconds(2))
         #expect(rig.living() == ["10.42.1.5", Self.new, "10.42.3.5"])
     }

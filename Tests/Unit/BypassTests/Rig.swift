@@ -1,14 +1,16 @@
 import ARP
-import KubeWatch
+import Liveness
 import Model
+import NetLink
 import Reporting
 import TestClock
 import TestStatus
 import Wire
 
 @testable import Bypass
+@testable import KubeWatch
 
-/// pi1 with the real resolver's timing, and a Service `web` with a pod on each node.
+/// pi1 with the real verdicts about hosts, the real resolver's timing, and a Service `web` with a pod on each node.
 struct Rig: Clocked {
     static let pod = socket("10.42.2.5:8080")
 
@@ -16,11 +18,21 @@ struct Rig: Clocked {
 
     var now = Instant.zero
     var wakeAt: Instant? {
-        get { ([timer] + replies.map(\.at)).compactMap { $0 }.min() }
+        get { ([timer, hosts.nextDeadline] + replies.map(\.at)).compactMap { $0 }.min() }
         set {}
     }
     var instance = Instance(nodeName: "pi1", at: .zero)
-    var surroundings = Surroundings.home { didSet { send(.surroundings(surroundings)) } }
+    var surroundings = Surroundings.home { didSet { judgeHosts() } }
+    /// What the other nodes' daemons show.
+    var daemons = ["pi2": Evidence(.heard), "pi3": Evidence(.heard)] { didSet { judgeHosts() } }
+    /// pi1's address.
+    var network = "192.168.1.11/24" { didSet { judgeHosts() } }
+    var isCutOff = false {
+        didSet {
+            if isCutOff { _ = hosts.isolation.loseOthers() } else { _ = hosts.isolation.hearSomebody(at: now) }
+            judgeHosts()
+        }
+    }
     var ports = [
         ServicePort(
             namespace: "default", name: "web", transport: .tcp,
@@ -39,15 +51,17 @@ struct Rig: Clocked {
     private(set) var plan: Plan?
     private var isStarted = false
     private var timer: Instant?
-    private var replies: [(at: Instant, event: Instance.Event)] = []
+    private(set) var probes: [Hosts.Directive] = []
+    private var hosts = Hosts()
+    private var replies: [(at: Instant, deliver: (inout Rig) -> Void)] = []
 
     init(mayHaveBooted: Bool = false, _ change: (inout Rig) -> Void = { _ in }) {
         surroundings.mayHaveBooted = mayHaveBooted
         change(&self)
         isStarted = true
-        send(.surroundings(surroundings))
-        pass(.milliseconds(100))
-        if !mayHaveBooted { directives = [] }
+        judgeHosts()
+        pass(.milliseconds(mayHaveBooted ? 100 : 300))
+        if !mayHaveBooted { (directives, probes) = ([], []) }
     }
 
     /// The pods that the table has for a destination; nil if it is left to kube-proxy.
@@ -59,7 +73,7 @@ struct Rig: Clocked {
     var failure: Failure? { instance.failures["pi2"] }
     var lines: [String] { directives.compactMap { if case .log(let text, _) = $0 { text } else { nil } } }
     var reasons: [String] { directives.compactMap { if case .warn(_, let reason, _) = $0 { reason } else { nil } } }
-    var questionCount: Int { directives.count { if case .ask = $0 { true } else { false } } }
+    var questionCount: Int { probes.count { if case .ask = $0 { true } else { false } } }
     var hasReset: Bool {
         directives.contains { if case .apply(let all) = $0 { all["pi2"]?.isOverdue == true } else { false } }
     }
@@ -73,14 +87,69 @@ struct Rig: Clocked {
 
     mutating func cutPower() {
         (isHostUp, podResult) = (false, .failed)
-        surroundings.signals["pi2"] = .silent
+        setDaemon(.silent)
         pass(.milliseconds(100))
+    }
+
+    /// Changes what the daemon of pi2 shows. It is `suspected` by the gossip, and `silent` by its heartbeats.
+    mutating func setDaemon(_ status: Evidence.Status, isShuttingDown: Bool = false, isUnplugged: Bool = false) {
+        var evidence = Evidence(status)
+        (evidence.process, evidence.hasMissedHeartbeats) = (daemons["pi2"]?.process, status == .silent)
+        evidence.presence = Presence(isUnplugged ? "192.168.1.112/24" : "192.168.1.12/24")
+        evidence.presence?.isShuttingDown = isShuttingDown
+        daemons["pi2"] = evidence
+    }
+
+    private mutating func judgeHosts() {
+        guard isStarted else { return }
+        var evidence: [String: Evidence] = [:]
+        for (name, addresses) in surroundings.nodes where name != surroundings.nodeName {
+            evidence[name] = daemons[name] ?? Evidence()
+            evidence[name]?.addresses = addresses
+        }
+        let interface = Interface(
+            index: 2, name: "eth0", macAddress: MACAddress(rawValue: 9), isUp: true,
+            addresses: [Prefix(network)].compactMap { $0 })
+        hosts.follow(evidence, in: .init(LocalNetworks([Model.Link(interface)]), addresses: [], port: 7946), at: now)
+        probeHosts()
+    }
+
+    private mutating func probeHosts() {
+        let endpoints = ports.flatMap(\.endpoints).map {
+            EndpointSlice.Endpoint(nodeName: $0.node, address: $0.address.address.description)
+        }
+        var slice = EndpointSlice(metadata: ObjectMeta(key: key("web")), serviceName: "web", endpoints: endpoints)
+        slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
+        for directive in hosts.act(at: now, slices: EndpointSlices([slice])) {
+            probes.append(directive)
+            switch directive {
+            case .ask(let address):
+                let answers = isHostUp ? links : []
+                for link in answers { after(1) { $0.hosts.hear(.answered(address, by: link), at: $0.now) } }
+                after(isHostUp ? 100 : 300) { $0.hosts.hear(.ended(address, answers: answers), at: $0.now) }
+            case .connect(let address):
+                let outcome = outcome(at: address)
+                after(outcome == .failed ? 500 : 1) { $0.hosts.hear(outcome, from: address, at: $0.now) }
+            }
+        }
+        var new = surroundings
+        new.hosts = hosts.states
+        if new != instance.surroundings { send(.surroundings(new)) }
+    }
+
+    private func outcome(at address: SocketAddress) -> ConnectOutcome {
+        if address.port == 7946 { return isHostUp && links.contains(Self.cable) ? .refused : .failed }
+        return "\(address)".hasPrefix("10.42.1.") ? ownPodResult : podResult
     }
 
     mutating func pass(_ duration: Duration) {
         pass(duration) { rig in
+            // As in the daemon, the verdicts' timer comes first.
+            if let due = rig.hosts.nextDeadline, due <= rig.now { return rig.probeHosts() }
             if let index = rig.replies.firstIndex(where: { $0.at <= rig.now }) {
-                return rig.send(rig.replies.remove(at: index).event)
+                let deliver = rig.replies.remove(at: index).deliver
+                deliver(&rig)
+                return rig.probeHosts()
             }
             rig.timer = nil
             rig.send(.timer)
@@ -93,29 +162,20 @@ struct Rig: Clocked {
             directives.append(directive)
             switch directive {
             case .wake(at: let instant): timer = instant
-            case .ask(let address) where isHostUp:
-                for link in links { reply(.resolved(.answered(address, by: link)), afterMilliseconds: 1) }
-                reply(.resolved(.ended(address, answers: links)), afterMilliseconds: 100)
-            case .ask(let address): reply(.resolved(.ended(address, answers: [])), afterMilliseconds: 300)
             case .connect(let address):
-                let hostResult: ConnectOutcome = isHostUp && links.contains(Self.cable) ? .refused : .failed
-                let result =
-                    address.port == 7946 ? hostResult : "\(address)".hasPrefix("10.42.1.") ? ownPodResult : podResult
-                reply(.connected(address, result), afterMilliseconds: result == .failed ? 500 : 1)
+                let outcome = outcome(at: address)
+                after(outcome == .failed ? 500 : 1) { $0.send(.connected(address, outcome)) }
             case .apply(let failures):
                 plan = Plan(ports, failures, after: instance.history, surroundings)
                 var outcome = plan?.outcome ?? Outcome()
                 outcome.problem = kernelProblem
-                reply(.applied(outcome), afterMilliseconds: 5)
-            case .findPods(on: let node):
-                let pods = ports.flatMap(\.endpoints).filter { $0.node == node }.map(\.address)
-                reply(.foundPods(Set(pods), on: node), afterMilliseconds: 0)
+                after(5) { [outcome] in $0.send(.applied(outcome)) }
             case .log, .warn, .justBooted: break
             }
         }
     }
 
-    private mutating func reply(_ event: Instance.Event, afterMilliseconds delay: Int) {
-        replies.append((now.advanced(by: .milliseconds(delay)), event))
+    private mutating func after(_ milliseconds: Int, _ deliver: @escaping (inout Rig) -> Void) {
+        replies.append((now.advanced(by: .milliseconds(milliseconds)), deliver))
     }
 }

@@ -69,7 +69,7 @@ private struct Group {
                 case .install(let all, let participants, let isOptional):
                     queue.append((node, .installed(Self.install(all, participants, isOptional: isOptional))))
                 case .wake(at: let instant): wakes[node] = instant
-                case .hold, .release, .holdUnknown, .findPods, .probe, .report, .log: break
+                case .hold, .release, .holdUnknown, .findPods, .report, .log: break
                 }
             }
         }
@@ -81,7 +81,7 @@ private struct Group {
         let slice = EndpointSlice(
             metadata: ObjectMeta(key: ObjectKey(namespace: "default", name: "web")), serviceName: "web",
             endpoints: pods.map { EndpointSlice.Endpoint(nodeName: $0.key, address: $0.value) })
-        let plan = Plan(all, slices: EndpointSlices([slice]), participants: participants, signals: [:])
+        let plan = Plan(all, slices: EndpointSlices([slice]), participants: participants, hosts: [:])
         var result = Installation(strandedCount: plan.strandedCount)
         guard !isOptional || plan.strandedCount == 0 else { return result }
         for (node, connections) in plan.connections {

@@ -13,7 +13,6 @@ private struct Rig {
     var now = Instant.zero
     /// The ports whose only pods are on silent nodes.
     var ports: [SocketAddress: Set<String>] = [:]
-    var isHostUp = false
     private(set) var held = Takeovers.Held()
     private(set) var directives: [Connections.Instance.Directive] = []
     private(set) var wakeAt: Instant?
@@ -30,7 +29,7 @@ private struct Rig {
         let request = HandoverRequest(
             addresses: [Self.address], donor: "old", isOptional: false, participants: [], absent: absent)
         send(.fetch(request))
-        send(.surroundings(.init(owned: [Self.address])))
+        send(.surroundings(.init(owned: [Self.address], unreachable: absent)))
     }
 
     mutating func pass(_ duration: Duration) {
@@ -52,7 +51,6 @@ private struct Rig {
                 held = wanted
                 send(.held)
             case .findPods: send(.foundPods(ports))
-            case .probe(let node): send(.probed(node, isReachable: isHostUp))
             default: break
             }
         }
@@ -77,8 +75,8 @@ private struct Rig {
         rig.takeOver()
         rig.pass(.seconds(60))
         #expect(rig.held == Takeovers.Held(ports: [Rig.port]), "other Services on the address do not wait")
-        rig.isHostUp = true
-        rig.pass(.seconds(5))
+        rig.send(.surroundings(.init(owned: [Rig.address])))
+        rig.pass(.seconds(4))
         #expect(rig.held.ports == [Rig.port], "its daemon gets the grace time")
         rig.pass(.seconds(2))
         #expect(rig.held == Takeovers.Held())

@@ -22,7 +22,10 @@ import Testing
         "HTTP": ["Wire", "System", "EventLoop"],
         "KubeWatch": ["Wire", "System", "EventLoop"],
         "Model": ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
-        "Balancer": ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model"],
+        "Liveness": ["Wire", "NetLink", "ARP", "KubeWatch", "Model"],
+        "Balancer": [
+            "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model", "Liveness",
+        ],
         "Discovery": ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"],
         "YAMLParser": ["Wire"],
         "XMLReader": [],
@@ -31,8 +34,7 @@ import Testing
         "FeatureAPI": ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"],
         "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
         "Bypass": [
-            "Wire", "System", "EventLoop", "NetLink", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-            "Netfilter",
+            "Wire", "System", "EventLoop", "NetLink", "KubeWatch", "Model", "Reporting", "FeatureAPI", "Netfilter",
         ],
         "Ping": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
         "PortMapping": [
@@ -46,7 +48,7 @@ import Testing
             "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
         ],
         "Apps": ["Wire", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-        "Rescheduling": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+        "Rescheduling": ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
         "Web": ["Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting"],
         "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
         "DoctorChecks": [
@@ -69,7 +71,7 @@ import Testing
     static let pureFolders: [(module: String, hasShell: Bool)] = [
         ("Wire", false), ("Model", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
         ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("Netfilter", true), ("Discovery", false),
+        ("Netfilter", true), ("Discovery", false), ("Liveness", false),
     ]
 
     /// The C libraries.

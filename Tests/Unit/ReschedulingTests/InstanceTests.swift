@@ -11,7 +11,7 @@ private struct Rig {
     static let key = ObjectKey(namespace: "home", name: "app")
 
     var instance = Instance()
-    var situation = Situation(nodeName: "a", nodes: [:], signals: ["b": .silent], leader: "a")
+    var situation = Situation(nodeName: "a", nodes: [:], hosts: ["b": HostState(.silent, .unreachable)], leader: "a")
     var now = Instant(nanoseconds: 1_000_000_000_000)
     var wakeAt: Instant?
     var calls: [APICall] = []
@@ -53,7 +53,6 @@ private struct Rig {
             for directive in instance.handle(events.removeFirst(), in: situation, at: now) {
                 switch directive {
                 case .wake(at: let instant): wakeAt = instant
-                case .probe(let node): events.append(.probed(node, hasReplied: false))
                 case .call(let step): events.append(.answered(step, step.read(reply(to: step))))
                 case .tell(.store(let text, _)): situation.stored = text
                 case .tell, .log: break
@@ -123,7 +122,7 @@ private func affinity(_ comparison: String) -> String {
             + #""metadata":{"name":"p0","namespace":"home"}}"#
         #expect(writes.map { String(decoding: $0.body?.bytes ?? [], as: UTF8.self) } == [patch, eviction])
         #expect(rig.situation.stored == #"[{"node":"b","pod":"home/p0","state":"evicted"}]"#)
-        rig.situation.signals["b"] = .alive
+        rig.situation.hosts["b"] = HostState(.alive, .reachable)
         rig.pass(seconds: 10)
         #expect(rig.status == "" && rig.situation.stored == "[]" && rig.wakeAt == nil)
     }
@@ -131,10 +130,10 @@ private func affinity(_ comparison: String) -> String {
     @Test func nothingIsSentWhileAllIsWellAndOneQuestionIfItIsOff() {
         var rig = Rig()
         rig.intercept = { _, _ in 403 }
-        rig.situation.signals["b"] = .alive
+        rig.situation.hosts["b"] = HostState(.alive, .reachable)
         rig.pass(seconds: 50)
         #expect(rig.calls == [] && rig.wakeAt == nil)
-        rig.situation.signals["b"] = .silent
+        rig.situation.hosts["b"] = HostState(.silent, .unreachable)
         rig.pass(seconds: 50)
         #expect(rig.calls == [.rescheduling] && rig.status == "")
     }
@@ -175,7 +174,7 @@ private func affinity(_ comparison: String) -> String {
 
     @Test func theEvidenceIsCheckedBeforeEachRequest() {
         let changes: [(inout Situation) -> Void] = [
-            { $0.signals["b"] = .alive }, { $0.place(on: "a", "b") }, { $0.isConnected = false },
+            { $0.hosts["b"] = HostState(.alive, .reachable) }, { $0.place(on: "a", "b") }, { $0.isConnected = false },
         ]
         for change in changes {
             var rig = Rig()

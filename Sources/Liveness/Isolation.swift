@@ -1,4 +1,5 @@
 import ARP
+import Model
 import NetLink
 import Wire
 
@@ -11,15 +12,12 @@ import Wire
 ///
 /// Without a gateway that answers, silence proves nothing, since all clients may be asleep. Such a node keeps its
 /// addresses, but takes no others until some host replies.
-struct Isolation {
+package struct Isolation: Sendable {
     /// How often a node that is cut off asks the gateways.
     private static let askPeriod = Duration.seconds(1)
     /// How long a node that was cut off takes no address over: it does not hear all owners yet, so their addresses seem
     /// free.
     private static let holdTime = Duration.seconds(3)
-    /// The same, once another node has told it who owns what and the gossip reaches all: each owner has had the time
-    /// for a few beats.
-    private static let informedHoldTime = Duration.milliseconds(300)
 
     private enum State: Hashable {
         /// Others are heard, or none is known.
@@ -39,7 +37,7 @@ struct Isolation {
     }
 
     /// What a change means for this node.
-    enum Consequence: Hashable {
+    package enum Consequence: Hashable {
         case nothing
         /// It serves on, and may take over.
         case servesOn
@@ -58,7 +56,7 @@ struct Isolation {
     /// When they were asked, and whether a gateway was among them.
     private var asked = (at: Instant.zero, hasGateway: true)
     /// The gateways that were asked last.
-    private(set) var gateways: [Gateway] = []
+    private var gateways: [Gateway] = []
     /// Of the gateways, those that have answered since the start, and those that did not while another node was heard:
     /// their silence says nothing.
     private var known: (heard: Set<IPv4Address>, mute: Set<IPv4Address>) = ([], [])
@@ -66,36 +64,37 @@ struct Isolation {
     private var heldUntil: Instant?
     private var informedUntil: Instant?
     private var returnsUntil: Instant?
-    /// The other nodes that had addresses when this one ceased to hear any.
-    var silentNodes = SilentNodes()
+    /// Whether the host of a silent owner is up, and it is not known yet whether its daemon still replies.
+    package var isAwaitingOwner = false
     /// Whether this node takes no address over. It follows `isHeldBack` once in each event.
-    private(set) var takesNothingOver = false
+    package private(set) var takesNothingOver = false
+
     init(mutations: Mutation = []) { self.mutations = mutations }
 
     /// Whether no node, gateway or client is known to be reachable.
-    var reachesNobody: Bool { state != .inCompany && state != .alone && !mutations.contains(.trustsItself) }
+    package var reachesNobody: Bool { state != .inCompany && state != .alone && !mutations.contains(.trustsItself) }
 
     /// Whether this node was cut off until just now: not all others hear it yet.
-    var isReturning: Bool { returnsUntil != nil }
+    package var isReturning: Bool { returnsUntil != nil }
 
     /// Whether neither another node nor a gateway is heard.
-    var isCutOff: Bool { state == .cutOff }
+    package var isCutOff: Bool { state == .cutOff }
 
     /// Whether this node was cut off and does not take addresses over yet.
-    var isHolding: Bool { heldUntil != nil }
+    package var isHolding: Bool { heldUntil != nil }
 
     /// Whether this node is to take nothing over for now.
-    var isHeldBack: Bool { isInDoubtOrCutOff || isHolding || silentNodes.isAwaited }
+    package var isHeldBack: Bool { isInDoubtOrCutOff || isHolding || isAwaitingOwner }
 
     /// Lets `takesNothingOver` follow. Returns whether it has changed: then the others are to be told before anything
     /// is taken.
-    mutating func takeChange() -> Bool {
+    package mutating func takeChange() -> Bool {
         defer { takesNothingOver = isHeldBack }
         return takesNothingOver != isHeldBack
     }
 
     /// Other nodes are known, and none is heard any more. Returns whether to ask the gateways now.
-    mutating func loseOthers() -> Bool {
+    package mutating func loseOthers() -> Bool {
         guard state == .inCompany else { return false }
         state = .inDoubt
         questions = []
@@ -104,16 +103,16 @@ struct Isolation {
     }
 
     /// An owner has been declared unreachable.
-    mutating func loseOwner() {
+    package mutating func loseOwner() {
         if state == .inDoubt { state = .inDoubtAboutOwners }
     }
 
     /// Another node is heard.
-    mutating func hearSomebody(at now: Instant) -> Consequence { leave(for: .inCompany, at: now) }
+    package mutating func hearSomebody(at now: Instant) -> Consequence { leave(for: .inCompany, at: now) }
 
     /// Takes the gateways, and questions for some clients, the `hosts`. `hasInterfaces` says whether any interface
     /// could lead to one. Without a gateway, the other `nodes` are asked too. Returns the questions to ask now.
-    mutating func ask(
+    package mutating func ask(
         _ gateways: [Gateway], hosts: [ScopedAddress] = [], nodes: [ScopedAddress] = [], hasInterfaces: Bool,
         at now: Instant
     ) -> (questions: [ScopedAddress], consequence: Consequence) {
@@ -133,7 +132,7 @@ struct Isolation {
 
     /// The questions for those of the `gateways` that have not answered yet. They are asked while another node is
     /// heard.
-    func firstQuestions(for gateways: [Gateway]) -> [ScopedAddress] {
+    package func firstQuestions(for gateways: [Gateway]) -> [ScopedAddress] {
         guard state == .inCompany else { return [] }
         return gateways.filter { !known.heard.contains($0.address) }
             .map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) }
@@ -157,7 +156,7 @@ struct Isolation {
     }
 
     /// Notes an answer or the end of a question, also of one that was asked for another reason.
-    mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) -> Consequence {
+    package mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) -> Consequence {
         note(report)
         guard isInDoubtOrCutOff else { return .nothing }
         switch report {
@@ -165,7 +164,7 @@ struct Isolation {
             guard questions.contains(question) else { return .nothing }
             // The first request was lost, so the link may only now be back, and the heartbeats with it.
             if isInDoubt, !isHolding, asked.at.advanced(by: Resolver.requestInterval) <= now {
-                heldUntil = now.advanced(by: Self.informedHoldTime)
+                heldUntil = now.advanced(by: Hosts.heartbeatTime)
             }
             return leave(for: .alone, at: now)
         case .failed(let question):
@@ -182,13 +181,13 @@ struct Isolation {
     }
 
     /// An interface has come back. If no other node was heard without it, addresses of other nodes may seem free.
-    mutating func linkIsBack(at now: Instant) {
+    package mutating func linkIsBack(at now: Instant) {
         if state != .inCompany { hold(at: now) }
     }
 
     /// Another node has told who owns what, after this one came back.
-    mutating func hearAnswer(at now: Instant) {
-        if heldUntil != nil, informedUntil == nil { informedUntil = now.advanced(by: Self.informedHoldTime) }
+    package mutating func hearAnswer(at now: Instant) {
+        if heldUntil != nil, informedUntil == nil { informedUntil = now.advanced(by: Hosts.heartbeatTime) }
     }
 
     private mutating func hold(at now: Instant) {
@@ -197,13 +196,13 @@ struct Isolation {
     }
 
     /// Whether no other node is heard, and it is not known yet whether a gateway is.
-    var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutOwners }
+    package var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutOwners }
 
     /// Whether no other node is heard although, as far as this node can tell, it is not cut off.
-    var isAlone: Bool { state == .alone || state == .aloneUnchecked }
+    package var isAlone: Bool { state == .alone || state == .aloneUnchecked }
 
     /// Whether the gateways are asked to find out if this node is cut off.
-    var isInDoubtOrCutOff: Bool { isInDoubt || state == .cutOff || state == .unanswered }
+    package var isInDoubtOrCutOff: Bool { isInDoubt || state == .cutOff || state == .unanswered }
 
     private mutating func hearNobody(at now: Instant) -> Consequence {
         let new: State = asked.hasGateway ? .cutOff : .unanswered
@@ -221,7 +220,7 @@ struct Isolation {
         case .inDoubt: return .servesOn
         case .inDoubtAboutOwners:
             // The outage was brief. The other owners' next heartbeats may be yet to come.
-            if new == .inCompany, !isHolding { heldUntil = now.advanced(by: Self.informedHoldTime) }
+            if new == .inCompany, !isHolding { heldUntil = now.advanced(by: Hosts.heartbeatTime) }
             return .servesOn
         case .cutOff:
             hold(at: now)
@@ -235,16 +234,16 @@ struct Isolation {
     }
 
     /// The problem for the status line; nil if there is none.
-    var problem: String? {
+    package var problem: String? {
         if state == .unanswered { return Self.unanswered }
         return isCutOff ? "isolated: \(silence), so this node announces nothing" : nil
     }
 
     /// The same without a gateway.
-    static let unanswered = "isolated: no other node or client replies, so this node takes over no address"
+    package static let unanswered = "isolated: no other node or client replies, so this node takes over no address"
 
     /// The reason why this node takes itself for cut off.
-    var silence: String {
+    package var silence: String {
         guard !gateways.isEmpty else { return "no other node is reachable, and no interface is up" }
         let names = gateways.map(\.address.description).joined(separator: ", ")
         return "no other node is reachable, and the gateway \(names) does not answer"
@@ -253,7 +252,7 @@ struct Isolation {
     // MARK: What is due
 
     /// Whether the gateways are to be asked again.
-    mutating func isToAsk(at now: Instant) -> Bool {
+    package mutating func isToAsk(at now: Instant) -> Bool {
         guard let due = askAt, due <= now else { return false }
         // An answer clears this.
         askAt = now.advanced(by: Self.askPeriod)
@@ -262,13 +261,12 @@ struct Isolation {
 
     /// Lets this node take addresses over again once the hold time is over. That is sooner if the gossip reaches every
     /// known node, so that the group `isWhole`.
-    mutating func endHoldIfDue(isWhole: Bool, at now: Instant) {
+    package mutating func endHoldIfDue(isWhole: Bool, at now: Instant) {
         let isInformed = isWhole && informedUntil.map { $0 <= now } ?? false
         if let due = heldUntil, due <= now || isInformed { heldUntil = nil }
         if let due = returnsUntil, due <= now { returnsUntil = nil }
     }
 
-    var nextDeadline: Instant? {
-        [askAt, heldUntil, informedUntil, returnsUntil, silentNodes.nextDeadline].compactMap { $0 }.min()
-    }
+    /// When there is something to do.
+    package var nextDeadline: Instant? { [askAt, heldUntil, informedUntil, returnsUntil].compactMap { $0 }.min() }
 }

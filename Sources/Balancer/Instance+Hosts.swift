@@ -1,0 +1,45 @@
+import KubeWatch
+import Liveness
+import Wire
+
+/// Gives `Hosts` its evidence, and carries out its probes.
+extension Instance {
+    /// Updates the verdicts about the other hosts. Marks the nodes if one has changed.
+    mutating func judgeHosts(in turn: inout Turn) {
+        if turn.areNodesMarked, localNetworks.isKnown {
+            let own = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
+            let surroundings = Hosts.Surroundings(localNetworks, addresses: own, port: nodes.gossip.port)
+            nodes.hosts.follow(evidence, in: surroundings, at: turn.now)
+        }
+        guard nodes.hosts.isDue(at: turn.now) else { return }
+        let before = nodes.hosts.states
+        for directive in nodes.hosts.act(at: turn.now, slices: cluster.slices) {
+            switch directive {
+            case .ask(let address): turn.emit(.network(.ask(address)))
+            case .connect(let address): turn.emit(.network(.connect(address)))
+            }
+        }
+        if nodes.hosts.states != before { turn.markNodes() }
+    }
+
+    /// What is known about each other node.
+    private var evidence: [String: Evidence] {
+        var all = nodes.gossip.evidence
+        for (name, addresses) in nodes.inheritedAddresses where !knowledge.isCurrent {
+            all[name, default: Evidence()].addresses = addresses
+            all[name]?.isProbedByTCP = true
+        }
+        for (name, node) in cluster.nodes where name != settings.nodeName {
+            var each = all[name] ?? Evidence()
+            if !node.internalAddresses.isEmpty { each.addresses = node.internalAddresses }
+            if node.isUnreachable || node.isTainted || nodes.membership.hasLease(name) { each.isProbedByTCP = true }
+            all[name] = each
+        }
+        for name in all.keys {
+            all[name]?.leaseRenewedAt = nodes.membership.renewedAt(name)
+            // A host that has been taken out of the cluster may never return.
+            if cluster.isListed(.node), cluster.nodes[name] == nil { all[name]?.addresses = [] }
+        }
+        return all
+    }
+}

@@ -1,0 +1,41 @@
+import Model
+import Wire
+
+/// What the heartbeats, the gossip and the cluster's objects show of another node.
+package struct Evidence: Hashable, Sendable {
+    /// How the gossip and the heartbeats see its daemon.
+    package enum Status: Sendable {
+        /// It has never been a member.
+        case unknown
+        /// It is a live member, and no heartbeat is missing.
+        case heard
+        /// The gossip suspects it, or its heartbeats have stopped while it had no address.
+        case suspected
+        /// The gossip calls it dead, or its heartbeats have stopped while it had addresses.
+        case silent
+        /// It has left the group.
+        case left
+    }
+
+    /// How the gossip and the heartbeats see its daemon.
+    package var status: Status
+    /// When the daemon fell silent or left.
+    package var since = Instant.zero
+    /// Whether no node receives its heartbeats any more.
+    package var hasMissedHeartbeats = false
+    /// The random number of the daemon's process; nil if another process has been heard since.
+    package var process: UInt64?
+    /// What the daemon has last published about its node.
+    package var presence: Presence?
+    /// Whether a silent daemon still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
+    package var isReplying = false
+    /// When its Lease was last renewed; nil if that was never seen, or it has expired.
+    package var leaseRenewedAt: Instant?
+    /// The host's own addresses.
+    package var addresses: [IPAddress] = []
+    /// Whether a host without a known daemon is probed behind a router too. Its firewall may drop the gossip's port.
+    package var isProbedByTCP = false
+
+    /// A node with this status, of which nothing else is known.
+    package init(_ status: Status = .unknown) { self.status = status }
+}

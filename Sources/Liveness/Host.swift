@@ -1,0 +1,98 @@
+import Model
+import Wire
+
+/// The state machine of one host: it combines the `Evidence` about its daemon with the `Probe` of its kernel.
+struct Host {
+    /// How late the last renewal of a daemon that has died may arrive.
+    private static let renewalDelay = Duration.seconds(3)
+    /// How long a shutdown is watched closely.
+    private static let shutdownTime = Duration.seconds(300)
+
+    var probe: Probe
+    private(set) var evidence = Evidence()
+    /// When a silent daemon that replies counts as blocked. Until then it may be just back from a brief outage.
+    private var blockedAt: Instant?
+    private(set) var daemon = HostState.Daemon.absent
+
+    init(_ probe: Probe) { self.probe = probe }
+
+    var nextDeadline: Instant? { [probe.nextDeadline, daemon == .stalled ? blockedAt : nil].compactMap { $0 }.min() }
+
+    /// The verdict, on a node that `isIsolated` or not.
+    func state(isIsolated: Bool) -> HostState {
+        let isCertain = probe.reachability != .unreachable || probe.isCertain && !isIsolated
+        return HostState(daemon, probe.reachability, process: evidence.process, isCertain: isCertain)
+    }
+
+    mutating func follow(_ new: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+        let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
+        evidence = new
+        aim(in: surroundings, at: now)
+        blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: Hosts.heartbeatTime) : nil
+        if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
+            != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
+        {
+            if new.status == .heard, !new.isShuttingDown {
+                probe.findDaemon(at: now)
+            } else {
+                // Silence says little on Wi-Fi, and heartbeats end before a shutdown does.
+                let isSudden = new.hasMissedHeartbeats && new.presence?.isWireless != true && !new.isShuttingDown
+                probe.loseDaemon(isSudden: isSudden, at: now)
+            }
+        }
+        if new.isShuttingDown, !old.isShuttingDown { probe.hurriesUntil = now.advanced(by: Self.shutdownTime) }
+        if wasPolling || !hadTarget { learnMACAddresses(in: surroundings, at: now) }
+    }
+
+    /// Probes a host once while all is well, so that `Links` knows its interfaces.
+    mutating func learnMACAddresses(in surroundings: Hosts.Surroundings, at now: Instant) {
+        if !probe.isPolling, surroundings.isSmall, case .neighbour = probe.target { probe.request(at: now) }
+    }
+
+    private mutating func aim(in surroundings: Hosts.Surroundings, at now: Instant) {
+        let isMember = evidence.status != .unknown
+        guard let neighbour = evidence.addresses.lazy.compactMap(surroundings.networks.scoped).first else {
+            let address = isMember || evidence.isProbedByTCP ? evidence.addresses.first : nil
+            return probe.aim(at: address.map(Probe.Target.routed), isUnplugged: false, now: now)
+        }
+        let isUnplugged = surroundings.isUnplugged || evidence.presence?.prefixes.hasLost(neighbour.address) == true
+        probe.aim(at: .neighbour(neighbour), isUnplugged: isMember && isUnplugged, now: now)
+    }
+
+    /// Notes the deadlines that have passed, and judges the daemon.
+    mutating func advance(to now: Instant) {
+        probe.advance(to: now)
+        daemon = judgeDaemon(at: now)
+    }
+
+    private func judgeDaemon(at now: Instant) -> HostState.Daemon {
+        if let blockedAt { return blockedAt <= now ? .blocked : .stalled }
+        if hasRenewedLease { return .blocked }
+        if evidence.isShuttingDown { return .shuttingDown }
+        return switch evidence.status {
+        case .unknown: .absent
+        case .heard: .alive
+        case .suspected, .silent: .silent
+        case .left: .left
+        }
+    }
+
+    /// Whether a daemon that the gossip has given up has renewed its Lease since.
+    private var hasRenewedLease: Bool {
+        guard evidence.status == .silent || evidence.status == .left, let renewedAt = evidence.leaseRenewedAt else {
+            return false
+        }
+        return evidence.since.advanced(by: Self.renewalDelay) <= renewedAt
+    }
+}
+
+extension Evidence {
+    fileprivate var isShuttingDown: Bool { presence?.isShuttingDown == true }
+}
+
+extension [Prefix] {
+    /// Whether a host with these addresses has lost the link with `address`, and is still on that network by another.
+    func hasLost(_ address: IPAddress) -> Bool {
+        contains { $0.contains(address) } && !contains { $0.address == address }
+    }
+}

@@ -1,0 +1,131 @@
+import ARP
+import KubeWatch
+import Model
+import Wire
+
+/// Decides the state of each other host, and whether this node reaches the clients' network. Nothing else in the daemon
+/// probes a host.
+///
+/// Pass it what happens, then call `act` and read `states`.
+package struct Hosts: Sendable {
+    /// What it asks of the network.
+    package enum Directive: Hashable, Sendable {
+        /// Ask for this address by ARP or NDP.
+        case ask(ScopedAddress)
+        /// Try a TCP connection.
+        case connect(SocketAddress)
+    }
+
+    /// What this node knows about itself.
+    package struct Surroundings: Sendable {
+        var networks = LocalNetworks()
+        var port: UInt16 = 0
+        /// Whether this node has lost the link with its own address, and is still on that network by another.
+        package private(set) var isUnplugged = false
+        /// Whether the cluster is small enough to probe each host once for its MAC addresses.
+        var isSmall = true
+
+        init() {}
+
+        /// A node with these `networks` and own `addresses`, in a group that gossips on `port`.
+        package init(_ networks: LocalNetworks, addresses: [IPAddress], port: UInt16) {
+            (self.networks, self.port) = (networks, port)
+            let own = addresses.first { networks.scoped($0) != nil }
+            isUnplugged = own.map(networks.all.map(\.prefix).hasLost) ?? false
+        }
+    }
+
+    /// How long after a link is back each daemon's next heartbeat will have arrived.
+    package static let heartbeatTime = Duration.milliseconds(300)
+    /// The time between two rounds for a host that sends no heartbeats.
+    private static let pollPeriod = Duration.seconds(1)
+    /// The same for all such hosts together, since each request is a broadcast.
+    private static let pollGap = Duration.milliseconds(100)
+    /// The most probes at a time. The resolver needs room for other requests.
+    private static let probeLimit = 64
+    /// From this many other hosts on, the cluster is not small.
+    private static let smallLimit = 10
+
+    /// The verdict about each other host, as of the last `act`.
+    package private(set) var states: [String: HostState] = [:]
+    /// Whether this node reaches the clients' network.
+    package var isolation: Isolation
+    /// What this node knows about itself.
+    package private(set) var surroundings = Surroundings()
+    /// When `act` has something to do.
+    package private(set) var nextDeadline: Instant?
+    private var hosts: [String: Host] = [:]
+    private var hasNews = false
+
+    /// A node that knows no other yet.
+    package init(mutations: Mutation = []) { isolation = Isolation(mutations: mutations) }
+
+    private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
+
+    /// Continues with the previous daemon's verdict that these hosts are unreachable.
+    package mutating func inherit(unreachable names: Set<String>, at now: Instant) {
+        for name in names { hosts[name] = Host(Probe(.unreachable, dueAt: now)) }
+        hasNews = true
+    }
+
+    /// Takes the present evidence about all other nodes.
+    package mutating func follow(_ evidence: [String: Evidence], in new: Surroundings, at now: Instant) {
+        surroundings = new
+        surroundings.isSmall = evidence.count < Self.smallLimit
+        if hosts.keys.contains(where: { evidence[$0] == nil }) { hosts = hosts.filter { evidence[$0.key] != nil } }
+        let firstRound = now.advanced(by: Self.pollPeriod)
+        for (name, each) in evidence {
+            hosts[name, default: Host(Probe(dueAt: firstRound))].follow(each, in: surroundings, at: now)
+        }
+        hasNews = true
+    }
+
+    /// Takes a reply to ARP or NDP, or the end of a request, whoever made it.
+    package mutating func hear(_ report: Resolver.Report, at now: Instant) {
+        update(at: now) { $0.probe.hear(report, period: $1, at: now) }
+    }
+
+    /// Takes the end of a `Directive.connect`.
+    package mutating func hear(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant) {
+        update(at: now) { $0.probe.hear(outcome, from: address, period: $1, at: now) }
+    }
+
+    private mutating func update(at now: Instant, _ change: (inout Host, _ period: Duration) -> Void) {
+        let period = period
+        for index in hosts.values.indices {
+            let wasPolling = hosts.values[index].probe.isPolling
+            change(&hosts.values[index], period)
+            if wasPolling { hosts.values[index].learnMACAddresses(in: surroundings, at: now) }
+        }
+        hasNews = true
+    }
+
+    /// Whether `act` may do or change anything.
+    package func isDue(at now: Instant) -> Bool { hasNews || nextDeadline.map { $0 <= now } ?? false }
+
+    /// Does what is due, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
+    package mutating func act(at now: Instant, slices: EndpointSlices) -> [Directive] {
+        let (period, port, isIsolated) = (period, surroundings.port, isolation.reachesNobody)
+        var directives: [Directive] = []
+        for (name, var host) in hosts.sorted(by: { $0.key < $1.key }) {
+            host.advance(to: now)
+            // The grace time of an unreachable host begins when this node is no longer isolated.
+            if isIsolated, host.probe.reachability == .unreachable {
+                host.probe.hurriesUntil = now.advanced(by: HostState.graceTime)
+            }
+            let own = host.evidence.addresses
+            directives += host.probe.connect(
+                to: { slices.pods(on: name, besides: own) }, port: port, period: period, at: now)
+            hosts[name] = host
+        }
+        let waiting = hosts.compactMap { name, host in host.probe.nextRound.map { ($0, name) } }.sorted(by: <)
+        let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
+        for (due, name) in waiting.prefix(room) where due <= now {
+            directives += hosts[name]?.probe.begin(port: port, at: now) ?? []
+        }
+        states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
+        nextDeadline = (hosts.values.compactMap(\.nextDeadline) + waiting.map(\.0).filter { now < $0 }).min()
+        hasNews = false
+        return directives
+    }
+}

@@ -1,0 +1,189 @@
+import ARP
+import Model
+import Wire
+
+/// Finds out whether the kernel of another host replies. It also does while lbd is stopped, hung or not installed.
+struct Probe {
+    enum Target: Hashable {
+        /// By ARP or NDP, which no ordinary firewall drops.
+        case neighbour(ScopedAddress)
+        /// Behind a router, by TCP to the gossip's port. A refusal is a reply too.
+        case routed(IPAddress)
+    }
+
+    private enum Step: Equatable {
+        case idle
+        case resolving
+        /// The reply was doubtful: see `Links`.
+        case toConnect
+        /// One of these addresses has to reply.
+        case connecting(Set<SocketAddress>)
+    }
+
+    /// How long to wait for a reply if no node receives the host's heartbeats: time for two requests.
+    private static let confirmationTime = Duration.milliseconds(80)
+    /// How many rounds in a row must go unanswered without the evidence of the heartbeats.
+    private static let missLimit = 2
+    /// How long a round takes at most.
+    private static let roundLimit = Duration.seconds(1)
+    /// The pause between two rounds while a change is expected.
+    private static let shortPause = Duration.milliseconds(20)
+
+    private(set) var reachability: HostState.Reachability
+    private(set) var target: Target?
+    /// Until when a change is expected.
+    var hurriesUntil = Instant.zero
+    private var links = Links()
+    private var isDaemonAlive = false
+    private var step = Step.idle
+    private var dueAt: Instant?
+    private var begunAt = Instant.zero
+    /// Whether to run one round although all is well.
+    private var isRequested = false
+    /// The last reply to ARP or NDP, whoever asked.
+    private var reply: (at: Instant, isDoubtful: Bool)?
+    /// When the host counts as unreachable unless it replies.
+    private var verdictAt: Instant?
+    private var missCount = 0
+    /// When the next round will have ended, unless this process is stalled.
+    private var resultDueAt: Instant?
+    private var isStale = false
+
+    /// A probe whose first round is at `dueAt`, unless the daemon is heard by then.
+    init(_ reachability: HostState.Reachability = .unknown, dueAt: Instant) {
+        (self.reachability, self.dueAt) = (reachability, dueAt)
+    }
+
+    /// Whether nothing but this probe shows that the host is there.
+    var isPolling: Bool { !isDaemonAlive || links.isUnplugged || reachability == .unreachable }
+    var isRunning: Bool { step != .idle }
+
+    /// False if the last result is old, or only pods are silent, which a NetworkPolicy could cause.
+    var isCertain: Bool { !isStale && (!links.isUnplugged || links.answers.isEmpty) }
+
+    /// When the next round begins.
+    var nextRound: Instant? { (isPolling || isRequested) && step == .idle && target != nil ? dueAt : nil }
+    var nextDeadline: Instant? {
+        [verdictAt, reachability == .unreachable ? resultDueAt : nil].compactMap { $0 }.min()
+    }
+
+    mutating func aim(at new: Target?, isUnplugged: Bool, now: Instant) {
+        // This node's link has gone or come back, so the present round says nothing any more.
+        if target != nil, new != target { (step, dueAt) = (.idle, now) }
+        if isUnplugged != links.isUnplugged { (links.isUnplugged, dueAt) = (isUnplugged, now) }
+        target = new
+        if new == nil { (reachability, verdictAt) = (isDaemonAlive ? .reachable : .unknown, nil) }
+    }
+
+    /// Runs one round, also if the daemon is alive.
+    mutating func request(at now: Instant) {
+        if step == .idle { (isRequested, dueAt) = (true, now) }
+    }
+
+    /// The daemon is alive again.
+    mutating func findDaemon(at now: Instant) {
+        (isDaemonAlive, dueAt, verdictAt) = (true, now, nil)
+        if reachability != .unreachable { (reachability, missCount) = (.reachable, 0) }
+    }
+
+    /// The daemon is not alive. `isSudden` says that its heartbeats have stopped, on a link that delays no reply.
+    mutating func loseDaemon(isSudden: Bool, at now: Instant) {
+        let start = step == .resolving ? begunAt : now
+        // The resolver joins a request to one that is still open, and does not report that one's reply again.
+        let recent = reply.flatMap { start.advanced(by: .zero - Resolver.patience) <= $0.at ? $0 : nil }
+        defer { (isDaemonAlive, dueAt) = (false, now) }
+        verdictAt = nil
+        guard reachability != .unreachable else { return }
+        if isDaemonAlive { reachability = recent?.isDoubtful == false ? .reachable : .unknown }
+        if isSudden, recent == nil, case .neighbour = target { verdictAt = start.advanced(by: Self.confirmationTime) }
+    }
+
+    /// Notes the deadlines that have passed.
+    mutating func advance(to now: Instant) {
+        if let due = verdictAt, due <= now { fail(at: now) }
+        guard let due = resultDueAt, due <= now, reachability == .unreachable else { return }
+        (resultDueAt, isStale, hurriesUntil) = (nil, true, now.advanced(by: HostState.graceTime))
+    }
+
+    /// Begins the round that is due.
+    mutating func begin(port: UInt16, at now: Instant) -> [Hosts.Directive] {
+        (dueAt, isRequested, begunAt) = (nil, false, now)
+        switch target {
+        case .neighbour(let address):
+            step = .resolving
+            return [.ask(address)]
+        case .routed(let address):
+            step = .connecting([SocketAddress(address, port: port)])
+            return [.connect(SocketAddress(address, port: port))]
+        case nil:
+            return []
+        }
+    }
+
+    /// After a doubtful reply, connects to the host's `pods` and to the gossip's `port`, which no NetworkPolicy covers.
+    /// An unplugged host would reply there by its other link.
+    mutating func connect(
+        to pods: () -> Set<SocketAddress>, port: UInt16, period: Duration, at now: Instant
+    ) -> [Hosts.Directive] {
+        guard step == .toConnect, case .neighbour(let host) = target else { return [] }
+        let addresses = links.isUnplugged ? pods() : pods().union([SocketAddress(host.address, port: port)])
+        if addresses.isEmpty { finish(hasReplied: nil, period: period, at: now) } else { step = .connecting(addresses) }
+        return addresses.sorted().map(Hosts.Directive.connect)
+    }
+
+    /// Notes a reply to ARP or NDP, or the end of a round. Unless a change is expected, the next follows after `period`.
+    mutating func hear(_ report: Resolver.Report, period: Duration, at now: Instant) {
+        guard target == .neighbour(report.question) else { return }
+        switch report {
+        case .answered(_, by: let sender):
+            (reply, verdictAt) = ((now, links.isDoubtful([sender])), nil)
+            if !links.isDoubtful([sender]) { succeed() }
+        case .ended(_, answers: let list) where step == .resolving:
+            let answers = Set(list)
+            links.note(answers, isAllWell: !isPolling)
+            if isPolling, answers.isEmpty ? isDaemonAlive && links.isUnplugged : links.isDoubtful(answers) {
+                step = .toConnect
+            } else {
+                finish(hasReplied: !answers.isEmpty, period: period, at: now)
+            }
+        case .failed where step == .resolving:
+            finish(hasReplied: nil, period: period, at: now)
+        case .ended, .failed:
+            break
+        }
+    }
+
+    /// Notes the end of a connection attempt.
+    mutating func hear(_ outcome: ConnectOutcome, from address: SocketAddress, period: Duration, at now: Instant) {
+        guard case .connecting(let addresses) = step, addresses.contains(address) else { return }
+        guard outcome != .failed || addresses.count == 1 else {
+            step = .connecting(addresses.subtracting([address]))
+            return
+        }
+        if outcome != .failed { links.settle() }
+        finish(hasReplied: outcome != .failed, period: period, at: now)
+    }
+
+    private mutating func finish(hasReplied: Bool?, period: Duration, at now: Instant) {
+        (step, isStale) = (.idle, false)
+        if hasReplied == true { succeed() }
+        if hasReplied == false, isPolling, reachability != .unreachable {
+            missCount += 1
+            if missCount >= Self.missLimit { fail(at: now) }
+        }
+        // A host that replies by another link may stay so for days.
+        let isHurried = missCount > 0 || now < hurriesUntil && !links.isUnplugged
+        dueAt = dueAt ?? now.advanced(by: isHurried ? Self.shortPause : period)
+        resultDueAt = dueAt?.advanced(by: Self.roundLimit)
+    }
+
+    private mutating func succeed() {
+        if reachability == .unreachable { hurriesUntil = .zero }
+        (reachability, missCount, verdictAt) = (.reachable, 0, nil)
+    }
+
+    private mutating func fail(at now: Instant) {
+        (reachability, missCount, verdictAt) = (.unreachable, 0, nil)
+        (hurriesUntil, resultDueAt) = (now.advanced(by: HostState.graceTime), now.advanced(by: Self.roundLimit))
+    }
+}

@@ -1,0 +1,45 @@
+/// The verdict about another node's host. `Liveness.Hosts` decides it, and everything else only reads it.
+package struct HostState: Hashable, Sendable {
+    /// The state of its daemon.
+    package enum Daemon: Sendable {
+        /// Its heartbeats or its gossip arrive.
+        case alive
+        /// It is silent, but may be back in a moment. It keeps its addresses.
+        case stalled
+        /// It runs, but its datagrams do not arrive, as behind a firewall.
+        case blocked
+        /// Nothing shows that it runs.
+        case silent
+        /// It has said that its host is shutting down.
+        case shuttingDown
+        /// It has been stopped.
+        case left
+        /// The gossip knows no daemon there.
+        case absent
+    }
+
+    /// Whether its kernel replies.
+    package enum Reachability: Sendable { case unknown, reachable, unreachable }
+
+    /// How long a host may be unreachable before lbd destroys a connection that depends on it.
+    package static let graceTime = Duration.seconds(5)
+    /// The SO_PRIORITY of lbd's TCP probes, which the bypass must not redirect. The value is arbitrary.
+    package static let probePriority: UInt32 = 0x6C62_6401
+
+    /// The state of its daemon.
+    package var daemon: Daemon
+    /// Whether its kernel replies. A host that has lost its cable may be unreachable while its daemon is alive on Wi-Fi.
+    package var reachability: Reachability
+    /// The random number of its daemon's last known process; nil if another process has been heard since.
+    package var process: UInt64?
+    /// False if `unreachable` may be wrong: this node is isolated or has just been stalled, or only pods fail to reply.
+    package var isCertain: Bool
+
+    /// A verdict with these fields.
+    package init(_ daemon: Daemon, _ reachability: Reachability, process: UInt64? = nil, isCertain: Bool = true) {
+        (self.daemon, self.reachability, self.process, self.isCertain) = (daemon, reachability, process, isCertain)
+    }
+
+    /// Whether a daemon has run there, and is not alive now.
+    package var isDaemonMissing: Bool { daemon != .alive && daemon != .absent }
+}
