@@ -36,7 +36,8 @@ extension Instance {
             all[name] = each
         }
         for name in all.keys {
-            all[name]?.leaseRenewedAt = nodes.membership.renewedAt(name)
+            all[name]?.leaseRenewedAt = nodes.membership.writtenAfter(name)
+            all[name]?.leaseProcess = nodes.membership.edition(of: name)?.instance
             // A host that has been taken out of the cluster may never return.
             if cluster.isListed(.node), cluster.nodes[name] == nil { all[name]?.addresses = [] }
         }

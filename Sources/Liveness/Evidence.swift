@@ -29,8 +29,10 @@ package struct Evidence: Hashable, Sendable {
     package var presence: Presence?
     /// Whether a silent daemon still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
     package var isReplying = false
-    /// When its Lease was last renewed; nil if that was never seen, or it has expired.
+    /// The earliest that its Lease's last renewal can have been written; nil if none was seen, or it has expired.
     package var leaseRenewedAt: Instant?
+    /// The process that has written it.
+    package var leaseProcess: UInt64?
     /// The host's own addresses.
     package var addresses: [IPAddress] = []
     /// Whether a host without a known daemon is probed behind a router too. Its firewall may drop the gossip's port.

@@ -60,8 +60,10 @@ struct Host {
     }
 
     /// Notes the deadlines that have passed, and judges the daemon.
-    mutating func advance(to now: Instant) {
+    mutating func advance(to now: Instant, isIsolated: Bool) {
         probe.advance(to: now)
+        // The grace time of an unreachable host begins when this node is no longer isolated.
+        if isIsolated, probe.reachability == .unreachable { probe.hurriesUntil = now.advanced(by: HostState.graceTime) }
         daemon = judgeDaemon(at: now)
     }
 
@@ -77,12 +79,14 @@ struct Host {
         }
     }
 
-    /// Whether a daemon that the gossip has given up has renewed its Lease since.
+    /// Whether the Lease was renewed after all that speaks against the daemon. A process that has left never returns.
     private var hasRenewedLease: Bool {
-        guard evidence.status == .silent || evidence.status == .left, let renewedAt = evidence.leaseRenewedAt else {
-            return false
-        }
-        return evidence.since.advanced(by: Self.renewalDelay) <= renewedAt
+        let hasSuccessor = evidence.leaseProcess == nil || evidence.leaseProcess != evidence.process
+        guard evidence.status == .silent || evidence.status == .left && hasSuccessor,
+            let renewedAt = evidence.leaseRenewedAt
+        else { return false }
+        let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
+        return since.advanced(by: Self.renewalDelay) <= renewedAt
     }
 }
 

@@ -107,24 +107,18 @@ package struct Hosts: Sendable {
     package mutating func act(at now: Instant, slices: EndpointSlices) -> [Directive] {
         let (period, port, isIsolated) = (period, surroundings.port, isolation.reachesNobody)
         var directives: [Directive] = []
-        for (name, var host) in hosts.sorted(by: { $0.key < $1.key }) {
-            host.advance(to: now)
-            // The grace time of an unreachable host begins when this node is no longer isolated.
-            if isIsolated, host.probe.reachability == .unreachable {
-                host.probe.hurriesUntil = now.advanced(by: HostState.graceTime)
-            }
-            let own = host.evidence.addresses
-            directives += host.probe.connect(
-                to: { slices.pods(on: name, besides: own) }, port: port, period: period, at: now)
-            hosts[name] = host
-        }
-        let waiting = hosts.compactMap { name, host in host.probe.nextRound.map { ($0, name) } }.sorted(by: <)
+        for index in hosts.values.indices { hosts.values[index].advance(to: now, isIsolated: isIsolated) }
+        let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
         let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
-        for (due, name) in waiting.prefix(room) where due <= now {
-            directives += hosts[name]?.probe.begin(port: port, at: now) ?? []
+        for (_, name) in due.sorted(by: <).prefix(room) { directives += hosts[name]?.probe.begin(at: now) ?? [] }
+        for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
+            let pods = { [own = hosts[name]?.evidence.addresses] in slices.pods(on: name, besides: own ?? []) }
+            directives += hosts[name]?.probe.connect(to: pods, port: port, period: period, at: now) ?? []
         }
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
-        nextDeadline = (hosts.values.compactMap(\.nextDeadline) + waiting.map(\.0).filter { now < $0 }).min()
+        // A round that has found no room begins when another ends.
+        nextDeadline = hosts.values.flatMap { [$0.nextDeadline, $0.probe.nextRound] }.compactMap { $0 }
+            .filter { now < $0 }.min()
         hasNews = false
         return directives
     }

@@ -14,7 +14,7 @@ struct Probe {
     private enum Step: Equatable {
         case idle
         case resolving
-        /// The reply was doubtful: see `Links`.
+        /// The host is behind a router, or its reply was doubtful: see `Links`.
         case toConnect
         /// One of these addresses has to reply.
         case connecting(Set<SocketAddress>)
@@ -30,6 +30,8 @@ struct Probe {
     private static let shortPause = Duration.milliseconds(20)
 
     private(set) var reachability: HostState.Reachability
+    /// When the host last became unreachable.
+    private(set) var failedAt = Instant.zero
     private(set) var target: Target?
     /// Until when a change is expected.
     var hurriesUntil = Instant.zero
@@ -106,27 +108,27 @@ struct Probe {
     }
 
     /// Begins the round that is due.
-    mutating func begin(port: UInt16, at now: Instant) -> [Hosts.Directive] {
-        (dueAt, isRequested, begunAt) = (nil, false, now)
-        switch target {
-        case .neighbour(let address):
-            step = .resolving
-            return [.ask(address)]
-        case .routed(let address):
-            step = .connecting([SocketAddress(address, port: port)])
-            return [.connect(SocketAddress(address, port: port))]
-        case nil:
-            return []
-        }
+    mutating func begin(at now: Instant) -> [Hosts.Directive] {
+        (dueAt, isRequested, begunAt, step) = (nil, false, now, .toConnect)
+        guard case .neighbour(let address) = target else { return [] }
+        step = .resolving
+        return [.ask(address)]
     }
 
-    /// After a doubtful reply, connects to the host's `pods` and to the gossip's `port`, which no NetworkPolicy covers.
-    /// An unplugged host would reply there by its other link.
+    /// Connects to the gossip's `port`, which no NetworkPolicy covers, and to the host's `pods`, in case a firewall drops
+    /// that port. An unplugged host would reply at the port by its other link.
     mutating func connect(
         to pods: () -> Set<SocketAddress>, port: UInt16, period: Duration, at now: Instant
     ) -> [Hosts.Directive] {
-        guard step == .toConnect, case .neighbour(let host) = target else { return [] }
-        let addresses = links.isUnplugged ? pods() : pods().union([SocketAddress(host.address, port: port)])
+        guard step == .toConnect, let target else { return [] }
+        let addresses: Set<SocketAddress> =
+            switch target {
+            case .neighbour where links.isUnplugged: pods()
+            case .neighbour(let host): pods().union([SocketAddress(host.address, port: port)])
+            case .routed(let host) where missCount == 0 && reachability != .unreachable:
+                [SocketAddress(host, port: port)]
+            case .routed(let host): pods().union([SocketAddress(host, port: port)])
+            }
         if addresses.isEmpty { finish(hasReplied: nil, period: period, at: now) } else { step = .connecting(addresses) }
         return addresses.sorted().map(Hosts.Directive.connect)
     }
@@ -183,7 +185,7 @@ struct Probe {
     }
 
     private mutating func fail(at now: Instant) {
-        (reachability, missCount, verdictAt) = (.unreachable, 0, nil)
+        (reachability, failedAt, missCount, verdictAt) = (.unreachable, now, 0, nil)
         (hurriesUntil, resultDueAt) = (now.advanced(by: HostState.graceTime), now.advanced(by: Self.roundLimit))
     }
 }

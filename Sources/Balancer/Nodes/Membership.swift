@@ -13,12 +13,18 @@ struct Membership {
     /// How long the watch may be silent. Some Lease is renewed every few seconds, so after a longer silence the watch
     /// was broken, or this process stopped: it says nothing about any node.
     private static let silenceLimit = Duration.seconds(25)
+    /// The leader renews every 2 s. After a longer gap, the watch may deliver what was written during it.
+    private static let gapLimit = Duration.seconds(3)
+    /// How long it takes to catch up after that.
+    private static let catchUpTime = Duration.seconds(1)
 
     private struct Member {
         var lease: Lease
         var changedAt: Instant
         /// When this daemon last saw it change; what a list shows may be old.
         var renewedAt: Instant?
+        /// The earliest that this change can have been written.
+        var writtenAfter: Instant?
         var isExpired = false
         var presence: Presence
         var edition: Edition?
@@ -30,6 +36,8 @@ struct Membership {
     private var isWatchLive = false
     /// When any Lease was last heard of.
     private(set) var heardAt: Instant?
+    /// The last gap in the watch, and until when it may still deliver changes from that time.
+    private var gap = (start: Instant.zero, caughtUpAt: Instant.zero)
 
     private var published: Presence?
     private var edition: Edition?
@@ -60,6 +68,9 @@ struct Membership {
         members[name].flatMap { $0.isExpired ? nil : $0.renewedAt }
     }
 
+    /// The earliest that this renewal can have been written.
+    func writtenAfter(_ name: String) -> Instant? { members[name].flatMap { $0.isExpired ? nil : $0.writtenAfter } }
+
     /// Whether the node `name` has a Lease, expired or not.
     func hasLease(_ name: String) -> Bool { members[name] != nil }
 
@@ -84,6 +95,9 @@ struct Membership {
 
     private mutating func hear(at now: Instant) {
         if let heardAt, heardAt.duration(to: now) > Self.silenceLimit { forgive(at: now) }
+        if let heardAt, !isWatchLive || heardAt.duration(to: now) > Self.gapLimit {
+            gap = (now < gap.caughtUpAt ? gap.start : heardAt, now.advanced(by: Self.catchUpTime))
+        }
         heardAt = now
     }
 
@@ -91,9 +105,10 @@ struct Membership {
         let old = members[name]
         if let old, lease.metadata.isOlder(than: old.lease.metadata) || lease == old.lease { return }
         let text = lease.addresses ?? ""
+        let writtenAfter = turn.now < gap.caughtUpAt ? gap.start : turn.now
         members[name] = Member(
-            lease: lease, changedAt: turn.now, renewedAt: old == nil ? nil : turn.now, presence: Presence(text),
-            edition: Edition(among: text))
+            lease: lease, changedAt: turn.now, renewedAt: old == nil ? nil : turn.now,
+            writtenAfter: old == nil ? nil : writtenAfter, presence: Presence(text), edition: Edition(among: text))
         if old?.isExpired ?? true {
             turn.record(.notice, .peerAlive, "node \"\(name)\" is alive", node: name)
         }

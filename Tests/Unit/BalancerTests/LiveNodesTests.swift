@@ -133,6 +133,48 @@ import Wire
         #expect(answers(rig) == share)
     }
 
+    /// The daemon has renewed its Lease, this node's watch has missed that, and then the daemon has ended.
+    @Test(arguments: [Member.Status.left, .dead], [true, false])
+    func anOldRenewalRevivesNobody(status: Member.Status, isInterrupted: Bool) {
+        var rig = pair()
+        rig.send(Group.member("pi2"))
+        rig.answersLeases = false
+        if isInterrupted { rig.send(.change(.interrupted(.lease, reason: "gone"))) }
+        rig.send(Group.member("pi2", status))
+        rig.pass(.seconds(8))
+        rig.renew("pi1", addresses: "192.168.1.11/24")
+        rig.renew("pi2")
+        if isInterrupted { rig.send(.change(.synced(.lease))) }
+        rig.pass(.seconds(5))
+        #expect(answers(rig) == Self.names.count && rig.node.view.liveNodes == ["pi1"])
+    }
+
+    @Test(arguments: [7, 8]) func onlyAnotherProcessRenewsALeaseAfterAStop(process: Int) {
+        var rig = pair()
+        rig.send(Group.member("pi2"))
+        rig.send(Group.member("pi2", .left))
+        rig.pass(.seconds(5))
+        rig.renew("pi2", addresses: "192.168.1.12/24,edition:\(process).1")
+        #expect(rig.node.view.liveNodes.contains("pi2") == (process == 8))
+    }
+
+    @Test func aLeaseDoesNotOutliveItsHost() throws {
+        var rig = pair()
+        rig.send(Group.member("pi2"))
+        var node = Node(metadata: rig.meta("", "pi2"))
+        node.internalAddresses = [try #require(IPAddress("192.168.1.12"))]
+        rig.send(.change(.upserted(.node(node))))
+        rig.send(Group.member("pi2", .dead))
+        rig.pass(.seconds(5))
+        rig.renew("pi2")
+        #expect(rig.node.view.hosts["pi2"]?.daemon == .blocked)
+        for _ in 0..<2 {
+            rig.send(.asked(.ended(ScopedAddress(node.internalAddresses[0], on: 2), answers: [])))
+            rig.pass(.seconds(1))
+        }
+        #expect(rig.node.view.liveNodes == ["pi1"] && answers(rig) == Self.names.count)
+    }
+
     /// The addresses whose order, over all three, `node` comes first in.
     private func share(of node: String, among rig: Rig) -> Set<IPAddress> {
         let addresses = rig.occupied

@@ -69,6 +69,9 @@ import Wire
         rig.pass(.seconds(5))
         #expect(rig.probes.contains(.connect(socket("192.168.1.12:7946"))) && rig.planCount == 0)
         rig.isHostUp = false
+        rig.pass(.seconds(30))
+        #expect(rig.planCount == 0, "its pods reply, so only a firewall drops the port")
+        rig.podResult = .failed
         rig.pass(.seconds(3))
         #expect(rig.instance.failures.keys.sorted() == ["pi2"])
     }
