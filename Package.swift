@@ -250,7 +250,7 @@ let package = Package(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
-                "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
+                "Liveness", "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
             ],
             swiftSettings: optimized),
     ],

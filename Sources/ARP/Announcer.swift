@@ -11,6 +11,8 @@ public struct Announcer: Sendable {
         case release(IPAddress, on: UInt32)
         /// The clients of the address are shared out among these nodes from now on; nil if the owner has them all.
         case carriers(of: IPAddress, Share?)
+        /// Answer for another node's address from now on; nil ends that.
+        case proxy(IPAddress, Proxy?)
         /// Announce all claimed addresses anew: other hosts may have learned another owner in the meantime.
         case announceAll
         /// Announce a claimed address once, immediately: another host says that it has the address (RFC 5227 section
@@ -52,6 +54,8 @@ public struct Announcer: Sendable {
 
     /// The addresses whose clients are shared out, whichever node owns them.
     public private(set) var shares: [IPAddress: Share] = [:]
+    /// The addresses of stalled owners that this node answers for.
+    public private(set) var proxies: [IPAddress: Proxy] = [:]
 
     private let refreshInterval: Duration
     private var hardwareAddresses: [UInt32: MACAddress] = [:]
@@ -76,21 +80,24 @@ public struct Announcer: Sendable {
         announcements[index].map { !$0.isEmpty } ?? false
     }
 
-    /// Whether an address of `family` is claimed or shared on the interface with this index.
+    /// Whether an address of `family` is claimed, shared or proxied on the interface with this index.
     public func listens(on index: UInt32, for family: AddressFamily) -> Bool {
         announcements[index]?.contains(family) == true
             || shares.contains { $0.family == family && $1.interfaceIndex == index }
+            || proxies.contains { $0.family == family && $1.interfaceIndex == index }
     }
 
-    /// Whether `address` is claimed or shared on the interface with this index.
+    /// Whether `address` is claimed, shared or proxied on the interface with this index.
     func listens(on index: UInt32, for address: IPAddress) -> Bool {
         isClaimed(address, on: index) || shares[address]?.interfaceIndex == index
+            || proxies[address]?.interfaceIndex == index
     }
 
-    /// The addresses that are claimed or shared on the interface with this index, ascending.
+    /// The addresses that are claimed, shared or proxied on the interface with this index, ascending.
     public func addresses(on index: UInt32) -> [IPAddress] {
-        let shared = shares.filter { $1.interfaceIndex == index && !isClaimed($0, on: index) }.keys
-        return ((announcements[index].map { Array($0.addresses) } ?? []) + shared).sorted()
+        let shared = shares.filter { $1.interfaceIndex == index }.keys
+        let others = Set(shared).union(proxies.filter { $1.interfaceIndex == index }.keys)
+        return others.union(announcements[index].map { Array($0.addresses) } ?? []).sorted()
     }
 
     /// For each of `shares`, how many hosts each node carries.
@@ -152,6 +159,16 @@ public struct Announcer: Sendable {
             // From here on it is as if the address had just been taken over.
             announcements[index]?.release(address)
             return handle(.take(address, on: index), at: now, using: &rng)
+        case .proxy(let address, let proxy):
+            let isNew = proxies[address] == nil
+            proxies[address] = proxy
+            guard isNew, let proxy, shares[address] == nil, let own = hardwareAddresses[proxy.interfaceIndex] else {
+                return []
+            }
+            // A client that has asked since the owner fell silent would ask again only after a second.
+            return Frame.announcement(of: address, at: proxy.owner).map {
+                .send($0.sent(from: own), on: proxy.interfaceIndex)
+            }
         case .defend(let address, on: _) where shares[address] != nil:
             remindClients(of: address, at: now)
             return tellClients(at: now)
@@ -223,17 +240,20 @@ public struct Announcer: Sendable {
             conflictCount += 1
             return nil
         }
+        let proxy = isOwner ? nil : proxies[request.target].flatMap { $0.serves(request) ? $0 : nil }
         tallies[request.target]?.replies += 1
         if let share = shares[request.target] {
             defer { noteCarrier(of: Client.ID(of: request.target, host: request.senderAddress), at: now) }
-            return isMuted ? nil : share.answer(request, from: own, isOwner: isOwner, clients: &clients, at: now)
+            guard !isMuted else { return nil }
+            return share.answer(request, from: own, isOwner: isOwner || proxy != nil, clients: &clients, at: now)
         }
+        guard let owner = isOwner ? own : proxy?.owner else { return nil }
         if !isMuted {
             let client = Client.ID(of: request.target, host: request.senderAddress)
-            clients.hear(client, at: request.sender, told: own, at: now)
+            clients.hear(client, at: request.sender, told: owner, at: now)
             telling.end(client)
         }
-        return request.answer(own)
+        return request.answer(owner).sent(from: own)
     }
 
     private mutating func countAnnouncement(of address: IPAddress, _ frames: Int) {

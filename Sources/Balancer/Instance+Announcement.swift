@@ -14,6 +14,7 @@ extension Instance {
         var addresses = Set(announcer.current.keys).union(hostAddresses.all)
         addresses.formUnion(speaker.table.shares.keys)
         addresses.formUnion(announcer.shares.current.keys)
+        addresses.formUnion(announcer.proxies.keys)
         if knowledge.isCurrent { addresses.formUnion(allocator.book.addresses) }
         if knowledge.isOffline { addresses.formUnion(announcer.saved.remembered.keys) }
         return addresses
@@ -45,6 +46,7 @@ extension Instance {
                     remainder(of: address)
                 }
             announce(new, sharing: address, in: &turn)
+            updateProxy(for: address, among: claimants?.candidates, in: &turn)
             advertise(address, in: &turn)
             let isServed =
                 claimants?.isAnnounced
@@ -186,6 +188,9 @@ extension Instance {
         {
             candidates.voters.append(voter)
             (candidates.isOwnerOnTrust, candidates.hindrance) = (true, nil)
+        }
+        if !nodes.live.stalled.isEmpty, candidates.voters.contains(where: { !$0.isStalled }) {
+            candidates.voters.removeAll { missesBypass($0.name, of: holders) }
         }
         if chosen != .everywhere, case .noNeighbour = candidates.hindrance { candidates.hindrance = .notAdvertised }
         return candidates

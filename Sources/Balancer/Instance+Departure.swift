@@ -61,7 +61,9 @@ extension Instance {
     /// Whether another node is about to take an address that this one still answers for, and will report it.
     private var isAwaitingHeir: Bool {
         announcer.current.keys.contains { address in
-            candidates(for: address)?.voters.contains { $0.knowsRegisters && $0.name != settings.nodeName } ?? false
+            candidates(for: address)?.voters.contains {
+                $0.knowsRegisters && !$0.isStalled && $0.name != settings.nodeName
+            } ?? false
         }
     }
 }

@@ -96,6 +96,9 @@ extension Instance {
         if settings.hasCluster { presence.view = nodes.freshness.isCurrent ? .current : .stale }
         presence.followsPods = settings.followsPods
         presence.handsOver = ownership.handovers.isSupported
+        presence.hasGrace = true
+        // A placed address expires without the daemon.
+        if settings.hasCluster, !settings.bearsAddresses { presence.macAddresses = localNetworks.announcingAddresses }
         presence.chosenInterfaces = localNetworks.names(among: pools.chosenInterfaces)
         presence.unheard = nodes.toldUnheard
         presence.offer = announcer.shares.offer
@@ -131,6 +134,7 @@ extension Instance {
         presence.hostAddresses = hostAddresses.verdicts.mapValues { _ in .passes }
         // These only matter among nodes that the gossip reaches.
         (presence.view, presence.followsPods, presence.handsOver) = (nil, false, false)
+        (presence.hasGrace, presence.macAddresses) = (false, [])
         return presence
     }
 }

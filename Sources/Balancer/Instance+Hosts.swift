@@ -8,18 +8,24 @@ extension Instance {
     mutating func judgeHosts(in turn: inout Turn) {
         if turn.areNodesMarked, localNetworks.isKnown {
             let own = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
-            let surroundings = Hosts.Surroundings(localNetworks, addresses: own, port: nodes.gossip.port)
+            var surroundings = Hosts.Surroundings(localNetworks, addresses: own, port: nodes.gossip.port)
+            surroundings.pools = pools.filter.ranges ?? []
+            surroundings.waitsForOwners = waitsForOwners(at: turn.now)
             nodes.hosts.follow(evidence, in: surroundings, at: turn.now)
         }
         guard nodes.hosts.isDue(at: turn.now) else { return }
-        let before = nodes.hosts.states
+        let before = (states: nodes.hosts.states, owners: nodes.hosts.stalledOwners)
         for directive in nodes.hosts.act(at: turn.now, slices: cluster.slices) {
             switch directive {
             case .ask(let address): turn.emit(.network(.ask(address)))
             case .connect(let address): turn.emit(.network(.connect(address)))
             }
         }
-        if nodes.hosts.states != before { turn.markNodes() }
+        guard (nodes.hosts.states, nodes.hosts.stalledOwners) != before else { return }
+        turn.markNodes()
+        guard !nodes.hosts.stalledOwners.isEmpty || !before.owners.isEmpty else { return }
+        turn.markAll()
+        recordStalls(since: Set(before.owners.keys), in: &turn)
     }
 
     /// What is known about each other node.
@@ -36,8 +42,9 @@ extension Instance {
             all[name] = each
         }
         for name in all.keys {
-            all[name]?.leaseRenewedAt = nodes.membership.writtenAfter(name)
-            all[name]?.leaseProcess = nodes.membership.edition(of: name)?.instance
+            let (leases, isTrusting) = (nodes.membership, mutations.contains(.trustsOldRenewals))
+            all[name]?.leaseRenewedAt = isTrusting ? leases.renewedAt(name) : leases.writtenAfter(name)
+            all[name]?.leaseProcess = isTrusting ? nil : leases.edition(of: name)?.instance
             // A host that has been taken out of the cluster may never return.
             if cluster.isListed(.node), cluster.nodes[name] == nil { all[name]?.addresses = [] }
         }

@@ -39,7 +39,7 @@ extension Instance {
     /// The question about `address`; nil if no other live node has it, or this node is not in its network.
     private func subject(_ address: IPAddress) -> Inspection.Subject? {
         guard let owner = ownership.registers[address]?.owner, owner != settings.nodeName, owner != Register.nobody,
-            nodes.live.knowsRegisters(owner), announcer.current[address] == nil,
+            nodes.live.knowsRegisters(owner), !nodes.live.stalled.contains(owner), announcer.current[address] == nil,
             isAnswerable(address) && !allocator.book.occupants(of: address).isEmpty || hostAddresses.includes(address),
             let question = localNetworks.scoped(address)
         else { return nil }

@@ -32,10 +32,11 @@ extension Instance {
             let from = Register.isNode(route.from) ? route.from : nil
             let reason: Move.Reason? =
                 to == nil ? .unneeded : from.map { objection(to: $0, answeringFor: first) } ?? .new
-            let move = Move(
+            var move = Move(
                 addresses: addresses, services: Set(addresses.flatMap(allocator.book.occupants)).sorted(), from: from,
                 to: to, reason: reason ?? .order, at: now,
                 silence: reason == .silent ? from.flatMap { nodes.gossip.silence(of: $0, at: now) } : nil)
+            move.isHostReachable = from.flatMap { nodes.hosts.states[$0] }?.reachability == .reachable
             ownership.moves.note(move, hasReason: reason != nil, at: now)
         }
     }

@@ -18,12 +18,14 @@ extension Instance {
     /// Whether MetalLB announces addresses without lbd knowing which node does.
     private var isMetalLBAnnouncing: Bool { pools.isHolding || leavesToSpeakers }
 
-    /// The nodes that have failed. A node on which lbd was stopped, or never ran, counts once its kubelet is gone too.
+    /// The nodes that have failed. A node whose host replies counts once its kubelet is gone too.
     var downNodes: Set<String> {
         var failed = Set(cluster.nodes.filter(\.value.isUnreachable).keys)
         for (name, isAlive, _) in nodes.members(of: cluster) where !nodes.gossip.hasLeft(name) {
-            if !isAlive || nodes.gossip.verdict(on: name).isDead { failed.insert(name) }
+            let isSilent = !isAlive || nodes.gossip.verdict(on: name).isDead
+            if isSilent, nodes.hosts.states[name]?.reachability != .reachable { failed.insert(name) }
         }
+        failed.formUnion(nodes.hosts.states.filter { $1.reachability == .unreachable && $1.isCertain }.keys)
         return failed.subtracting(nodes.live.byName.keys).subtracting([settings.nodeName])
     }
 

@@ -38,8 +38,14 @@ extension Instance {
 
     /// Notes what the beats on the network show.
     mutating func hear(_ report: Heartbeat.Report, in turn: inout Turn) {
+        let before = nodes.gossip
         if !mutations.contains(.trustsLeasesAlone) { nodes.gossip.hear(report, in: &turn) }
+        turn.markNodes()
+        recordSilence(report, after: before, in: &turn)
         switch report {
+        case .overdue(let name):
+            judgeHosts(in: &turn)
+            nodes.hosts.suspect(name, at: turn.now)
         case .silent:
             loseOthersIfSilent(in: &turn)
             nodes.isolation.loseOwner()
@@ -51,6 +57,25 @@ extension Instance {
         case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
         case .answering, .replaced: break
         }
-        turn.markNodes()
+    }
+
+    /// Reports that an owner's heartbeats have stopped or are back, unless `recordStalls` does.
+    private mutating func recordSilence(_ report: Heartbeat.Report, after before: Gossip, in turn: inout Turn) {
+        switch report {
+        case .silent(let name, for: let silence) where before.isHeard(name):
+            judgeHosts(in: &turn)
+            guard nodes.hosts.stalledOwners[name] == nil else { return }
+            let state = nodes.hosts.states[name]?.reachability == .reachable ? "has a silent lbd" : "is unreachable"
+            turn.record(
+                .warning, .nodeSilent,
+                "node \"\(name)\" \(state): it was announcing addresses, and no node has received its "
+                    + "heartbeat for \(silence.nanoseconds / 1_000_000) ms",
+                node: name)
+        case .heard(let name) where before.silence(of: name, at: turn.now) != nil:
+            guard nodes.hosts.stalledOwners[name] == nil else { return }
+            turn.record(.notice, .nodeHeard, "node \"\(name)\" is reachable again", node: name)
+        default:
+            break
+        }
     }
 }

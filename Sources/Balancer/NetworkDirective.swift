@@ -7,6 +7,8 @@ public enum NetworkDirective: Hashable, Sendable {
     case take(ScopedAddress)
     /// Share the clients of an address out among nodes, whichever of them answers for it; nil ends that.
     case share(IPAddress, Share?)
+    /// Answer for an address in place of its stalled owner; nil ends that.
+    case proxy(IPAddress, Proxy?)
     /// Report by `Event.kernel` whether the kernel answers for the addresses of Services.
     case checkKernel
     /// True: answer for the addresses that were taken. False: keep silent for now, because other nodes may answer for

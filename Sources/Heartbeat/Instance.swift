@@ -337,6 +337,7 @@ public struct Instance: Sendable {
             aloneSince = now
             directives.append(.report(.alone(true)))
         }
+        if hasAddresses(node), !peer.isPaused { directives.append(.report(.overdue(node))) }
         // A node that is itself in question is no witness.
         let witnesses = members.keys.filter { other in
             other != node && peers[other]?.isSilent != true && peers[other]?.inquiry == nil

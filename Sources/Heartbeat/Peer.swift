@@ -77,6 +77,9 @@ struct Peer: Hashable {
     /// Whether its last beat said that it keeps sending without addresses.
     var isSteady: Bool { beat?.isSteady ?? false }
 
+    /// Whether it has announced a restart.
+    var isPaused: Bool { pausedUntil != nil }
+
     /// Whether it was silent for too long.
     var isSilent: Bool { searchAt != nil }
 

@@ -1,5 +1,8 @@
 /// What an `Instance` has learnt, for the application.
 public enum Report: Hashable, Sendable {
+    /// Two heartbeats of a node with addresses are missing without notice, and other nodes are asked about it. Comes
+    /// with each such inquiry.
+    case overdue(String)
     /// A node that answers for addresses was not heard for this time, and no node that was asked has heard it.
     case silent(String, for: Duration)
     /// The same for a node that sent heartbeats without having an address.

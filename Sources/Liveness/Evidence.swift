@@ -27,6 +27,10 @@ package struct Evidence: Hashable, Sendable {
     package var process: UInt64?
     /// What the daemon has last published about its node.
     package var presence: Presence?
+    /// Whether it is ready to announce addresses: it is neither starting nor stopping.
+    package var takesPart = false
+    /// Whether its heartbeats say that it announces some.
+    package var isAnnouncing = false
     /// Whether a silent daemon still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
     package var isReplying = false
     /// The earliest that its Lease's last renewal can have been written; nil if none was seen, or it has expired.
@@ -40,4 +44,6 @@ package struct Evidence: Hashable, Sendable {
 
     /// A node with this status, of which nothing else is known.
     package init(_ status: Status = .unknown) { self.status = status }
+
+    var isShuttingDown: Bool { presence?.isShuttingDown == true }
 }

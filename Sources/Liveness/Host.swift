@@ -1,3 +1,4 @@
+import ARP
 import Model
 import Wire
 
@@ -9,6 +10,7 @@ struct Host {
     private static let shutdownTime = Duration.seconds(300)
 
     var probe: Probe
+    var grace = Grace()
     private(set) var evidence = Evidence()
     /// When a silent daemon that replies counts as blocked. Until then it may be just back from a brief outage.
     private var blockedAt: Instant?
@@ -16,7 +18,9 @@ struct Host {
 
     init(_ probe: Probe) { self.probe = probe }
 
-    var nextDeadline: Instant? { [probe.nextDeadline, daemon == .stalled ? blockedAt : nil].compactMap { $0 }.min() }
+    var nextDeadline: Instant? {
+        [probe.nextDeadline, grace.nextDeadline, daemon == .stalled ? blockedAt : nil].compactMap { $0 }.min()
+    }
 
     /// The verdict, on a node that `isIsolated` or not.
     func state(isIsolated: Bool) -> HostState {
@@ -28,6 +32,7 @@ struct Host {
         let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
         evidence = new
         aim(in: surroundings, at: now)
+        grace.follow(new, after: old, in: surroundings, at: now)
         blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: Hosts.heartbeatTime) : nil
         if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
             != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
@@ -42,6 +47,17 @@ struct Host {
         }
         if new.isShuttingDown, !old.isShuttingDown { probe.hurriesUntil = now.advanced(by: Self.shutdownTime) }
         if wasPolling || !hadTarget { learnMACAddresses(in: surroundings, at: now) }
+    }
+
+    /// Its heartbeats are overdue.
+    mutating func suspect(in surroundings: Hosts.Surroundings, at now: Instant) {
+        if case .neighbour = probe.target { probe.request(at: now) }
+        grace.suspect(evidence, in: surroundings, at: now)
+    }
+
+    mutating func hear(_ report: Resolver.Report, period: Duration, at now: Instant) {
+        probe.hear(report, period: period, at: now)
+        grace.hear(report, at: now)
     }
 
     /// Probes a host once while all is well, so that `Links` knows its interfaces.
@@ -64,11 +80,17 @@ struct Host {
         probe.advance(to: now)
         // The grace time of an unreachable host begins when this node is no longer isolated.
         if isIsolated, probe.reachability == .unreachable { probe.hurriesUntil = now.advanced(by: HostState.graceTime) }
+        grace.advance(to: now)
+        daemon = judgeDaemon(at: now)
+        guard probe.reachability == .unreachable || daemon == .blocked else { return }
+        grace.end()
         daemon = judgeDaemon(at: now)
     }
 
     private func judgeDaemon(at now: Instant) -> HostState.Daemon {
         if let blockedAt { return blockedAt <= now ? .blocked : .stalled }
+        // A new process may renew the Lease before the gossip knows of it.
+        if grace.owner != nil, evidence.status == .silent || !evidence.takesPart { return .stalled }
         if hasRenewedLease { return .blocked }
         if evidence.isShuttingDown { return .shuttingDown }
         return switch evidence.status {
@@ -88,10 +110,6 @@ struct Host {
         let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
         return since.advanced(by: Self.renewalDelay) <= renewedAt
     }
-}
-
-extension Evidence {
-    fileprivate var isShuttingDown: Bool { presence?.isShuttingDown == true }
 }
 
 extension [Prefix] {

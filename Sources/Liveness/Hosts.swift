@@ -24,6 +24,10 @@ package struct Hosts: Sendable {
         package private(set) var isUnplugged = false
         /// Whether the cluster is small enough to probe each host once for its MAC addresses.
         var isSmall = true
+        /// The ranges of the pools, which show the networks of the clients.
+        package var pools: [AddressRange] = []
+        /// Whether all daemons wait for a stalled owner. An older one would take its addresses regardless.
+        package var waitsForOwners = false
 
         init() {}
 
@@ -37,6 +41,9 @@ package struct Hosts: Sendable {
 
     /// How long after a link is back each daemon's next heartbeat will have arrived.
     package static let heartbeatTime = Duration.milliseconds(300)
+    /// How long an owner keeps its addresses without a daemon. That is enough for the watchdog's restart, and a host with
+    /// a dead SD card replies too.
+    package static let graceLimit = Duration.seconds(15)
     /// The time between two rounds for a host that sends no heartbeats.
     private static let pollPeriod = Duration.seconds(1)
     /// The same for all such hosts together, since each request is a broadcast.
@@ -48,6 +55,9 @@ package struct Hosts: Sendable {
 
     /// The verdict about each other host, as of the last `act`.
     package private(set) var states: [String: HostState] = [:]
+    /// The owners whose daemons are silent or starting, and that keep their addresses meanwhile. Each has its MAC
+    /// address by this node's interface.
+    package private(set) var stalledOwners: [String: [UInt32: MACAddress]] = [:]
     /// Whether this node reaches the clients' network.
     package var isolation: Isolation
     /// What this node knows about itself.
@@ -56,9 +66,12 @@ package struct Hosts: Sendable {
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: Host] = [:]
     private var hasNews = false
+    private let mutations: Mutation
 
     /// A node that knows no other yet.
-    package init(mutations: Mutation = []) { isolation = Isolation(mutations: mutations) }
+    package init(mutations: Mutation = []) {
+        (self.mutations, isolation) = (mutations, Isolation(mutations: mutations))
+    }
 
     private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
 
@@ -80,9 +93,15 @@ package struct Hosts: Sendable {
         hasNews = true
     }
 
+    /// The heartbeats of the owner `name` are overdue.
+    package mutating func suspect(_ name: String, at now: Instant) {
+        hosts[name]?.suspect(in: surroundings, at: now)
+        hasNews = true
+    }
+
     /// Takes a reply to ARP or NDP, or the end of a request, whoever made it.
     package mutating func hear(_ report: Resolver.Report, at now: Instant) {
-        update(at: now) { $0.probe.hear(report, period: $1, at: now) }
+        update(at: now) { $0.hear(report, period: $1, at: now) }
     }
 
     /// Takes the end of a `Directive.connect`.
@@ -115,7 +134,15 @@ package struct Hosts: Sendable {
             let pods = { [own = hosts[name]?.evidence.addresses] in slices.pods(on: name, besides: own ?? []) }
             directives += hosts[name]?.probe.connect(to: pods, port: port, period: period, at: now) ?? []
         }
+        let watched = hosts.values.indices.flatMap { hosts.values[$0].grace.takeDue() }
+        directives += Set(watched).sorted().map(Directive.ask).filter { !directives.contains($0) }
+        stalledOwners = hosts.compactMapValues(\.grace.owner)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
+        if mutations.contains(.waitsForProbe) {
+            for (name, state) in states where state.daemon == .silent && state.reachability == .unknown {
+                states[name]?.daemon = .stalled
+            }
+        }
         // A round that has found no room begins when another ends.
         nextDeadline = hosts.values.flatMap { [$0.nextDeadline, $0.probe.nextRound] }.compactMap { $0 }
             .filter { now < $0 }.min()

@@ -54,4 +54,10 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let ignoresAffinity = Mutation(rawValue: 1 << 27)
     /// A leader trusts its watch to have shown all port forwards.
     package static let trustsLeaseWatch = Mutation(rawValue: 1 << 28)
+    /// An owner loses its addresses as soon as its heartbeats stop.
+    package static let ignoresStalls = Mutation(rawValue: 1 << 17)
+    /// A failover waits until the owner's host counts as unreachable.
+    package static let waitsForProbe = Mutation(rawValue: 1 << 18)
+    /// A Lease renewal counts from its arrival, whoever has written it.
+    package static let trustsOldRenewals = Mutation(rawValue: 1 << 19)
 }

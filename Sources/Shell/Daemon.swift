@@ -206,6 +206,7 @@ package final class Daemon: FeatureHost {
             secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in
                 if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
+                if case .heartbeat(.silent) = event { network?.receiveReplies() }
                 handle(event)
             })
     }

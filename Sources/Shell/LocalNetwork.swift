@@ -138,6 +138,7 @@ final class LocalNetwork {
             // If that fails, the programs find out by their own time-outs.
             try? OwnConnections.abort(to: claim.address)
         case .share(let address, let share): announcer.share(address, share)
+        case .proxy(let address, let proxy): announcer.proxy(address, proxy)
         case .checkKernel:
             deliver(.kernel(isAnswering: KernelSettings.answersForServices(patterns.look(at: interfaces ?? []))))
         case .answer(let isOn): answer(isOn)

@@ -45,12 +45,13 @@ import Wire
         let orphans = Set(owner.claims.keys.map(\.address)).filter { address in
             heirs.contains { $0.saved?.remembered[address] != nil }
         }
-        world.end(owner.index, startsAgainWithin: .seconds(36_000))
+        world.destroy(owner)
         world.cutOff([owner.index], for: .seconds(36_000))
         let death = world.now
         world.pass(until: death.advanced(by: .seconds(5))) { orphans.isSubset(of: $0.owners.keys) }
         let time = death.duration(to: world.now)
         #expect(time < .seconds(2), "seed \(seed): a dead owner is replaced after \(time)")
+        world.setLink(true, of: world.daemons[owner.index])
         world.start(owner.index)
         #expect(
             world.daemons.allSatisfy { $0.balancer?.knowledge.isCurrent != true },

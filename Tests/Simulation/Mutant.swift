@@ -21,6 +21,8 @@ struct Mutant: CustomTestStringConvertible {
         case homecoming
         /// A fault that passes does harm.
         case outage(ShortOutage)
+        /// A wrong verdict about a host does harm.
+        case host(HostFault)
     }
 
     /// The seeds to try.
@@ -155,6 +157,15 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "an address follows its pod despite session affinity", place: .outage(.lostPodWithAffinity)) {
             $0.mutations.balancer = .ignoresAffinity
         },
+        Mutant(name: "a stalled owner loses its addresses", place: .host(.stall)) {
+            $0.mutations.balancer = .ignoresStalls
+        },
+        Mutant(name: "a failover waits for the probe of the host", place: .host(.powerCut)) {
+            $0.mutations.balancer = .waitsForProbe
+        },
+        Mutant(name: "an old Lease renewal revives a node", place: .host(.stopsWithoutTheServer)) {
+            $0.mutations.balancer = .trustsOldRenewals
+        },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
             // Otherwise the limit would soon grow with the lost beats.
@@ -197,6 +208,8 @@ struct Mutant: CustomTestStringConvertible {
             return Trial.changeAtReturn(seed: seed, .fair, scenario.mutations)
         case .outage(let outage):
             return outage.harm(seed: seed, scenario.mutations)
+        case .host(let fault):
+            return fault.harm(seed: seed, scenario.mutations)
         case .calm:
             return Trial.firstFalseAlarm(seed: seed, within: .seconds(60), .drizzle, scenario.mutations)
         }

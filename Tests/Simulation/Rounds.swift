@@ -8,9 +8,9 @@ import Wire
 struct Rounds {
     /// What may happen to an owner.
     enum Fault: CaseIterable {
-        case killed
+        /// The whole host, not only its daemon.
+        case killed, hung
         case cut
-        case hung
         case unplugged
         case stopped
         case upgraded
@@ -77,9 +77,11 @@ struct Rounds {
     private mutating func inflict(_ fault: Fault, on index: Int) {
         let end = world.now.advanced(by: Self.settleLimit)
         switch fault {
-        case .killed: world.end(index, startsAgainWithin: .seconds(36_000))
+        case .killed: world.destroy(world.daemons[index])
         case .cut: world.isolate(index, until: end)
-        case .hung: world.freeze(index, for: Self.settleLimit)
+        case .hung:
+            world.freeze(index, for: Self.settleLimit)
+            world.isolate(index, until: end)
         case .unplugged:
             world.isolate(index, until: end)
             world.setLink(false, of: world.daemons[index])
@@ -95,6 +97,7 @@ struct Rounds {
         switch fault {
         case .killed:
             if !hasServer { setServer(true) }
+            world.setLink(true, of: world.daemons[index])
             world.start(index)
         case .stopped:
             if !hasServer { setServer(true) }
@@ -103,6 +106,7 @@ struct Rounds {
         case .upgraded: break
         case .cut: heal()
         case .hung:
+            heal()
             world.daemons[index].frozenUntil = world.now
             world.thaw(world.daemons[index])
         case .unplugged:

@@ -70,7 +70,7 @@ extension World {
         let (before, what) = (beliefs, "\(mishap) of \(node.name)")
         Log.line(what, at: now)
         switch mishap {
-        case .death: end(node.index, startsAgainWithin: .seconds(3_600))
+        case .death: destroy(node)
         case .cable: setLink(false, of: node)
         case .isolation: isolate(node.index, until: back)
         case .freeze: freeze(node.index, for: now.duration(to: back))
@@ -79,14 +79,14 @@ extension World {
             deliver(.restart, to: node)
             plan(.start(node.index), within: .milliseconds(200))
         }
-        let lost = mishap == .restart ? nil : node.hardwareAddress
+        let lost = mishap == .restart || mishap == .freeze ? nil : node.hardwareAddress
         keep(before.map { $0.filter { $0.value != lost } }, for: FailoverTests.aim, after: what)
         checker.require(!beliefs.contains { $0.values.contains { $0 == lost } }, "clients stay after \(what)", at: now)
         let after = beliefs
         keep(after, for: .seconds(1), after: what)
         checkCarriers(without: node.index)
         keep(after, for: now.duration(to: back), after: what)
-        if mishap == .cable { setLink(true, of: node) }
+        if mishap == .cable || mishap == .death { setLink(true, of: daemons[node.index]) }
         start(node.index)
         keep(after, for: .seconds(15), after: "the end of the \(what)")
         checkCarriers()

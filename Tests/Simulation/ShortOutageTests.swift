@@ -1,3 +1,4 @@
+import Liveness
 import Testing
 import Wire
 
@@ -21,12 +22,14 @@ import Wire
             }
             let (cut, isHostUp) = (world.now, seed % 3 == 0)
             if isHostUp { world.freeze(node, for: .seconds(60)) } else { world.cutPower(node, for: .seconds(60)) }
-            world.pass(.seconds(12))
+            world.pass(.seconds(22))
+            // An owner whose host replies first keeps its addresses for a while.
+            let due = HostState.graceTime + (isHostUp ? Hosts.graceLimit : .zero)
             for connection in world.connections where connection.pod.service == service {
                 let time = connection.resetAt.map(cut.duration)
                 let isRight =
                     isHostUp || service != ShortOutage.single
-                    ? time.map { HostState.graceTime < $0 && $0 < HostState.graceTime + .seconds(1) } == true
+                    ? time.map { due < $0 && $0 < due + .seconds(1) } == true
                     : time == nil
                 report(isRight ? nil : "\(connection) is reset after \(time?.description ?? "no time")", seed: seed)
             }

@@ -10,7 +10,7 @@ enum Trial {
         var world = world(seed: seed, weather, mutations)
         guard let owner = world.anOwner else { return nil }
         let orphans = Set(owner.claims.keys.map(\.address))
-        world.end(owner.index, startsAgainWithin: .seconds(3_600))
+        world.destroy(owner)
         let death = world.now
         world.pass(until: death.advanced(by: .seconds(60))) { world in
             orphans.isSubset(of: world.answered)
@@ -30,7 +30,7 @@ enum Trial {
         let owners = world.daemons.filter { !$0.claims.isEmpty && $0.index != index }
         guard let owner = owners.randomElement(using: &world.rng) else { return nil }
         let orphans = Set(owner.claims.keys.map(\.address))
-        world.end(owner.index, startsAgainWithin: .seconds(3_600))
+        world.destroy(owner)
         let death = world.now
         world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.answered) }
         return death.duration(to: world.now)
@@ -52,7 +52,7 @@ enum Trial {
         let owners = world.daemons.filter { !$0.claims.isEmpty && $0.index != loser.index }
         guard let owner = owners.randomElement(using: &world.rng) else { return nil }
         let orphans = Set(owner.claims.keys.map(\.address))
-        world.end(owner.index, startsAgainWithin: .seconds(3_600))
+        world.destroy(owner)
         let death = world.now
         world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.answered) }
         return death.duration(to: world.now)
@@ -76,7 +76,7 @@ enum Trial {
         world.areClientsQuiet = true
         let moment = world.now
         switch departure {
-        case .death: world.end(owner.index, startsAgainWithin: .seconds(3_600))
+        case .death: world.destroy(owner)
         case .cable: world.setLink(false, of: owner)
         case .stop: world.deliver(.stop, to: owner)
         }
@@ -107,7 +107,7 @@ enum Trial {
         var world = world(seed: seed, weather, mutations)
         guard let owner = world.anOwner else { return nil }
         world.end(owner.index, startsAgainWithin: .seconds(3_600))
-        world.pass(.seconds(10))
+        world.pass(.seconds(20))
         world.start(owner.index)
         return world.firstChange(within: .seconds(20))
     }

@@ -83,6 +83,12 @@ extension World {
         machine.shutdown?.isAnnounced = false
     }
 
+    /// The node's host dies, and stays off.
+    mutating func destroy(_ daemon: Daemon) {
+        end(daemon.index, startsAgainWithin: .seconds(3_600))
+        setLink(false, of: daemons[daemon.index])
+    }
+
     mutating func cutPower(_ index: Int, for time: Duration) {
         let machine = machines[index]
         guard machine.isOn else { return }

@@ -289,6 +289,7 @@ extension World {
         case .watch(on: let interfaces): probe(.watch(interfaces.isEmpty ? [] : Self.watched), by: daemon)
         case .defend(let claim): respond(to: .defend(claim.address, on: claim.interfaceIndex), by: daemon)
         case .share(let address, let share): respond(to: .carriers(of: address, share), by: daemon)
+        case .proxy(let address, let proxy): respond(to: .proxy(address, proxy), by: daemon)
         case .answerWaiting, .listen, .checkKernel: break
         }
     }

@@ -143,6 +143,14 @@ public final class AnnouncerTransport {
         for index in indexes { follow(address, on: index) }
     }
 
+    /// Answers for a stalled owner's `address` from now on; nil ends that.
+    public func proxy(_ address: IPAddress, _ proxy: Proxy?) {
+        let indexes = [announcer.proxies[address], proxy].compactMap { $0?.interfaceIndex }
+        indexes.forEach(widenFilter)
+        handle(.proxy(address, proxy))
+        for index in indexes { follow(address, on: index) }
+    }
+
     /// Begins or ceases to hear the requests for `address`, as the announcer needs them.
     private func follow(_ address: IPAddress, on index: UInt32) {
         guard !announcer.listens(on: index, for: address) else {

@@ -1,3 +1,4 @@
+import ARP
 import KubeWatch
 import Wire
 
@@ -17,6 +18,8 @@ struct Announcer {
     private(set) var current: [IPAddress: Announcement] = [:]
     var backlog = Backlog()
     var shares = Shares()
+    /// The addresses of stalled owners that this node answers ARP or NDP for.
+    var proxies: [IPAddress: Proxy] = [:]
     var unserved = Unserved()
     /// See `ClusterView.announced`.
     private(set) var byAnyNode: Set<IPAddress> = []

@@ -20,6 +20,11 @@ struct Election: Hashable {
         var presence: Presence
         /// Its daemon hears of registers.
         var knowsRegisters: Bool
+        /// Its daemon is stalled, so it comes after all others.
+        var isStalled = false
+
+        /// Voters with a smaller rank come first.
+        var rank: Int { isStalled ? .max : presence.rank }
     }
 
     /// Whether a speaker of MetalLB's is among the voters: its rule then counts for all.
@@ -44,7 +49,9 @@ struct Election: Hashable {
         followsFirst = hasSpeakers
         // A node without a network is no voter: it cannot hear of registers.
         let present = liveNodes.byName.filter { !$0.value.isNowhere }.map { name, presence in
-            Voter(name: name, presence: presence, knowsRegisters: liveNodes.knowsRegisters(name))
+            Voter(
+                name: name, presence: presence, knowsRegisters: liveNodes.knowsRegisters(name),
+                isStalled: liveNodes.stalled.contains(name))
         }.sorted { $0.name < $1.name }
         if let nodes {
             for voter in present { bars[voter.name] = Bar(nodes[voter.name]) }
@@ -155,7 +162,7 @@ struct Election: Hashable {
         among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, keeper: String? = nil,
         where isFit: (String) -> Bool
     ) throws(Hindrance) -> [String] {
-        var fit = voters.filter { nodes.includes($0.name) && isFit($0.name) }
+        var fit = voters.filter { !$0.isStalled && nodes.includes($0.name) && isFit($0.name) }
         if fit.isEmpty { fit = reserves.filter { nodes.includes($0.name) && isFit($0.name) } }
         let speakers = Self.forwarders(among: fit, keeper: keeper)
         guard speakers.isEmpty else { return Self.narrow(speakers, to: ready).map(\.name) }

@@ -222,12 +222,6 @@ struct Gossip {
             members[name]?.isAnswering = false
             members[name]?.since = turn.now
             members[name]?.heardAt = turn.now.advanced(by: .zero - silence)
-            let milliseconds = silence.nanoseconds / 1_000_000
-            turn.record(
-                .warning, .nodeSilent,
-                "node \"\(name)\" is unreachable: it was announcing addresses, and no node has received its "
-                    + "heartbeat for \(milliseconds) ms",
-                node: name)
             if members[name]?.isForgotten == true { retire(name) }
         case .lost(let name):
             members[name]?.isLost = true
@@ -236,9 +230,7 @@ struct Gossip {
         case .heard(let name):
             members[name]?.isLost = false
             if strangers[name] != nil { strangers[name] = turn.now.advanced(by: Self.strangerTime) }
-            guard members[name]?.isSilent == true else { return }
             members[name]?.isSilent = false
-            turn.record(.notice, .nodeHeard, "node \"\(name)\" is reachable again", node: name)
         case .answering(let name, let isAnswering):
             // The last beat of a node that leaves may come after its farewell.
             if members[name]?.member.status != .left || !isAnswering { members[name]?.isAnswering = isAnswering }
@@ -246,7 +238,7 @@ struct Gossip {
             tell(starvedFor: duration, in: &turn)
         case .alone(let isAlone):
             hearsBeats = !isAlone
-        case .differs:
+        case .differs, .overdue:
             break
         }
     }
@@ -377,6 +369,20 @@ struct Gossip {
         (members[name] ?? former[name])?.metadata.flatMap { $0.takesPart ? $0.presence : nil }
     }
 
+    /// Whether the member `name` can be reached, for all that is known.
+    func isHeard(_ name: String) -> Bool { members[name]?.isHeard == true }
+
+    /// Whether the heartbeats of the member `name` have stopped while it had no address.
+    func isLost(_ name: String) -> Bool { members[name]?.isLost == true }
+
+    /// Whether each other member that is heard, and has a network, waits for a stalled owner.
+    var allHaveGrace: Bool {
+        members.allSatisfy { name, known in
+            name == nodeName || !known.isHeard
+                || known.metadata.map { $0.presence.hasGrace || $0.presence.isNowhere } == true
+        }
+    }
+
     /// Whether a node sends no datagrams, but replies. After it has left the group, replies come from another program.
     private func onlyReplies(_ known: Known) -> Bool {
         !known.isHeard && known.member.status != .left && known.metadata != nil
@@ -425,6 +431,7 @@ struct Gossip {
             (evidence.since, evidence.hasMissedHeartbeats) = (known.since, known.isSilent || known.isLost)
             evidence.process = known.isReplaced ? nil : known.metadata?.instance
             (evidence.presence, evidence.isReplying) = (known.metadata?.presence, onlyReplies(known))
+            (evidence.takesPart, evidence.isAnnouncing) = (known.metadata?.takesPart == true, known.isAnswering)
             evidence.addresses = [known.member.address.address]
             return evidence
         }

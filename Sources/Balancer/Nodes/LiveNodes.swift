@@ -20,6 +20,8 @@ struct LiveNodes: Hashable {
     private var speakers: Set<String> = []
     /// The live nodes that the gossip brings no news of any more.
     private(set) var unheard: Set<String> = []
+    /// The live nodes whose daemons are stalled. They keep their addresses, and take no others.
+    private(set) var stalled: Set<String> = []
     /// When another node may belong to them. One that has just begun renews its Lease before the gossip tells of it.
     private(set) var reviewDue: Instant?
     /// Whether there is a Lease whose daemon the gossip does not know yet: the daemon is starting, or has died.
@@ -49,7 +51,17 @@ struct LiveNodes: Hashable {
             byName[nodeName] = told.presence
         }
         for name in Set(byName.keys).union(gossip.names) where name != nodeName {
+            let host = hosts.states[name]
+            guard host?.daemon != .stalled else {
+                // A daemon that is starting has not published all about its node yet.
+                byName[name] = gossip.servingPresence(of: name) ?? previous.byName[name]
+                if byName[name] != nil { stalled.insert(name) }
+                if byName[name]?.hears(nodeName) == true { registrars.insert(name) }
+                continue
+            }
             switch gossip.verdict(on: name) {
+            case .alive where host?.reachability == .unreachable && gossip.isLost(name):
+                byName[name] = nil
             case .alive(let presence, let knowsRegisters):
                 // A node that has lost its network tells that by its Lease, if it can. The Lease is then newer than the
                 // gossip.
@@ -63,10 +75,7 @@ struct LiveNodes: Hashable {
                 if presence.hears(nodeName) { registrars.insert(name) }
             case .away:
                 byName[name] = nil
-            case .dead where hosts.states[name]?.daemon == .stalled:
-                byName[name] = gossip.servingPresence(of: name)
-                if byName[name]?.hears(nodeName) == true { registrars.insert(name) }
-            case .dead where hosts.states[name]?.daemon == .blocked:
+            case .dead where host?.daemon == .blocked:
                 if let presence = gossip.replyingPresences[name] {
                     byName[name] = byName[name] ?? presence
                     unheard.insert(name)

@@ -179,6 +179,11 @@ struct Nodes {
 
     // MARK: For people
 
+    /// What is said of a node whose daemon is stalled.
+    static let stallProblem =
+        "lbd is silent there, but the host replies, so it keeps its addresses for up to "
+        + "\(Hosts.graceLimit.components.seconds) s"
+
     /// This node's defect, or that kube-proxy is silent on this node and healthy on another; nil if neither is so.
     var dataPathProblem: String? {
         if let diagnosis = dataPath.diagnosis { return diagnosis.problem }
@@ -193,11 +198,12 @@ struct Nodes {
             // The gossip knows sooner than the Lease that a node has died.
             let isDead = live.byName[member.node] == nil && gossip.verdict(on: member.node).isDead
             let presence = isDead ? nil : live.byName[member.node] ?? member.presence
+            let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,
                 addresses: member.presence.prefixes.sorted().map(\.description),
                 kubeProxy: presence?.kubeProxy?.rawValue,
-                problem: bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
+                problem: stall ?? bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
         }
     }
 }

@@ -20,6 +20,8 @@ struct Candidates: Hashable {
 
     func include(_ node: String) -> Bool { voters.contains { $0.name == node } }
 
+    func isStalled(_ node: String) -> Bool { voters.contains { $0.name == node && $0.isStalled } }
+
     /// Whether `node` hears of registers, and tells the others what it takes.
     func knowRegisters(_ node: String) -> Bool { voters.contains { $0.name == node && $0.knowsRegisters } }
 
@@ -30,7 +32,7 @@ struct Candidates: Hashable {
         let order = Election.order(voters.map(\.name), for: (subject ?? address).description)
         guard haveRegisters, let first = voters.first,
             !weights.isEmpty || pods != .everywhere
-                || voters.contains(where: { $0.presence.rank != first.presence.rank })
+                || voters.contains(where: { $0.rank != first.rank })
         else { return order }
         let groups = Dictionary(grouping: order) { preference(for: $0) + [pods.includes($0) ? 0 : 1] }
         return groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.flatMap(\.value)
@@ -46,6 +48,6 @@ struct Candidates: Hashable {
 
     /// Where the settings put `node`; less comes first.
     private func preference(for node: String) -> [Int] {
-        [voters.first { $0.name == node }?.presence.rank ?? 0, -(weights[node] ?? 0)]
+        [voters.first { $0.name == node }?.rank ?? 0, -(weights[node] ?? 0)]
     }
 }

@@ -207,7 +207,7 @@ struct Ownership {
         let mayTake = !circumstances.isHeldBack && !isAbsent && backOffEnd <= now
         // Without the pods, the order does not depend on the view.
         let isInformed = candidates.pods == .everywhere || circumstances.isFresh && !unconfirmed.contains(address)
-        if mayTake, isInformed, !candidates.isOwnerOnTrust {
+        if mayTake, isInformed, !candidates.isOwnerOnTrust, !candidates.isStalled(owner) {
             if mayFailBack(address, in: circumstances, at: now) {
                 guard !awaitsConnections(of: address, in: circumstances, at: now) else { return false }
                 take(address, at: now)

@@ -46,6 +46,8 @@ package struct LocalNetworks: Hashable, Sendable {
     private var otherNetworks: [String: [Prefix]] = [:]
     /// What the other nodes are told about the interfaces. Every event asks for it.
     package private(set) var presence = Presence(prefixes: [], hasNamedInterface: false)
+    /// The MAC addresses of the first interfaces that answer for a network. Wi-Fi beside a cable does not.
+    package private(set) var announcingAddresses: [MACAddress] = []
 
     /// No interface is known yet.
     package init() {}
@@ -69,6 +71,8 @@ package struct LocalNetworks: Hashable, Sendable {
             if !prefixes.isEmpty { otherNetworks[link.interface.name] = prefixes }
         }
         presence = Presence(of: ports)
+        let announcing = Set(presence.prefixes.compactMap { neighbouringInterface(of: $0.address) }).sorted()
+        announcingAddresses = announcing.prefix(Offer.stationLimit).compactMap(hardwareAddress)
     }
 
     /// The interfaces on which to answer for `address`, ascending. It is the one in the subnet of `address`; of several

@@ -13,6 +13,8 @@ import Wire
 /// - `local` where it cannot deliver in general, but still can to its own pods
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
 ///   pods, and `handover` where it can give and take open connections
+/// - in the gossip alone: `grace` where it waits for a stalled owner and yields after a partition, and
+///   `*dc:a6:32:00:00:01` for each MAC address with which others may reply for it while it is stalled
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
 /// - `@eth0` for an interface that an L2Advertisement chooses
 /// - `-blackberry`, in the gossip alone, for a node that lives and that this one hears nothing of by the gossip; `-`
@@ -37,6 +39,8 @@ package struct Presence: Hashable, Sendable {
     private static let localWord = "local"
     private static let podsWord = "pods"
     private static let handoverWord = "handover"
+    private static let graceWord = "grace"
+    private static let macMark: Character = "*"
     private static let defectMark = "defect:"
     private static let silenceMark: Character = "!"
     private static let interfaceMark: Character = "@"
@@ -79,6 +83,10 @@ package struct Presence: Hashable, Sendable {
     package var followsPods = false
     /// It can give and take open connections.
     package var handsOver = false
+    /// It waits for a stalled owner, and yields after a partition, as releases after 0.5 do.
+    package var hasGrace = false
+    /// The MAC addresses with which it announces; empty if its addresses are not to wait for a stalled daemon.
+    package var macAddresses: [MACAddress] = []
     /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
     package var offer: Offer?
     /// Nothing is known of its network: it counts as able to answer for any address.
@@ -124,6 +132,10 @@ package struct Presence: Hashable, Sendable {
                 chosenInterfaces.insert(String(word.dropFirst()))
                 continue
             }
+            if word.first == Self.macMark {
+                if let address = MACAddress(word.dropFirst()) { macAddresses.append(address) }
+                continue
+            }
             if word.first == Self.unheardMark {
                 unheard.insert(String(word.dropFirst()))
                 continue
@@ -138,6 +150,7 @@ package struct Presence: Hashable, Sendable {
             case Self.localWord: servesOwnPods = true
             case Self.podsWord: followsPods = true
             case Self.handoverWord: handsOver = true
+            case Self.graceWord: hasGrace = true
             case Self.namedWord: hasNamedInterface = true
             case Self.unnumberedWord: hasUnnumberedInterface = true
             case Self.preferredWord: isPreferred = true
@@ -165,12 +178,14 @@ package struct Presence: Hashable, Sendable {
             (!canDeliver && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
             (followsPods, Self.podsWord), (handsOver, Self.handoverWord), (servesOwnPods, Self.localWord),
+            (hasGrace, Self.graceWord),
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }
         let unheard = unheard.sorted().map { String(Self.unheardMark) + $0 }
         let parts: [[String]] = [
             networks, words.filter(\.0).map(\.1), interfaceWords, chosen, unheard, hostWords, offer?.words ?? [],
+            macAddresses.map { "\(Self.macMark)\($0)" },
         ]
         return parts.joined().joined(separator: ",")
     }

@@ -65,6 +65,8 @@ public struct Move: Hashable, Sendable {
     public var at: Instant
     /// How long no node had heard the old owner when the new one took over; nil for any other reason.
     public var silence: Duration?
+    /// Whether only the daemon of a `silent` owner has failed.
+    public var isHostReachable = false
 
     /// A value with these fields.
     package init(
@@ -80,7 +82,8 @@ public struct Move: Hashable, Sendable {
         guard let to else { return "stopped announcing \(subject): no Service uses it" }
         guard let from else { return "\"\(to)\" announces \(subject)" }
         let verb = [.new, .unneeded, .stopped, .pod, .order].contains(reason) ? "moved" : "failed over"
-        return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(reason.words)"
+        let words = reason == .silent && isHostReachable ? "replies, but its lbd is silent" : reason.words
+        return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(words)"
     }
 
     /// The `services` after their address in a message. An address of `hostAddresses` has none, and one that was

@@ -39,6 +39,7 @@ public struct Record: Hashable, Sendable {
         case startedOffline = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c20"
         case nodeSilent = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c21"
         case nodeHeard = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c22"
+        case nodeStalled = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce5"
         case slowWrite = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c27"
         case memberStretched = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c28"
         case gossipPace = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c29"

@@ -7,7 +7,7 @@ extension Record {
         case (.serverUnreachable, .serverReachable), (.startedOffline, .serverReachable), (.cutOff, .reconnected),
             (.poolsRefused, .poolsInForce), (.proxySilent, .proxyHealthy), (.leadershipLost, .leadershipGained):
             true
-        case (.peerDead, .peerAlive), (.nodeSilent, .nodeHeard):
+        case (.peerDead, .peerAlive), (.nodeSilent, .nodeHeard), (.nodeStalled, .nodeHeard):
             node == warning.node
         case (.allocationFailed, .addressAllocated), (.duplicateRepaired, .addressAllocated):
             service == warning.service

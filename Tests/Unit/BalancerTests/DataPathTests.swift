@@ -35,19 +35,20 @@ import Wire
     @Test func anOwnerWithoutKubeProxyAnswersUntilAnotherNodeHasTakenOver() throws {
         var rig = pair()
         let all = rig.answered
-        #expect(all.count == 8 && told(rig) == "192.168.1.11/24,kube-proxy,current")
+        #expect(all.count == 8 && told(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.grace)
         rig.send(.kubeProxy(isHealthy: false))
         rig.pass(.milliseconds(3_900))
-        #expect(told(rig) == "192.168.1.11/24,kube-proxy,current", "a restart is let pass")
+        #expect(told(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.grace, "a restart is let pass")
         rig.clear()
         rig.pass(.milliseconds(200))
-        #expect(told(rig) == "!192.168.1.11/24,current,local" && rig.records == [.proxySilent])
+        #expect(told(rig) == "!192.168.1.11/24,current,local" + Rig.grace && rig.records == [.proxySilent])
         #expect(rig.answered == all)
         rig.send(Group.claims(Array(all), by: "pi2", epoch: 2))
         #expect(rig.answered.isEmpty)
         rig.send(.kubeProxy(isHealthy: true))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty && told(rig) == "192.168.1.11/24,kube-proxy,current", "nothing comes back")
+        #expect(
+            rig.answered.isEmpty && told(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.grace, "nothing comes back")
     }
 
     @Test func aShortRestartOfKubeProxyMovesNothing() {
@@ -101,9 +102,9 @@ import Wire
         rig.pass(.seconds(1))
         rig.send(.kubeProxy(isHealthy: true))
         rig.pass(.milliseconds(1_900))
-        #expect(told(rig) == "!192.168.1.11/24,current")
+        #expect(told(rig) == "!192.168.1.11/24,current" + Rig.grace)
         rig.pass(.milliseconds(200))
-        #expect(told(rig) == "192.168.1.11/24,kube-proxy,current")
+        #expect(told(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.grace)
     }
 
     /// Cilium, for instance.
@@ -112,7 +113,7 @@ import Wire
         rig.send(.kubeProxy(isHealthy: false))
         rig.send(Group.member("pi2"))
         fill(&rig)
-        #expect(!rig.answered.isEmpty && told(rig) == "192.168.1.11/24,current")
+        #expect(!rig.answered.isEmpty && told(rig) == "192.168.1.11/24,current" + Rig.grace)
         #expect(!rig.records.contains(.proxySilent) && rig.status?.hasPrefix("announcing") == true)
     }
 

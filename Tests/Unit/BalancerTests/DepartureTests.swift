@@ -33,7 +33,7 @@ import Wire
     func aShutdownIsAnnouncedAndDelaysTheExit(signals: [Balancer.Event]) {
         var rig = announcing()
         for signal in signals { rig.send(signal) }
-        #expect(rig.node.nodes.gossip.told?.presence.text.hasSuffix(",shutdown,current") == true)
+        #expect(rig.node.nodes.gossip.told?.presence.text.hasSuffix(",shutdown,current" + Rig.grace) == true)
         rig.pass(.milliseconds(490))
         #expect(!rig.directives.contains(.exit))
         rig.pass(.milliseconds(20))

@@ -459,8 +459,8 @@ import Wire
         rig.send(.asked(.ended(Self.question, answers: [])))
         #expect(network(rig) == "" && published(rig) == "")
         rig.send(.heartbeat(.heard("pi2")))
-        #expect(network(rig) == "192.168.1.11/24,returning,current" && published(rig) == "")
+        #expect(network(rig) == "192.168.1.11/24,returning,current" + Rig.grace && published(rig) == "")
         rig.pass(.seconds(3))
-        #expect(network(rig) == "192.168.1.11/24,current" && published(rig) == "192.168.1.11/24")
+        #expect(network(rig) == "192.168.1.11/24,current" + Rig.grace && published(rig) == "192.168.1.11/24")
     }
 }

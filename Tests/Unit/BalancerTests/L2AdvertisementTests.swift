@@ -46,7 +46,7 @@ import Wire
     /// Each node tells the others which of the chosen interfaces it has.
     @Test func aNodeWithoutTheInterfaceIsNoCandidate() throws {
         let rig = Self.rig(L2Advertisement(interfaces: ["eth0"]))
-        #expect(Self.owner(rig) == "pi1" && rig.node.presence.text == "192.168.1.11/24,current,@eth0")
+        #expect(Self.owner(rig) == "pi1" && rig.node.presence.text.contains(",@eth0,"))
         let other = Self.rig(L2Advertisement(interfaces: ["wlan0"]), presence: "192.168.1.12/24,@wlan0")
         #expect(Self.owner(other) == "pi2" && other.answered.isEmpty && other.node.presence.chosenInterfaces.isEmpty)
     }

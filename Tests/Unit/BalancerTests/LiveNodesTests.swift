@@ -236,7 +236,7 @@ import Wire
         rig.send(.pools(Rig.pool, from: .file))
         rig.sync()
         #expect(told().last?.takesPart == true)
-        #expect(told().last?.presence == Presence("192.168.1.11/24,current"))
+        #expect(told().last?.presence == Presence("192.168.1.11/24,current" + Rig.grace))
         rig.send(.stop)
         #expect(told().last?.takesPart == false)
     }

@@ -43,6 +43,9 @@ struct Rig: Clocked {
 
     static let pool = pools("192.168.1.240-192.168.1.250")
 
+    /// How the presence of a node with `link()` ends in the gossip.
+    static let grace = ",grace,*02:42:00:00:00:02"
+
     static func pools(_ ranges: String..., autoAssign: Bool = true) -> Pools {
         Pools(pools: [
             Pool(name: "home", ranges: ranges.compactMap(AddressRange.init(text:)), isAutoAssigned: autoAssign)

@@ -258,6 +258,7 @@ import Wire
         let silences = network.silences(of: "pi1").map { end.duration(to: $0) }
         #expect(silences.count == 2)
         #expect(silences.allSatisfy { $0 >= .seconds(5) && $0 < .milliseconds(5_300) })
+        #expect(network.overdue.isEmpty, "an announced silence gets no further grace")
     }
 
     @Test func whetherANodeAnswersIsToldWhenItChanges() {
@@ -337,6 +338,7 @@ import Wire
         let first = try #require(told.first)
         #expect(first.report == .alone(true) && cut.duration(to: first.at) < .milliseconds(300))
         #expect(told.filter { $0.report == .alone(true) }.count == 1)
+        #expect(Set(network.overdue.filter { $0.by == "pi1" }.map(\.report)) == [.overdue("pi2"), .overdue("pi3")])
         // Somebody may be asked who has not been heard for a while; the answer comes at once.
         for name in others {
             let last = network.told.last { $0.by == name && [.alone(true), .alone(false)].contains($0.report) }

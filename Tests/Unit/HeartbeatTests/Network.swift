@@ -32,6 +32,8 @@ struct Network {
     var rng: PRNG
     var nodes: [String: Node] = [:]
     var told: [Told] = []
+    /// The reports of inquiries, which are not in `told`.
+    private(set) var overdue: [Told] = []
     var packetCount = 0
     /// Of each packet to each receiver, by itself.
     var lossPercent = 0
@@ -67,6 +69,7 @@ struct Network {
                 packetCount += 1
                 send(packet, from: name, to: other)
             case .wake(let at): nodes[name]?.wakeAt = at
+            case .report(.overdue(let node)): overdue.append(Told(by: name, at: now, report: .overdue(node)))
             case .report(let report): told.append(Told(by: name, at: now, report: report))
             }
         }

@@ -1,0 +1,123 @@
+import ARP
+import Model
+import Wire
+
+/// Lets an owner keep its addresses while only its daemon is silent. Its kernel goes on forwarding, so a failover would
+/// only pause the connections.
+///
+/// The kernel has to reply without a gap, on each network of the clients, from a MAC address that the daemon announces.
+struct Grace {
+    private enum Phase {
+        case idle
+        /// Heartbeats are missing. The requests run beside the heartbeat's inquiry, so they delay no failover.
+        case overdue(until: Instant)
+        /// This process is silent. If it `isReplaced` already, that is as good as a first reply.
+        case running(process: UInt64?, isReplaced: Bool)
+    }
+
+    /// How long the heartbeat's inquiry takes at most.
+    private static let inquiryLimit = Duration.milliseconds(600)
+
+    private var phase = Phase.idle
+    private var endsAt = Instant.zero
+    /// Until then a new silence continues the last one, because the daemon may keep crashing.
+    private var renewableAt = Instant.zero
+    /// The host's address on each network, and those of them to ask for now.
+    private var addresses: [ScopedAddress] = []
+    private var due: [ScopedAddress] = []
+    private var macAddresses: [MACAddress] = []
+    /// By this node's interface.
+    private var replies: [UInt32: (from: MACAddress, at: Instant)] = [:]
+
+    /// While the owner keeps its addresses: its MAC address on each of this node's interfaces, as far as it is known.
+    var owner: [UInt32: MACAddress]? {
+        guard case .running(_, let isReplaced) = phase, isReplaced || replies.count == addresses.count else {
+            return nil
+        }
+        return replies.mapValues(\.from)
+    }
+
+    var nextDeadline: Instant? {
+        switch phase {
+        case .idle: nil
+        case .overdue(let until): until
+        case .running: endsAt
+        }
+    }
+
+    /// The daemon's heartbeats are overdue.
+    mutating func suspect(_ evidence: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+        if case .running = phase { return }
+        guard prepare(for: evidence, in: surroundings) else { return }
+        // An older reply may be from before a power cut.
+        replies = replies.filter { now <= $0.value.at.advanced(by: Resolver.patience) }
+        phase = .overdue(until: now.advanced(by: Self.inquiryLimit))
+    }
+
+    mutating func follow(_ new: Evidence, after old: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+        let isOtherProcess = new.process == nil || new.process != old.process
+        switch phase {
+        case .overdue where new.status == .silent:
+            start(old.process, isReplaced: false, at: now)
+        // systemd may restart a crashed daemon before its heartbeats are missed.
+        case .idle, .overdue:
+            if isOtherProcess, !new.takesPart, old.isAnnouncing, prepare(for: old, in: surroundings) {
+                start(old.process, isReplaced: true, at: now)
+            }
+        case .running(let process, _):
+            let isBack = new.process != nil && (new.process == process || new.takesPart && new.isAnnouncing)
+            if new.process != old.process { renewableAt = now.advanced(by: Hosts.graceLimit) }
+            if isBack && new.status != .silent || new.status == .left || new.isShuttingDown { end() }
+        }
+        if new.process != old.process, now < renewableAt { renewableAt = now.advanced(by: Hosts.graceLimit) }
+    }
+
+    /// Chooses the addresses to ask for. Returns whether this owner can be waited for.
+    private mutating func prepare(for evidence: Evidence, in surroundings: Hosts.Surroundings) -> Bool {
+        guard surroundings.waitsForOwners, evidence.takesPart, let presence = evidence.presence,
+            !presence.macAddresses.isEmpty
+        else { return false }
+        let (networks, pools) = (surroundings.networks, surroundings.pools)
+        let near = presence.prefixes.filter { pools.contains(where: $0.touches) }.map(\.address)
+            .filter { !networks.addresses.contains($0) }.compactMap(networks.scoped)
+        // The address of the `Probe` comes first, so that one request serves both.
+        let known = evidence.addresses.compactMap(networks.scoped) + near
+        addresses = Set(near.map(\.interfaceIndex)).sorted().compactMap { index in
+            known.first { $0.interfaceIndex == index }
+        }
+        (due, macAddresses) = (addresses, presence.macAddresses)
+        if addresses.isEmpty { end() }
+        return !addresses.isEmpty
+    }
+
+    private mutating func start(_ process: UInt64?, isReplaced: Bool, at now: Instant) {
+        if renewableAt <= now { endsAt = now.advanced(by: Hosts.graceLimit) }
+        if isReplaced { renewableAt = now.advanced(by: Hosts.graceLimit) }
+        phase = .running(process: process, isReplaced: isReplaced)
+    }
+
+    /// Ends it until the daemon has been heard again. A later reply may come from a host that has rebooted.
+    mutating func end() { (phase, addresses, due, replies) = (.idle, [], [], [:]) }
+
+    mutating func hear(_ report: Resolver.Report, at now: Instant) {
+        guard addresses.contains(report.question) else { return }
+        switch report {
+        case .answered(let address, by: let sender):
+            if macAddresses.contains(sender) { replies[address.interfaceIndex] = (sender, now) }
+        case .ended(let address, answers: let senders) where senders.contains(where: macAddresses.contains):
+            due.append(address)
+        case .ended, .failed:
+            end()
+        }
+    }
+
+    mutating func advance(to now: Instant) {
+        if let deadline = nextDeadline, deadline <= now { end() }
+    }
+
+    /// The addresses to ask for now.
+    mutating func takeDue() -> [ScopedAddress] {
+        defer { due = [] }
+        return due
+    }
+}

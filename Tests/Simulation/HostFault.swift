@@ -1,0 +1,151 @@
+import KubeWatch
+import Wire
+
+@testable import Balancer
+
+/// Faults in which the verdict about a host decides what clients experience. They hit a cluster with open connections.
+enum HostFault: CaseIterable {
+    /// The owner's daemon is frozen for up to 14 s, twice.
+    case stall
+    /// It is killed, and restarted at once or after seconds.
+    case crash
+    /// It never comes back, or keeps crashing.
+    case deadDaemon, crashLoop
+    case powerCut
+    /// Two faults in close succession.
+    case powerCutInAStall, stallAfterAPowerCut, twoPowerCuts
+    /// All other daemons are stopped, and the last one has missed their last Lease renewals.
+    case stopsWithoutTheServer
+
+    /// Runs the fault. Returns the harm that it did.
+    func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
+        var world = ShortOutage.world(seed: seed, mutations)
+        world.pass(.seconds(2))
+        guard let address = world.address(of: 0), let owner = world.owner(of: address) else { return "no owner" }
+        Log.line("\(self) of pi\(owner + 1)", at: world.now)
+        return happen(to: owner, of: address, in: &world) ?? world.checker.violation
+    }
+
+    private func happen(to owner: Int, of address: IPAddress, in world: inout World) -> String? {
+        let others = world.daemons.indices.filter { $0 != owner }.shuffled(using: &world.rng)
+        let before = world.history.tenures
+        switch self {
+        case .stall:
+            for _ in 0..<2 {
+                let time = Duration.milliseconds(400) + world.duration(within: .milliseconds(13_600))
+                world.freeze(owner, for: time)
+                if let harm = world.passServingANewClient(time, at: address, from: owner) { return harm }
+                world.pass(.milliseconds(200) + world.duration(within: .seconds(1)))
+            }
+            return world.harm(since: before)
+        case .crash:
+            world.end(owner, startsAgainWithin: .seconds(3_600))
+            if Bool.random(using: &world.rng) {
+                world.pass(world.duration(within: .milliseconds(300)))
+            } else if let harm = world.passServingANewClient(.seconds(6), at: address, from: owner) {
+                return harm
+            }
+            world.start(owner)
+            return world.harm(since: before)
+        case .deadDaemon:
+            world.end(owner, startsAgainWithin: .seconds(3_600))
+            return world.lateness(ofFailover: address, from: owner, within: .seconds(15)...(.seconds(16)))
+                ?? (world.requests.bypassCount > 0 ? "a host that replies is bypassed" : nil)
+        case .crashLoop:
+            for _ in 0..<9 where world.history.tenures[address]?.owner == owner {
+                world.end(owner, startsAgainWithin: .seconds(3_600))
+                world.pass(.seconds(1))
+                world.start(owner)
+                world.pass(.seconds(1))
+            }
+            return world.history.tenures[address]?.owner == owner
+                ? "a daemon that keeps crashing keeps \(address)" : nil
+        case .powerCut:
+            world.cutPower(owner, for: .seconds(60))
+            // Without a third node, the inquiry takes longer.
+            let limit = Duration.milliseconds(others.count > 1 ? 235 : 280)
+            return world.lateness(ofFailover: address, from: owner, within: .zero...limit)
+        case .powerCutInAStall:
+            world.freeze(owner, for: .seconds(60))
+            world.pass(world.duration(within: .seconds(5)))
+            world.cutPower(owner, for: .seconds(60))
+            return world.lateness(ofFailover: address, from: owner, within: .zero...(.milliseconds(450)))
+        case .stallAfterAPowerCut, .twoPowerCuts:
+            guard others.count > 1 else { return nil }
+            world.cutPower(others[0], for: .seconds(60))
+            world.pass(.milliseconds(500) + world.duration(within: .seconds(1)))
+            // A stalled daemon could not keep connections away from the dead pod.
+            if self == .twoPowerCuts {
+                world.cutPower(owner, for: .seconds(60))
+            } else {
+                world.freeze(owner, for: .seconds(9))
+            }
+            return world.lateness(ofFailover: address, from: owner, within: .zero...(.milliseconds(300)))
+        case .stopsWithoutTheServer:
+            return world.harmOfStopsWithoutTheServer(besides: owner, others)
+        }
+    }
+}
+
+extension World {
+    /// The node that announces `address`, if there is exactly one.
+    fileprivate func owner(of address: IPAddress) -> Int? {
+        let owners = daemons.filter { $0.isAwake && $0.claims.keys.contains { $0.address == address } }
+        return owners.count == 1 ? owners.first?.index : nil
+    }
+
+    /// At some moment of this `time`, a client with an empty cache asks for `address`, and asks only once.
+    fileprivate mutating func passServingANewClient(_ time: Duration, at address: IPAddress, from owner: Int) -> String?
+    {
+        guard case .v4(let target) = address else { return nil }
+        let (end, wait) = (now.advanced(by: time), Duration.milliseconds(300))
+        areClientsQuiet = true
+        pass(Bool.random(using: &rng) ? .zero : duration(within: time - wait))
+        // The fourth client is another Linux.
+        clients[1] = Client(number: 3)
+        sendToNodes(clients[1].ask(for: target))
+        pass(wait)
+        guard clients[1].belief(of: address) == daemons[owner].hardwareAddress else {
+            return "a new client is not served"
+        }
+        pass(now.duration(to: end))
+        return nil
+    }
+
+    /// What has moved since these `tenures`, or has happened to a connection, after some more time.
+    fileprivate mutating func harm(since tenures: [IPAddress: History.Tenure]) -> String? {
+        pass(.seconds(17))
+        for (address, tenure) in tenures.sorted(by: { $0.key < $1.key }) {
+            guard owner(of: address) == tenure.owner, history.tenures[address]?.epoch == tenure.epoch else {
+                return "\(address) was taken from pi\(tenure.owner + 1)"
+            }
+        }
+        return connections.first { $0.resetAt != nil || !$0.losses.isEmpty }.map { "\($0) has paused" }
+    }
+
+    /// Waits until another node has `address`. Returns how long that took, unless it is `within` the aim.
+    fileprivate mutating func lateness(ofFailover address: IPAddress, from old: Int, within aim: ClosedRange<Duration>)
+        -> String?
+    {
+        let start = now
+        pass(until: start.advanced(by: .seconds(30))) { $0.owner(of: address).map { $0 != old } == true }
+        let time = start.duration(to: now)
+        return aim.contains(time) ? nil : "\(address) has failed over after \(time)"
+    }
+
+    fileprivate mutating func harmOfStopsWithoutTheServer(besides last: Int, _ others: [Int]) -> String? {
+        cutOff([last], for: .seconds(25))
+        dropConnection(of: daemons[last])
+        pass(.seconds(11))
+        for index in others {
+            cutOff([index], for: .seconds(25))
+            dropConnection(of: daemons[index])
+            machines[index].daemonStartsAt = now.advanced(by: .seconds(3_600))
+            deliver(.stop, to: daemons[index])
+        }
+        pass(.seconds(10))
+        let count = Self.podServiceCount
+        pass(until: now.advanced(by: .seconds(50))) { $0.daemons[last].claims.count < count }
+        return daemons[last].claims.count < count ? "an address is left to a node that has stopped" : nil
+    }
+}
