@@ -10,6 +10,9 @@ extension Instance {
             let own = cluster.nodes[settings.nodeName]?.internalAddresses ?? []
             var surroundings = Hosts.Surroundings(localNetworks, addresses: own, port: nodes.gossip.port)
             surroundings.pools = pools.filter.ranges ?? []
+            surroundings.gateways = clientInterfaces.flatMap { index in
+                (survey.found[index] ?? []).sorted().map { ScopedAddress($0, on: index) }
+            }
             surroundings.waitsForOwners = waitsForOwners(at: turn.now)
             nodes.hosts.follow(evidence, in: surroundings, at: turn.now)
         }
@@ -19,6 +22,7 @@ extension Instance {
             switch directive {
             case .ask(let address): turn.emit(.network(.ask(address)))
             case .connect(let address): turn.emit(.network(.connect(address)))
+            case .resynchronize: resynchronize(in: &turn)
             }
         }
         guard (nodes.hosts.states, nodes.hosts.stalledOwners) != before else { return }

@@ -21,7 +21,7 @@ extension Instance {
         else {
             return
         }
-        findGateways(on: interfacesToAsk, in: &turn)
+        findGateways(on: clientInterfaces, in: &turn)
         askSilentNodes(at: turn.now)
     }
 
@@ -78,9 +78,18 @@ extension Instance {
             address, orderedBy: { candidates(for: address)?.subject ?? address }, by: settings.nodeName, at: now)
     }
 
-    /// The interfaces on which addresses are answered; if there are none, all usable ones.
-    private var interfacesToAsk: [UInt32] {
-        announcer.countByInterface.isEmpty ? localNetworks.interfaces : announcer.countByInterface.keys.sorted()
+    /// The interfaces that lead to the clients, ascending. A container's bridge does not, nor does Wi-Fi in another
+    /// network while the pools' network has a gateway.
+    var clientInterfaces: [UInt32] {
+        guard announcer.countByInterface.isEmpty else { return announcer.countByInterface.keys.sorted() }
+        let (all, ranges) = (localNetworks.interfaces, pools.filter.listened)
+        let near = Set(localNetworks.all.filter { ranges.contains(where: $0.prefix.touches) }.map(\.interfaceIndex))
+        guard !near.contains(where: { survey.found[$0] != nil }) else { return near.sorted() }
+        let peers = nodes.gossip.addresses.filter { !localNetworks.addresses.contains($0) }
+        let known = near.union(survey.found.keys).union(peers.compactMap(localNetworks.neighbouringInterface))
+        // With BGP or a named interface, the clients need not be in any of this node's networks.
+        let mayBeAny = survey.found.isEmpty && (!speaker.peerings.isEmpty || localNetworks.presence.hasNamedInterface)
+        return mayBeAny ? all : all.filter(known.contains)
     }
 
     /// Looks up the gateways on these interfaces, to find out by ARP whether this node can hear.
@@ -96,7 +105,7 @@ extension Instance {
         let peers = nodes.gossip.addresses.filter { peer in !localNetworks.all.contains { $0.prefix.address == peer } }
         let (questions, consequence) = nodes.isolation.ask(
             gateways, hosts: hosts, nodes: Array(peers.sorted().compactMap(localNetworks.scoped).prefix(8)),
-            hasInterfaces: !interfacesToAsk.isEmpty, at: turn.now)
+            hasInterfaces: !clientInterfaces.isEmpty, at: turn.now)
         // Not cut off: the question was asked because one node did not answer. Any answer shows that this node can
         // hear.
         let others =
@@ -121,15 +130,15 @@ extension Instance {
     /// Asks the gateways again if that is due. Judges all addresses anew when it changes whether this node may take
     /// addresses over.
     mutating func askGateways(in turn: inout Turn) {
-        if nodes.isolation.isToAsk(at: turn.now) { findGateways(on: interfacesToAsk, in: &turn) }
+        let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
+        nodes.isolation.endHoldIfDue(isWhole: isWhole, at: turn.now)
+        if nodes.isolation.isToAsk(at: turn.now) { findGateways(on: clientInterfaces, in: &turn) }
         if nodes.silentNodes.forgetIfDue(at: turn.now) {
             nodes.gossip.answering = nodes.silentNodes.answering
             turn.markNodes()
         }
         let questions = nodes.silentNodes.takeDue(at: turn.now, isLost: ownership.isLost)
         for question in questions { turn.emit(.network(.ask(question))) }
-        let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
-        nodes.isolation.endHoldIfDue(isWhole: isWhole, at: turn.now)
         if nodes.isolation.reachesNobody != nodes.reported.isCutOff { turn.markNodes() }
         nodes.isolation.isAwaitingOwner = nodes.silentNodes.isAwaited(among: nodes.hosts.states)
         guard nodes.isolation.takeChange() else { return }

@@ -1,3 +1,4 @@
+import Liveness
 import Wire
 
 /// What the daemons tell each other about which node answers for which address.
@@ -32,7 +33,7 @@ extension Instance {
             ownership.synchronization.hearAnswer()
             nodes.isolation.hearAnswer(at: turn.now)
             introduce(in: &turn)
-            if ownership.isAbsent { endAbsence(in: &turn) }
+            if ownership.synchronization.mayEndAbsence(at: turn.now) { endAbsence(in: &turn) }
         case .wanted(let question):
             // The asker may not know that this node takes part, and would take its addresses.
             if let told = nodes.gossip.told {
@@ -57,7 +58,34 @@ extension Instance {
             elect(in: &turn)
         }
         ownership.registers.makeRoom { !allocator.book.occupants(of: $0).isEmpty || hostAddresses.includes($0) }
+        for (address, register) in entries where rejects(register, at: address) {
+            guard ownership.reject(register, at: address, now: turn.now) else { continue }
+            turn.record(
+                .notice, .addressTaken,
+                "keeping \(address): node \"\(register.owner)\" has claimed it while it was cut off from this one",
+                address: address, node: settings.nodeName)
+        }
         ownership.receive(entries, from: sender, isAnswering: { announcer.current[$0] != nil }, in: &turn)
+    }
+
+    // MARK: After a partition
+
+    /// Whether another node's claim to `address` is from a partition in which this node went on serving the clients.
+    private func rejects(_ register: Register, at address: IPAddress) -> Bool {
+        nodes.hosts.rejectsClaims(of: register.owner) && announcer.current[address] != nil && !ownership.isAbsent
+            && !ownership.handovers.isDonating && !knowledge.isLeaving
+            && candidates(for: address).map { $0.haveRegisters && $0.include(settings.nodeName) } == true
+    }
+
+    /// Keeps silent until the other side of a partition has had the time to reject this node's claims, and to tell its
+    /// own. Otherwise clients would be led here for a moment, and their connections reset.
+    mutating func resynchronize(in turn: inout Turn) {
+        // A node that was isolated is asking already, or has been told.
+        guard !nodes.isolation.isInformed, !nodes.isolation.isHolding || !ownership.isAbsent,
+            !announcer.current.isEmpty
+        else { return }
+        beAbsent(in: &turn)
+        ownership.synchronization.quietUntil = turn.now.advanced(by: Hosts.heartbeatTime)
     }
 
     /// Checks whether this daemon knows enough to take addresses.
@@ -106,6 +134,7 @@ extension Instance {
     }
 
     private mutating func endAbsence(in turn: inout Turn) {
+        if ownership.synchronization.isAfterPartition { turn.markNodes() }
         ownership.synchronization.endAbsence()
         turn.markAll()
         // What others have taken meanwhile is given up first. The rest waits for its turn: to judge thousands at once

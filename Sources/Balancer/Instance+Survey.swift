@@ -26,6 +26,7 @@ extension Instance {
         let before = detour
         if survey.note(gateways) {
             turn.changes.insert(.networks)
+            turn.markNodes()
             noteObstacles(in: &turn)
         }
         if nodes.gossip.hearsOthers {

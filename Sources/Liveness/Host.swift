@@ -11,6 +11,7 @@ struct Host {
 
     var probe: Probe
     var grace = Grace()
+    private(set) var partition: Partition?
     private(set) var evidence = Evidence()
     /// When a silent daemon that replies counts as blocked. Until then it may be just back from a brief outage.
     private var blockedAt: Instant?
@@ -19,7 +20,8 @@ struct Host {
     init(_ probe: Probe) { self.probe = probe }
 
     var nextDeadline: Instant? {
-        [probe.nextDeadline, grace.nextDeadline, daemon == .stalled ? blockedAt : nil].compactMap { $0 }.min()
+        [probe.nextDeadline, grace.nextDeadline, partition?.forgottenAt, daemon == .stalled ? blockedAt : nil]
+            .compactMap { $0 }.min()
     }
 
     /// The verdict, on a node that `isIsolated` or not.
@@ -85,6 +87,36 @@ struct Host {
         guard probe.reachability == .unreachable || daemon == .blocked else { return }
         grace.end()
         daemon = judgeDaemon(at: now)
+    }
+
+    /// Whether the gateways are asked beside the round that is about to begin.
+    var needsGateway: Bool {
+        guard evidence.presence?.hasGrace == true, evidence.status != .left else { return false }
+        if probe.reachability == .unreachable { return partition?.hasKeptGateway == true }
+        return daemon == .alive || probe.reachability == .unknown || probe.missCount > 0
+    }
+
+    /// Follows the partition between the two nodes. Returns whether it has just ended, and this node's side had no
+    /// gateway.
+    mutating func followPartition(gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
+        if let due = partition?.forgottenAt, due <= now { partition = nil }
+        let isMissing = evidence.status == .silent || evidence.hasMissedHeartbeats
+        guard isMissing, probe.reachability != .reachable else {
+            partition?.end(at: now)
+            // A new process has no claims from before.
+            guard !isMissing, let process = partition?.process.take() else { return false }
+            return process == evidence.process && partition?.hasKeptGateway == false
+        }
+        // An older daemon would not wait for the outcome before it fetches connections.
+        guard evidence.presence?.hasGrace == true, evidence.status == .silent || probe.missedRound != nil else {
+            return false
+        }
+        if partition == nil || partition?.forgottenAt != nil {
+            partition = Partition(from: evidence.process, in: probe.begunAt, gatewayRepliedAt: gatewayRepliedAt)
+        }
+        if let round = probe.missedRound { partition?.miss(round, gatewayRepliedAt: gatewayRepliedAt) }
+        if probe.isStale { partition?.distrust() }
+        return false
     }
 
     private func judgeDaemon(at now: Instant) -> HostState.Daemon {

@@ -8,12 +8,15 @@ import Wire
 ///
 /// Pass it what happens, then call `act` and read `states`.
 package struct Hosts: Sendable {
-    /// What it asks of the network.
+    /// What it asks of the daemon.
     package enum Directive: Hashable, Sendable {
         /// Ask for this address by ARP or NDP.
         case ask(ScopedAddress)
         /// Try a TCP connection.
         case connect(SocketAddress)
+        /// A partition has ended in which this node had no gateway. Announce nothing until the other side has told
+        /// what it owns.
+        case resynchronize
     }
 
     /// What this node knows about itself.
@@ -26,6 +29,8 @@ package struct Hosts: Sendable {
         var isSmall = true
         /// The ranges of the pools, which show the networks of the clients.
         package var pools: [AddressRange] = []
+        /// The gateways on those networks.
+        package var gateways: [ScopedAddress] = []
         /// Whether all daemons wait for a stalled owner. An older one would take its addresses regardless.
         package var waitsForOwners = false
 
@@ -66,6 +71,7 @@ package struct Hosts: Sendable {
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: Host] = [:]
     private var hasNews = false
+    private var gatewayRepliedAt: Instant?
     private let mutations: Mutation
 
     /// A node that knows no other yet.
@@ -101,6 +107,7 @@ package struct Hosts: Sendable {
 
     /// Takes a reply to ARP or NDP, or the end of a request, whoever made it.
     package mutating func hear(_ report: Resolver.Report, at now: Instant) {
+        if case .answered(let address, _) = report, surroundings.gateways.contains(address) { gatewayRepliedAt = now }
         update(at: now) { $0.hear(report, period: $1, at: now) }
     }
 
@@ -119,23 +126,24 @@ package struct Hosts: Sendable {
         hasNews = true
     }
 
+    /// Whether this node has kept its gateway while it did not reach the node `name`, until just now at least. That
+    /// node's claims to this one's addresses were then needless.
+    package func rejectsClaims(of name: String) -> Bool {
+        hosts[name]?.partition?.rejectsClaims == true && !mutations.contains(.yieldsToAnyClaim)
+    }
+
     /// Whether `act` may do or change anything.
     package func isDue(at now: Instant) -> Bool { hasNews || nextDeadline.map { $0 <= now } ?? false }
 
     /// Does what is due, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
     package mutating func act(at now: Instant, slices: EndpointSlices) -> [Directive] {
-        let (period, port, isIsolated) = (period, surroundings.port, isolation.reachesNobody)
-        var directives: [Directive] = []
-        for index in hosts.values.indices { hosts.values[index].advance(to: now, isIsolated: isIsolated) }
-        let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
-        let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
-        for (_, name) in due.sorted(by: <).prefix(room) { directives += hosts[name]?.probe.begin(at: now) ?? [] }
-        for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
-            let pods = { [own = hosts[name]?.evidence.addresses] in slices.pods(on: name, besides: own ?? []) }
-            directives += hosts[name]?.probe.connect(to: pods, port: port, period: period, at: now) ?? []
+        let isIsolated = isolation.reachesNobody
+        var mayHaveLost = false
+        for index in hosts.values.indices {
+            hosts.values[index].advance(to: now, isIsolated: isIsolated)
+            if hosts.values[index].followPartition(gatewayRepliedAt: gatewayRepliedAt, at: now) { mayHaveLost = true }
         }
-        let watched = hosts.values.indices.flatMap { hosts.values[$0].grace.takeDue() }
-        directives += Set(watched).sorted().map(Directive.ask).filter { !directives.contains($0) }
+        let directives = (mayHaveLost && !gateways.isEmpty ? [.resynchronize] : []) + probe(slices, at: now)
         stalledOwners = hosts.compactMapValues(\.grace.owner)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
         if mutations.contains(.waitsForProbe) {
@@ -148,5 +156,26 @@ package struct Hosts: Sendable {
             .filter { now < $0 }.min()
         hasNews = false
         return directives
+    }
+
+    /// The gateways whose silence means something.
+    private var gateways: [ScopedAddress] { surroundings.gateways.filter { !isolation.isMute($0.address) } }
+
+    /// Begins and continues the rounds that are due.
+    private mutating func probe(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
+        let (period, port) = (period, surroundings.port)
+        var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.takeDue() })
+        let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
+        let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
+        for (_, name) in due.sorted(by: <).prefix(room) {
+            if hosts[name]?.needsGateway == true { requests.formUnion(gateways) }
+            if let address = hosts[name]?.probe.begin(at: now) { requests.insert(address) }
+        }
+        var connections: [SocketAddress] = []
+        for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
+            let pods = { [own = hosts[name]?.evidence.addresses] in slices.pods(on: name, besides: own ?? []) }
+            connections += hosts[name]?.probe.connect(to: pods, port: port, period: period, at: now) ?? []
+        }
+        return requests.sorted().map(Directive.ask) + connections.map(Directive.connect)
     }
 }

@@ -64,6 +64,8 @@ package struct Isolation: Sendable {
     private var heldUntil: Instant?
     private var informedUntil: Instant?
     private var returnsUntil: Instant?
+    /// Whether the gateways are asked again when the hold ends: the last reply may have come between two outages.
+    private var needsConfirmation = false
     /// Whether the host of a silent owner is up, and it is not known yet whether its daemon still replies.
     package var isAwaitingOwner = false
     /// Whether this node takes no address over. It follows `isHeldBack` once in each event.
@@ -82,6 +84,14 @@ package struct Isolation: Sendable {
 
     /// Whether this node was cut off and does not take addresses over yet.
     package var isHolding: Bool { heldUntil != nil }
+
+    /// Whether another node has told it who owns what since it was cut off.
+    package var isInformed: Bool { isHolding && informedUntil != nil }
+
+    /// Whether `gateway` has never replied, although other nodes did.
+    func isMute(_ gateway: IPAddress) -> Bool {
+        if case .v4(let address) = gateway { known.mute.contains(address) } else { false }
+    }
 
     /// Whether this node is to take nothing over for now.
     package var isHeldBack: Bool { isInDoubtOrCutOff || isHolding || isAwaitingOwner }
@@ -182,7 +192,14 @@ package struct Isolation: Sendable {
 
     /// An interface has come back. If no other node was heard without it, addresses of other nodes may seem free.
     package mutating func linkIsBack(at now: Instant) {
-        if state != .inCompany { hold(at: now) }
+        guard state != .inCompany else { return }
+        hold(at: now)
+        // A switch's port may forward nothing for a while, and earlier replies came by another interface.
+        if isAlone { doubt(at: now) }
+    }
+
+    private mutating func doubt(at now: Instant) {
+        if !mutations.contains(.trustsOldReplies) { (state, questions, askAt) = (.inDoubt, [], now) }
     }
 
     /// Another node has told who owns what, after this one came back.
@@ -192,7 +209,7 @@ package struct Isolation: Sendable {
 
     private mutating func hold(at now: Instant) {
         heldUntil = now.advanced(by: Self.holdTime)
-        informedUntil = nil
+        (informedUntil, needsConfirmation) = (nil, true)
     }
 
     /// Whether no other node is heard, and it is not known yet whether a gateway is.
@@ -263,7 +280,10 @@ package struct Isolation: Sendable {
     /// known node, so that the group `isWhole`.
     package mutating func endHoldIfDue(isWhole: Bool, at now: Instant) {
         let isInformed = isWhole && informedUntil.map { $0 <= now } ?? false
-        if let due = heldUntil, due <= now || isInformed { heldUntil = nil }
+        if let due = heldUntil, due <= now || isInformed {
+            if needsConfirmation, isAlone { doubt(at: now) }
+            (heldUntil, needsConfirmation) = (nil, false)
+        }
         if let due = returnsUntil, due <= now { returnsUntil = nil }
     }
 

@@ -39,17 +39,20 @@ struct Probe {
     private var isDaemonAlive = false
     private var step = Step.idle
     private var dueAt: Instant?
-    private var begunAt = Instant.zero
+    /// When the last round began, and the last one that an unreachable host has missed.
+    private(set) var begunAt = Instant.zero
+    private(set) var missedRound: Instant?
     /// Whether to run one round although all is well.
     private var isRequested = false
     /// The last reply to ARP or NDP, whoever asked.
     private var reply: (at: Instant, isDoubtful: Bool)?
     /// When the host counts as unreachable unless it replies.
     private var verdictAt: Instant?
-    private var missCount = 0
+    private(set) var missCount = 0
     /// When the next round will have ended, unless this process is stalled.
     private var resultDueAt: Instant?
-    private var isStale = false
+    /// Whether the last result is old, because this process was stalled.
+    private(set) var isStale = false
 
     /// A probe whose first round is at `dueAt`, unless the daemon is heard by then.
     init(_ reachability: HostState.Reachability = .unknown, dueAt: Instant) {
@@ -107,19 +110,19 @@ struct Probe {
         (resultDueAt, isStale, hurriesUntil) = (nil, true, now.advanced(by: HostState.graceTime))
     }
 
-    /// Begins the round that is due.
-    mutating func begin(at now: Instant) -> [Hosts.Directive] {
+    /// Begins the round that is due. Returns the address to ask for by ARP or NDP.
+    mutating func begin(at now: Instant) -> ScopedAddress? {
         (dueAt, isRequested, begunAt, step) = (nil, false, now, .toConnect)
-        guard case .neighbour(let address) = target else { return [] }
+        guard case .neighbour(let address) = target else { return nil }
         step = .resolving
-        return [.ask(address)]
+        return address
     }
 
     /// Connects to the gossip's `port`, which no NetworkPolicy covers, and to the host's `pods`, in case a firewall drops
     /// that port. An unplugged host would reply at the port by its other link.
     mutating func connect(
         to pods: () -> Set<SocketAddress>, port: UInt16, period: Duration, at now: Instant
-    ) -> [Hosts.Directive] {
+    ) -> [SocketAddress] {
         guard step == .toConnect, let target else { return [] }
         let addresses: Set<SocketAddress> =
             switch target {
@@ -130,7 +133,7 @@ struct Probe {
             case .routed(let host): pods().union([SocketAddress(host, port: port)])
             }
         if addresses.isEmpty { finish(hasReplied: nil, period: period, at: now) } else { step = .connecting(addresses) }
-        return addresses.sorted().map(Hosts.Directive.connect)
+        return addresses.sorted()
     }
 
     /// Notes a reply to ARP or NDP, or the end of a round. Unless a change is expected, the next follows after `period`.
@@ -169,6 +172,7 @@ struct Probe {
     private mutating func finish(hasReplied: Bool?, period: Duration, at now: Instant) {
         (step, isStale) = (.idle, false)
         if hasReplied == true { succeed() }
+        if hasReplied != true, reachability == .unreachable { missedRound = begunAt }
         if hasReplied == false, isPolling, reachability != .unreachable {
             missCount += 1
             if missCount >= Self.missLimit { fail(at: now) }
@@ -181,11 +185,11 @@ struct Probe {
 
     private mutating func succeed() {
         if reachability == .unreachable { hurriesUntil = .zero }
-        (reachability, missCount, verdictAt) = (.reachable, 0, nil)
+        (reachability, missCount, verdictAt, missedRound) = (.reachable, 0, nil, nil)
     }
 
     private mutating func fail(at now: Instant) {
-        (reachability, failedAt, missCount, verdictAt) = (.unreachable, now, 0, nil)
+        (reachability, failedAt, missCount, verdictAt, missedRound) = (.unreachable, now, 0, nil, begunAt)
         (hurriesUntil, resultDueAt) = (now.advanced(by: HostState.graceTime), now.advanced(by: Self.roundLimit))
     }
 }

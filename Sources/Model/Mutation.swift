@@ -60,4 +60,8 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let waitsForProbe = Mutation(rawValue: 1 << 18)
     /// A Lease renewal counts from its arrival, whoever has written it.
     package static let trustsOldRenewals = Mutation(rawValue: 1 << 19)
+    /// An owner that has kept its gateway yields to a claim from the other side of a partition.
+    package static let yieldsToAnyClaim = Mutation(rawValue: 1 << 21)
+    /// A node that is alone never asks its gateway again.
+    package static let trustsOldReplies = Mutation(rawValue: 1 << 22)
 }

@@ -111,6 +111,8 @@ final class Daemon {
     /// Whether it takes no part in the gossip, since its name is another host's.
     var isWithdrawn = false
     var isByRadio = false
+    /// Whether it has a second interface without a gateway, such as a container's bridge.
+    var hasBridge = false
     /// The port's socket.
     private(set) var socket: [Datagram] = []
     /// Its ARP announcer, which refreshes as by default.
@@ -184,7 +186,7 @@ final class Daemon {
         keptClients = old.keptClients
         handover = old.handover
         bypassHandover = old.bypassHandover
-        isByRadio = old.isByRadio
+        (isByRadio, hasBridge) = (old.isByRadio, old.hasBridge)
         interfaceAddresses = old.interfaceAddresses
         isLinkUp = old.isLinkUp
         linkUpSince = old.linkUpSince
@@ -202,18 +204,21 @@ final class Daemon {
     }
 
     var links: [Model.Link] {
-        [
+        let bridge = Interface(
+            index: 3, name: "br-1", macAddress: MACAddress(rawValue: 0x0242_0000_0000 + UInt64(index)), isUp: true,
+            addresses: [Prefix("172.18.0.1/16")].compactMap { $0 })
+        return [
             Model.Link(
                 Interface(
                     index: Self.interfaceIndex, name: "eth0", macAddress: hardwareAddress, isUp: isLinkUp,
                     addresses: interfaceAddresses),
                 isWireless: isByRadio)
-        ]
+        ] + (hasBridge ? [Model.Link(bridge)] : [])
     }
 
     /// Notes what the daemon is told.
     func learn(_ event: Balancer.Event) {
-        if case .links(let links) = event { knowsLinkIsUp = links.contains(where: \.interface.isUp) }
+        if case .links(let links) = event { knowsLinkIsUp = links.first?.interface.isUp }
         guard let subject = event.subject else { return }
         if subject.isThere {
             known[subject.kind, default: []].insert(subject.key)

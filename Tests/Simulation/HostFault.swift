@@ -16,10 +16,19 @@ enum HostFault: CaseIterable {
     case powerCutInAStall, stallAfterAPowerCut, twoPowerCuts
     /// All other daemons are stopped, and the last one has missed their last Lease renewals.
     case stopsWithoutTheServer
+    /// Another node has a second interface, and its carrier returns long before any frame passes.
+    case lateSwitchPort
+    /// Another node has two outages, between which only the router replies.
+    case twoOutages
+    /// Two other nodes are on a second switch, whose uplink fails.
+    case secondSwitch
+    /// The owner is cut off while the router restarts.
+    case outageWithoutTheRouter
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
-        var world = ShortOutage.world(seed: seed, mutations)
+        let needsGateway = [.twoOutages, .secondSwitch, .outageWithoutTheRouter].contains(self)
+        var world = ShortOutage.world(seed: needsGateway ? seed * 2 : seed, mutations)
         world.pass(.seconds(2))
         guard let address = world.address(of: 0), let owner = world.owner(of: address) else { return "no owner" }
         Log.line("\(self) of pi\(owner + 1)", at: world.now)
@@ -83,7 +92,46 @@ enum HostFault: CaseIterable {
             return world.lateness(ofFailover: address, from: owner, within: .zero...(.milliseconds(300)))
         case .stopsWithoutTheServer:
             return world.harmOfStopsWithoutTheServer(besides: owner, others)
+        case .lateSwitchPort, .twoOutages, .secondSwitch:
+            let cut = Array(others.prefix(self == .secondSwitch ? 2 : 1))
+            cutOff(cut, in: &world)
+            return world.harm(since: before, besides: cut, mayBeClaimed: self == .secondSwitch)
+        case .outageWithoutTheRouter:
+            guard others.count > 1 else { return nil }
+            let end = world.now.advanced(by: .seconds(3))
+            for index in world.daemons.indices { world.lan.cut(from: world.daemons.count, to: index, until: end) }
+            world.noteLinkDown(of: owner)
+            world.isolate(owner, until: end)
+            world.pass(.seconds(1))
+            return world.daemons[others[0]].epoch(of: address) == before[address]?.epoch ? "no failover" : nil
         }
+    }
+
+    private func cutOff(_ nodes: [Int], in world: inout World) {
+        let (daemon, router) = (world.daemons[nodes[0]], world.daemons.count)
+        for node in nodes { world.noteLinkDown(of: node) }
+        let time = self == .secondSwitch ? .milliseconds(400) + world.duration(within: .seconds(20)) : .seconds(12)
+        switch self {
+        case .lateSwitchPort:
+            daemon.hasBridge = true
+            world.deliver(.links(daemon.links), to: daemon)
+            world.isolate(daemon.index, until: world.now.advanced(by: time))
+            world.setLink(false, of: daemon)
+            world.pass(.milliseconds(500) + world.duration(within: .seconds(3)))
+            world.setLink(true, of: daemon)
+        case .twoOutages:
+            world.isolate(daemon.index, until: world.now.advanced(by: time))
+            world.pass(.seconds(2))
+            world.lan.heal(between: daemon.index, and: router, at: world.now)
+            world.pass(until: world.now.advanced(by: time)) { _ in daemon.balancer?.nodes.isolation.isAlone == true }
+            world.isolate(daemon.index, until: world.now.advanced(by: time - .seconds(2)))
+        default:
+            world.separate((0...router).map(nodes.contains), until: world.now.advanced(by: time))
+        }
+        // Some are opened to the addresses that have failed over.
+        world.pass(.milliseconds(390))
+        world.openConnections()
+        world.pass(time)
     }
 }
 
@@ -112,15 +160,22 @@ extension World {
         return nil
     }
 
-    /// What has moved since these `tenures`, or has happened to a connection, after some more time.
-    fileprivate mutating func harm(since tenures: [IPAddress: History.Tenure]) -> String? {
+    /// What has moved since these `tenures`, or has happened to a connection, after some more time. The nodes that were
+    /// `cut` off do not count. An address that `mayBeClaimed` by them must stay with its owner all the same.
+    fileprivate mutating func harm(
+        since tenures: [IPAddress: History.Tenure], besides cut: [Int] = [], mayBeClaimed: Bool = false
+    ) -> String? {
         pass(.seconds(17))
-        for (address, tenure) in tenures.sorted(by: { $0.key < $1.key }) {
-            guard owner(of: address) == tenure.owner, history.tenures[address]?.epoch == tenure.epoch else {
+        for (address, tenure) in tenures.sorted(by: { $0.key < $1.key }) where !cut.contains(tenure.owner) {
+            let isSameEpoch = daemons[tenure.owner].epoch(of: address) == tenure.epoch
+            guard owner(of: address) == tenure.owner, isSameEpoch || mayBeClaimed else {
                 return "\(address) was taken from pi\(tenure.owner + 1)"
             }
         }
-        return connections.first { $0.resetAt != nil || !$0.losses.isEmpty }.map { "\($0) has paused" }
+        return connections.filter { !cut.contains($0.gateway) && !cut.contains($0.pod.node) }
+            .first { $0.resetAt != nil || !$0.losses.isEmpty }.map {
+                "\($0) has paused at \($0.resetAt ?? $0.losses[0])"
+            }
     }
 
     /// Waits until another node has `address`. Returns how long that took, unless it is `within` the aim.

@@ -163,6 +163,12 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "a failover waits for the probe of the host", place: .host(.powerCut)) {
             $0.mutations.balancer = .waitsForProbe
         },
+        Mutant(name: "nodes behind a dead uplink win an address", place: .host(.secondSwitch)) {
+            $0.mutations.balancer = .yieldsToAnyClaim
+        },
+        Mutant(name: "a node that is alone trusts an old reply of its gateway", place: .host(.twoOutages)) {
+            $0.mutations.balancer = .trustsOldReplies
+        },
         Mutant(name: "an old Lease renewal revives a node", place: .host(.stopsWithoutTheServer)) {
             $0.mutations.balancer = .trustsOldRenewals
         },

@@ -28,6 +28,11 @@ struct Plane {
         stormUntil = min(stormUntil, now)
     }
 
+    /// Both ways between the two are open from now on.
+    mutating func heal(between first: Int, and second: Int, at now: Instant) {
+        (cutUntil[first * count + second], cutUntil[second * count + first]) = (now, now)
+    }
+
     func carries(from: Int, to: Int, at now: Instant) -> Bool {
         cutUntil[from * count + to] <= now
     }

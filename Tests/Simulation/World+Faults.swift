@@ -93,7 +93,7 @@ extension World {
     }
 
     /// Neither side hears the other.
-    private mutating func separate(_ isInside: [Bool], until end: Instant) {
+    mutating func separate(_ isInside: [Bool], until end: Instant) {
         for host in isInside.indices {
             for other in isInside.indices where isInside[host] != isInside[other] {
                 lan.cut(from: host, to: other, until: end)

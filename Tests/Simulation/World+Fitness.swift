@@ -180,7 +180,7 @@ extension World {
 
 extension Daemon {
     /// The epoch at which it has taken `address`; nil if its register names another node.
-    fileprivate func epoch(of address: IPAddress) -> UInt64? {
+    func epoch(of address: IPAddress) -> UInt64? {
         balancer?.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
     }
 }

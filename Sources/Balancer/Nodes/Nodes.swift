@@ -69,11 +69,13 @@ struct Nodes {
             membership, gossip, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: live, at: now)
     }
 
-    /// Tells the features the verdicts about the hosts, if they have changed.
-    mutating func noteHosts(in turn: inout Turn) {
+    /// Tells the features the verdicts about the hosts, if they have changed. Connections must not be fetched for
+    /// addresses that this node may be about to yield.
+    mutating func noteHosts(mayFetch: Bool, in turn: inout Turn) {
         let fresh = Reported(
             hosts: hosts.states, isUnplugged: hosts.surroundings.isUnplugged, port: gossip.port,
-            hasKubeProxy: dataPath.isExpected, participants: participants, isCutOff: isolation.reachesNobody)
+            hasKubeProxy: dataPath.isExpected, participants: mayFetch ? participants : [],
+            isCutOff: isolation.reachesNobody)
         if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
         if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }

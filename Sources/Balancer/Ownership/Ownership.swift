@@ -59,6 +59,7 @@ struct Ownership {
     var moves = Moves()
     var handovers = Handovers()
     var unconfirmed = Unconfirmed()
+    private var rejections = Rejections()
     let nodeName: String
     private let failsBack: Bool
     private let mutations: Mutation
@@ -135,6 +136,17 @@ struct Ownership {
             }
         }
         return (changed, outdated)
+    }
+
+    /// Answers another node's claim to an address of this one with a higher epoch. Returns whether it has.
+    mutating func reject(_ register: Register, at address: IPAddress, now: Instant) -> Bool {
+        guard let own = registers[address], own.owner == nodeName, register.prevails(over: own, at: address),
+            rejections.insert(address, of: register.owner, at: now)
+        else { return false }
+        _ = registers.merge(register, at: address)
+        registers.claim(address, for: nodeName)
+        claims.append(address)
+        return true
     }
 
     /// Takes over an address of the previous daemon on this node.

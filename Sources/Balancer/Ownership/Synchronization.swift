@@ -16,6 +16,8 @@ struct Synchronization {
     private(set) var hosts = Introduction()
     /// Until when, at the latest, this node answers for nothing because it was absent; nil if it answers.
     private(set) var absentUntil: Instant?
+    /// After a partition, no answer ends the absence before this: one from this node's own side may come first.
+    var quietUntil: Instant?
     private var absentSince = Instant.zero
     /// The number of the question to the others. It differs for each process, and after each absence.
     private(set) var question: UInt32
@@ -83,7 +85,12 @@ struct Synchronization {
     }
 
     /// The absence ends, since another daemon has told what it knows, or its time is over.
-    mutating func endAbsence() { absentUntil = nil }
+    mutating func endAbsence() { (absentUntil, quietUntil) = (nil, nil) }
+
+    var isAfterPartition: Bool { absentUntil != nil && quietUntil != nil }
+
+    /// Whether there is an absence that an answer ends now.
+    func mayEndAbsence(at now: Instant) -> Bool { absentUntil != nil && quietUntil ?? now <= now }
 
     // MARK: What is due
 

@@ -22,7 +22,7 @@ struct PoolsFilter {
     }
 
     /// The ranges for the filters, ascending: none lies in another.
-    private var listened: [AddressRange] {
+    var listened: [AddressRange] {
         let pools = ranges ?? []
         return (pools + reserved.filter { single in !pools.contains { $0.contains(single.first) } }).sorted()
     }

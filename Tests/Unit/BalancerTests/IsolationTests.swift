@@ -140,8 +140,8 @@ import Wire
         rig.pass(.seconds(2))
         #expect(rig.answered == addresses(100...100))
         #expect(isAnswering(rig) == nil)
-        rig.send(.asked(.answered(Self.question, by: Self.mac)))
-        rig.pass(.seconds(5))
+        rig.hearsGateways = true
+        rig.pass(.seconds(6))
         #expect(rig.answered == addresses(100...102))
     }
 
@@ -268,7 +268,24 @@ import Wire
         #expect(rig.questions(to: .group) >= 4)
         #expect(isAnswering(rig) == true)
         rig.pass(.seconds(4))
+        #expect(rig.answered == addresses(100...100), "the gateway has to reply once more")
+        rig.hearsGateways = true
+        rig.pass(.seconds(2))
         #expect(rig.answered == addresses(100...102))
+    }
+
+    /// Neither a container's bridge nor Wi-Fi in another network shows that the clients can be reached.
+    @Test func onlyTheClientsNetworkCounts() {
+        var rig = group()
+        rig.putEndpoints("service-0", on: [])
+        let others = [Rig.link(3, "br-1", "172.18.0.1/16"), Rig.link(4, "wlan0", "10.0.0.5/24")]
+        rig.gateways.append(Gateway(IPv4Address(rawValue: 0x0A00_0001), on: 4))
+        rig.send(.links([Rig.link()] + others))
+        rig.pass(.seconds(3))
+        #expect(rig.node.clientInterfaces == [2])
+        rig.send(.links([Rig.link(isUp: false), others[0]]))
+        loseAll(&rig)
+        #expect(rig.node.clientInterfaces.isEmpty && rig.node.nodes.isolation.isCutOff)
     }
 
     /// A switch that carries nothing yet after a cable was put in keeps the others' answers from it, and the gateway's.

@@ -130,6 +130,7 @@ struct Rig: Clocked {
             case .connect(let address):
                 let outcome = outcome(at: address)
                 after(outcome == .failed ? 500 : 1) { $0.hosts.hear(outcome, from: address, at: $0.now) }
+            case .resynchronize: break
             }
         }
         var new = surroundings
