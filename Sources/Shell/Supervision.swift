@@ -11,6 +11,7 @@ final class Supervision {
     private let heap: HeapTrimmer
     private var signals: [SignalSource] = []
     private var watchdog: Watchdog?
+    private var locker: Worker?
     private var isReady = false
 
     /// Call this before other threads start.
@@ -18,8 +19,17 @@ final class Supervision {
         (self.loop, self.report, heap) = (loop, report, try HeapTrimmer(loop: loop))
     }
 
-    /// Asks for real-time scheduling, so that the daemon does not wait on a busy machine. It also works without.
+    /// Asks for real-time scheduling and locks the code, so that the daemon waits neither for the CPU nor for the disk.
+    /// It also works without.
     func avoidDelays() {
+        locker = try? Worker(loop: loop)
+        locker?.run {
+            Result { () throws(Errno) in try CodeLock.lock() }
+        } completion: { [unowned self] (result: Result<Void, Errno>) in
+            locker = nil
+            guard case .failure(let error) = result else { return }
+            report.inform("\(error): a slow disk may delay a failover; raise LimitMEMLOCK= in lbd.service")
+        }
         do throws(Errno) {
             try Scheduling.becomeRealTime()
         } catch {
