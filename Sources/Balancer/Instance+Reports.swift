@@ -55,7 +55,7 @@ extension Instance {
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
         // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
         case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
-        case .answering, .replaced: break
+        case .answering, .steady, .replaced: break
         }
     }
 

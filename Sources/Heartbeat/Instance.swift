@@ -207,6 +207,9 @@ public struct Instance: Sendable {
         if peer.isAnswering != before?.isAnswering ?? false {
             directives.append(.report(.answering(packet.sender, peer.isAnswering)))
         }
+        if peer.isSteady != before?.isSteady ?? false {
+            directives.append(.report(.steady(packet.sender, peer.isSteady)))
+        }
         switch packet.body {
         case .beat:
             break
@@ -379,6 +382,9 @@ public struct Instance: Sendable {
         peers[node]?.inquiry = nil
         directives.append(.report(hasAddresses(node) ? .silent(node, for: heardAt.duration(to: now)) : .lost(node)))
     }
+
+    /// Whether a timer at `now` would find another node overdue.
+    public func missesPackets(at now: Instant) -> Bool { nextDeadline.map { $0 <= now } ?? false }
 
     /// When there is something to do about another node.
     private var nextDeadline: Instant? {

@@ -15,6 +15,9 @@ public enum Report: Hashable, Sendable {
     /// Whether a node answers for addresses, as its beats tell. While it does, `silent` reports when it is gone. A node
     /// that is being restarted is reported only after the time that it has asked for.
     case answering(String, Bool)
+    /// Whether a node's heartbeats say that it keeps sending them without addresses. While they do, `lost` reports when
+    /// it is gone.
+    case steady(String, Bool)
     /// Whether no other node is heard any more, although one should be. True comes before any node is reported silent
     /// for this reason; false comes with the next packet of any node.
     case alone(Bool)

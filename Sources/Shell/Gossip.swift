@@ -130,7 +130,8 @@ final class Gossip {
         // now.
         beatTimer = try loop.timer(priority: -50) { [unowned self] in
             // No node is taken for dead because its beats were not read.
-            transport?.receiveAll()
+            transport?.receiveMulticast()
+            if heartbeat.missesPackets(at: loop.now) { transport?.receiveAll() }
             handle(Heartbeat.Event.timer)
         }
         look()

@@ -21,6 +21,8 @@ struct Gossip {
         /// Whether it answers for addresses, as its beats show. While it does, only the beats tell when it is gone. A
         /// report of the gossip may come from a node that was cut off itself, and does not count.
         var isAnswering = false
+        /// Whether it sends heartbeats without having an address.
+        var isSteady = false
         /// Whether it answers the gossip by TCP although it is not heard any more.
         var answersByStream = false
         /// Whether it lives, as TCP shows, and no datagram of its arrives.
@@ -55,6 +57,7 @@ struct Gossip {
             known.isSilent = isSilent && isUnbroken
             known.isLost = isLost && isUnbroken
             known.isReplaced = isReplaced && isSameDaemon
+            known.isSteady = isSteady && isSameDaemon && fresh.isListening
             known.isAnswering = isAnswering && isSameDaemon && fresh.status != .left
             if fresh.address != member.address { known.stretch = 1 }
             known.lacksDatagrams = lacksDatagrams && fresh.isListening
@@ -234,6 +237,8 @@ struct Gossip {
         case .answering(let name, let isAnswering):
             // The last beat of a node that leaves may come after its farewell.
             if members[name]?.member.status != .left || !isAnswering { members[name]?.isAnswering = isAnswering }
+        case .steady(let name, let isSteady):
+            members[name]?.isSteady = isSteady
         case .late(by: let duration):
             tell(starvedFor: duration, in: &turn)
         case .alone(let isAlone):
@@ -299,7 +304,7 @@ struct Gossip {
             turn.emit(.heartbeat(.members(others)))
         }
         // A member that beats need not be pinged as often.
-        let beating = members.filter { $0.value.isAnswering && $0.value.isHeard && $0.key != nodeName }
+        let beating = members.filter { $1.isHeard && ($1.isAnswering || $1.isSteady && !$1.isLost) && $0 != nodeName }
         let alive = hearsBeats ? beating.keys.sorted() : []
         if alive != toldAlive {
             toldAlive = alive

@@ -34,6 +34,8 @@ public final class Transport {
     private var instance: Instance
     private var rng: PRNG
     private var keys: Keys
+    /// Random bytes for the next nonces, so that a datagram needs no system call for its own.
+    private var nonces: ArraySlice<UInt8> = []
     private var port: Port?
     private var groupPort: GroupPort?
     private var timer: Timer?
@@ -141,6 +143,9 @@ public final class Transport {
         groupPort?.receive()
     }
 
+    /// Reads only what was sent to the network, which does not wake the process during `networkRest`.
+    public func receiveMulticast() { groupPort?.receive() }
+
     /// Hears what others send to the network on these interfaces.
     public func hear(on interfaces: Set<UInt32>) {
         groupPort?.hear(on: interfaces)
@@ -157,7 +162,7 @@ public final class Transport {
         for index in interfaces.sorted() {
             for codec in keys.sendingToAll(at: loop.now) {
                 do {
-                    let bytes = try codec.encode([.user(bytes)], nonce: Random.bytes(Self.nonceBytes))
+                    let bytes = try codec.encode([.user(bytes)], nonce: takeNonce())
                     try port?.send(bytes, to: SocketAddress(Self.group, port: local.port), by: index)
                     counters.sent += 1
                 } catch {
@@ -169,10 +174,16 @@ public final class Transport {
 
     // MARK: Datagrams
 
+    private func takeNonce() throws(Errno) -> [UInt8] {
+        if nonces.isEmpty { nonces = try Random.bytes(Self.nonceBytes * 20)[...] }
+        defer { nonces.removeFirst(Self.nonceBytes) }
+        return Array(nonces.prefix(Self.nonceBytes))
+    }
+
     private func send(_ messages: [Message], to address: SocketAddress) {
         do {
             let bytes = try keys.sending(to: address.address, at: loop.now).encode(
-                messages, nonce: Random.bytes(Self.nonceBytes))
+                messages, nonce: takeNonce())
             try port?.send(bytes, to: address)
             counters.sent += 1
         } catch {
@@ -345,7 +356,7 @@ public final class Transport {
     ) -> [UInt8]? {
         do {
             let codec = usesShortKey ? keys.short : keys.sending(to: peer.address, at: loop.now)
-            let bytes = try codec.encode(message, nonce: Random.bytes(Self.nonceBytes))
+            let bytes = try codec.encode(message, nonce: takeNonce())
             counters.sent += 1
             return bytes
         } catch {

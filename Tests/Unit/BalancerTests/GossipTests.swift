@@ -21,6 +21,18 @@ import Wire
 
     // MARK: Members
 
+    @Test func aMemberIsPingedLessWhileItsHeartbeatsArrive() {
+        var rig = Rig.leader()
+        func spared() -> [String]? {
+            rig.directives.compactMap { if case .gossip(.knownAlive(let names)) = $0 { names } else { nil } }.last
+        }
+        rig.send(Group.member("pi2"))
+        rig.send(.heartbeat(.steady("pi2", true)))
+        #expect(spared() == ["pi2"])
+        rig.send(.heartbeat(.lost("pi2")))
+        #expect(spared() == [])
+    }
+
     @Test func eachChangeOfAnotherMemberHasOneLine() {
         var rig = Rig.leader()
         rig.clear()

@@ -44,6 +44,7 @@ import Wire
         network.packetCount = 0
         network.run(for: .seconds(5))
         #expect(network.told.isEmpty && network.packetCount == 0)
+        #expect(network.steady["pi2"]?["pi1"] == false)
     }
 
     /// A switch or an access point drops multicast: the owner beats for each by itself, and its death is known as soon.

@@ -32,6 +32,8 @@ struct Network {
     var rng: PRNG
     var nodes: [String: Node] = [:]
     var told: [Told] = []
+    /// What each node has last reported of the others' steady heartbeats.
+    private(set) var steady: [String: [String: Bool]] = [:]
     /// The reports of inquiries, which are not in `told`.
     private(set) var overdue: [Told] = []
     var packetCount = 0
@@ -70,6 +72,7 @@ struct Network {
                 send(packet, from: name, to: other)
             case .wake(let at): nodes[name]?.wakeAt = at
             case .report(.overdue(let node)): overdue.append(Told(by: name, at: now, report: .overdue(node)))
+            case .report(.steady(let node, let isOn)): steady[name, default: [:]][node] = isOn
             case .report(let report): told.append(Told(by: name, at: now, report: report))
             }
         }
