@@ -71,6 +71,8 @@ struct Receiver {
     }
 
     mutating func add(_ request: HandoverRequest, at now: Instant) {
+        // A participant that has only now returned has had no `hold` yet.
+        if !request.absent.isEmpty { holdAt = nil }
         if request.isOptional {
             let isNew = !waiting.contains { $0.request.addresses == request.addresses }
             if isNew, waiting.count < Self.queueLimit { waiting.append(Round(request: request, dueAt: now)) }
