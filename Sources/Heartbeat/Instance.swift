@@ -119,7 +119,10 @@ public struct Instance: Sendable {
     private mutating func notice(at now: Instant, _ directives: inout [Directive]) {
         guard let due = wakeAt, due.duration(to: now) > timing.interval else { return }
         wakeAt = nil
-        for name in peers.keys { peers[name]?.forgive(at: now) }
+        for name in peers.keys {
+            peers[name]?.forgive(at: now)
+            peers[name]?.disregardGap()
+        }
         lastHeardAt = now
         directives.append(.report(.late(by: due.duration(to: now))))
     }
