@@ -135,6 +135,7 @@ extension Instance {
         // These only matter among nodes that the gossip reaches.
         (presence.view, presence.followsPods, presence.handsOver) = (nil, false, false)
         (presence.hasGrace, presence.macAddresses) = (false, [])
+        presence.lacksGateway = nodes.hosts.lacksGateway
         return presence
     }
 }

@@ -42,13 +42,16 @@ extension Instance {
         for (name, node) in cluster.nodes where name != settings.nodeName {
             var each = all[name] ?? Evidence()
             if !node.internalAddresses.isEmpty { each.addresses = node.internalAddresses }
-            if node.isUnreachable || node.isTainted || nodes.membership.hasLease(name) { each.isProbedByTCP = true }
+            if node.isUnreachable || node.isTainted || nodes.membership.presence(of: name) != nil {
+                each.isProbedByTCP = true
+            }
             all[name] = each
         }
         for name in all.keys {
             let (leases, isTrusting) = (nodes.membership, mutations.contains(.trustsOldRenewals))
             all[name]?.leaseRenewedAt = isTrusting ? leases.renewedAt(name) : leases.writtenAfter(name)
             all[name]?.leaseProcess = isTrusting ? nil : leases.edition(of: name)?.instance
+            all[name]?.lacksGateway = leases.presence(of: name)?.lacksGateway == true
             // A host that has been taken out of the cluster may never return.
             if cluster.isListed(.node), cluster.nodes[name] == nil { all[name]?.addresses = [] }
         }

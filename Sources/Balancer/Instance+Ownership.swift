@@ -65,7 +65,12 @@ extension Instance {
                 "keeping \(address): node \"\(register.owner)\" has claimed it while it was cut off from this one",
                 address: address, node: settings.nodeName)
         }
-        ownership.receive(entries, from: sender, isAnswering: { announcer.current[$0] != nil }, in: &turn)
+        let isContested = ownership.receive(
+            entries, from: sender, isAnswering: { announcer.current[$0] != nil }, in: &turn)
+        // The clients must learn the right node. After a partition that is not decided yet: see `resynchronize`.
+        if isContested, !entries.contains(where: { nodes.hosts.mayBeRejected(by: $0.register.owner) }) {
+            turn.emit(.network(.announceAll))
+        }
     }
 
     // MARK: After a partition

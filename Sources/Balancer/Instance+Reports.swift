@@ -51,7 +51,9 @@ extension Instance {
             nodes.isolation.loseOwner()
         case .heard, .alone(false): hearSomebody(in: &turn)
         case .alone(true): loseOthers(in: &turn)
-        case .differs(let name): ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
+        case .differs(let name):
+            if nodes.hosts.states[name]?.reachability == .unreachable { ownership.concede(to: name, in: &turn) }
+            ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
         // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
         case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }

@@ -37,6 +37,8 @@ package struct Evidence: Hashable, Sendable {
     package var leaseRenewedAt: Instant?
     /// The process that has written it.
     package var leaseProcess: UInt64?
+    /// Whether that Lease says that its gateway does not reply.
+    package var lacksGateway = false
     /// The host's own addresses.
     package var addresses: [IPAddress] = []
     /// Whether a host without a known daemon is probed behind a router too. Its firewall may drop the gossip's port.

@@ -92,8 +92,7 @@ struct Host {
     /// Whether the gateways are asked beside the round that is about to begin.
     var needsGateway: Bool {
         guard evidence.presence?.hasGrace == true, evidence.status != .left else { return false }
-        if probe.reachability == .unreachable { return partition?.hasKeptGateway == true }
-        return daemon == .alive || probe.reachability == .unknown || probe.missCount > 0
+        return daemon == .alive || probe.reachability != .reachable || probe.missCount > 0
     }
 
     /// Follows the partition between the two nodes. Returns whether it has just ended, and this node's side had no
@@ -139,6 +138,8 @@ struct Host {
         guard evidence.status == .silent || evidence.status == .left && hasSuccessor,
             let renewedAt = evidence.leaseRenewedAt
         else { return false }
+        // It reaches the API server by another network, and cannot serve the clients.
+        if evidence.lacksGateway, partition?.hasGateway == true { return false }
         let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
         return since.advanced(by: Self.renewalDelay) <= renewedAt
     }

@@ -67,6 +67,8 @@ package struct Hosts: Sendable {
     package var isolation: Isolation
     /// What this node knows about itself.
     package private(set) var surroundings = Surroundings()
+    /// Whether neither the gateway nor some other host replies, or did until just now.
+    package private(set) var lacksGateway = false
     /// When `act` has something to do.
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: Host] = [:]
@@ -132,6 +134,12 @@ package struct Hosts: Sendable {
         hosts[name]?.partition?.rejectsClaims == true && !mutations.contains(.yieldsToAnyClaim)
     }
 
+    /// Whether this node is still cut off from the node `name`, and has been without its gateway meanwhile.
+    package func mayBeRejected(by name: String) -> Bool {
+        guard let partition = hosts[name]?.partition, partition.process != nil else { return false }
+        return !partition.hasKeptGateway && !gateways.isEmpty
+    }
+
     /// Whether `act` may do or change anything.
     package func isDue(at now: Instant) -> Bool { hasNews || nextDeadline.map { $0 <= now } ?? false }
 
@@ -144,6 +152,7 @@ package struct Hosts: Sendable {
             if hosts.values[index].followPartition(gatewayRepliedAt: gatewayRepliedAt, at: now) { mayHaveLost = true }
         }
         let directives = (mayHaveLost && !gateways.isEmpty ? [.resynchronize] : []) + probe(slices, at: now)
+        lacksGateway = !gateways.isEmpty && hosts.values.contains { $0.partition?.lacksGateway == true }
         stalledOwners = hosts.compactMapValues(\.grace.owner)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
         if mutations.contains(.waitsForProbe) {

@@ -11,7 +11,9 @@ struct Partition {
 
     /// Whether a gateway has replied in each round of the probe that the host has missed.
     private(set) var hasKeptGateway: Bool
-    /// The last such round; nil until the host is unreachable.
+    /// Whether one has in the last of them.
+    private(set) var hasGateway: Bool
+    /// That round; nil until the host is unreachable.
     private(set) var lastRound: Instant?
     /// The other node's process, until it is heard again.
     var process: UInt64?
@@ -20,17 +22,21 @@ struct Partition {
 
     /// A partition from `process`, whose host has not replied in the round that began at `round`.
     init(from process: UInt64?, in round: Instant, gatewayRepliedAt: Instant?) {
-        (self.process, hasKeptGateway) = (process, Self.includes(round, gatewayRepliedAt))
+        (self.process, hasGateway) = (process, Self.includes(round, gatewayRepliedAt))
+        hasKeptGateway = hasGateway
     }
 
     /// Whether this node rejects the other's claims to addresses that it has kept announcing.
     var rejectsClaims: Bool { hasKeptGateway && lastRound != nil }
 
+    var lacksGateway: Bool { !hasGateway && lastRound != nil }
+
     /// The host is unreachable, and has missed the round that began at `round`.
     mutating func miss(_ round: Instant, gatewayRepliedAt: Instant?) {
         // A later reply in the same round may come from after the partition's end.
         guard round != lastRound else { return }
-        hasKeptGateway = (hasKeptGateway || lastRound == nil) && Self.includes(round, gatewayRepliedAt)
+        hasGateway = Self.includes(round, gatewayRepliedAt)
+        hasKeptGateway = (hasKeptGateway || lastRound == nil) && hasGateway
         lastRound = round
     }
 

@@ -137,8 +137,10 @@ extension World {
                 service.metadata.uid != forward.uid && service.ports.contains(port)
                     && service.ingressAddresses.contains(address)
             }
+            // A backup can bring an earlier Service of that address back, before any daemon has a say.
             checker.require(
-                others.isEmpty, "port \(forward.port) of \(forward.service) leads to \(others.keys.sorted())", at: now)
+                others.isEmpty || forwardsAtRestore.contains(forward),
+                "port \(forward.port) of \(forward.service) leads to \(others.keys.sorted())", at: now)
             checker.require(
                 dhcpServer?.leased(at: now).contains(address) != false,
                 "port \(forward.port) leads to \(address), which the DHCP server may give to any host", at: now)

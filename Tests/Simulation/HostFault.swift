@@ -126,6 +126,8 @@ enum HostFault: CaseIterable {
             world.pass(until: world.now.advanced(by: time)) { _ in daemon.balancer?.nodes.isolation.isAlone == true }
             world.isolate(daemon.index, until: world.now.advanced(by: time - .seconds(2)))
         default:
+            // The API server may be on another network.
+            if Bool.random(using: &world.rng) { world.controlPlane = nil }
             world.separate((0...router).map(nodes.contains), until: world.now.advanced(by: time))
         }
         // Some are opened to the addresses that have failed over.
@@ -171,6 +173,9 @@ extension World {
             guard owner(of: address) == tenure.owner, isSameEpoch || mayBeClaimed else {
                 return "\(address) was taken from pi\(tenure.owner + 1)"
             }
+        }
+        if let only = connections.first(where: { $0.pod.service == ShortOutage.single && $0.resetAt != nil }) {
+            return "\(only) is reset"
         }
         return connections.filter { !cut.contains($0.gateway) && !cut.contains($0.pod.node) }
             .first { $0.resetAt != nil || !$0.losses.isEmpty }.map {

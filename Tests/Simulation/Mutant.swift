@@ -174,6 +174,8 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
             scenario.mutations.beatTiming.limitThousandths = 1_050
+            // A false alarm alone moves nothing.
+            scenario.mutations.balancer = .ignoresStalls
             // Otherwise the limit would soon grow with the lost beats.
             scenario.mutations.beatTiming.longestLimit = scenario.mutations.beatTiming.limit
             scenario.mutations.beatTiming.inquiryCount = 1

@@ -25,7 +25,7 @@ struct Sample {
     static let resources = Sample(first: 50_000, few: 20, many: 100, onceFailed: [50_067, 50_472, 50_682])
     static let leased = Sample(
         first: 90_000, few: 10, many: 100, onceFailed: [90_003, 90_019, 90_058, 90_098, 90_125])
-    static let forwards = Sample(first: 200_000, few: 15, many: 100, onceFailed: [200_076, 200_099])
+    static let forwards = Sample(first: 200_000, few: 15, many: 100, onceFailed: [200_011, 200_076, 200_099])
     static let leasedForwards = Sample(first: 210_000, few: 5, many: 25, onceFailed: [210_047])
     static let deadRouters = Sample(first: 220_000, few: 3, many: 10)
     static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
@@ -49,10 +49,10 @@ struct Sample {
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
     static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
-    static let hostFaults = Sample(first: 192_000, few: 10, many: 50)
+    static let hostFaults = Sample(first: 192_000, few: 10, many: 50, onceFailed: [192_007, 192_009])
     static let carriers = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
-        first: 70_000, few: 50, many: 400, onceFailed: [70_366, 71_419, 72_218, 101_924, 107_051, 107_057])
+        first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])
     static let closedPorts = Sample(first: 75_000, few: 10, many: 50)
     static let briefOutages = Sample(
         first: 76_000, few: 5, many: 50, onceFailed: [76_006, 76_018, 76_043, 76_340])

@@ -47,6 +47,7 @@ extension World {
                 "the API server is as it was at resourceVersion \(backup.revision), not \(server.revision)", at: now)
             server.restore(backup)
             servedBeforeRestart = [:]
+            forwardsAtRestore = natRouter?.forwards(at: now) ?? []
             for daemon in daemons {
                 daemon.unreachableUntil = now
                 if daemon.isAlive { dropConnection(of: daemon) }

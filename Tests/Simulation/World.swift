@@ -5,6 +5,7 @@ import SWIM
 import Wire
 
 @testable import Balancer
+@testable import PortMapping
 
 /// Several nodes with their daemons, and all that may go wrong between them, from one seed. They meet on three planes:
 /// the API server (`World+Connections`), the gossip (`World+Gossip`) and the LAN with a client on it (`World+LAN`).
@@ -120,6 +121,8 @@ struct World {
     var isPeaceful = false
     var lastService = 0
     var poolName = "home"
+    /// The router's port forwards when etcd was last restored.
+    var forwardsAtRestore: [Forward] = []
     /// What was served when all daemons began to restart, except for the Services that were told to move since.
     var servedBeforeRestart: [ObjectKey: [IPAddress]] = [:]
     var metalLB = MetalLBState.absent

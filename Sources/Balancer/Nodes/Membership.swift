@@ -71,8 +71,8 @@ struct Membership {
     /// The earliest that this renewal can have been written.
     func writtenAfter(_ name: String) -> Instant? { members[name].flatMap { $0.isExpired ? nil : $0.writtenAfter } }
 
-    /// Whether the node `name` has a Lease, expired or not.
-    func hasLease(_ name: String) -> Bool { members[name] != nil }
+    /// What the Lease of the node `name` says, expired or not.
+    func presence(of name: String) -> Presence? { members[name]?.presence }
 
     /// The `Edition` in the Lease of the node `name`; nil for an older daemon's Lease.
     func edition(of name: String) -> Edition? { members[name]?.edition }

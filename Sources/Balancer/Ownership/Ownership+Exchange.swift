@@ -8,10 +8,10 @@ extension Ownership {
     }
 
     /// Merges the registers of `sender`, nil for the gossip, and marks the addresses that have changed. `isAnswering`
-    /// says which addresses this node answers for.
+    /// says which addresses this node answers for. Returns whether the sender may have announced one of them.
     mutating func receive(
         _ entries: Registers.Entries, from sender: String?, isAnswering: (IPAddress) -> Bool, in turn: inout Turn
-    ) {
+    ) -> Bool {
         if let sender { exchange.concessions.answered(by: sender, with: entries) }
         let own: Registers.Entries = entries.compactMap { address, _ in
             registers[address].flatMap { $0.owner == nodeName && isAnswering(address) ? (address, $0) : nil }
@@ -27,7 +27,6 @@ extension Ownership {
             exchange.note(answerOf: sender, isNews: true, at: turn.now)
             exchange.send(outdated, to: .member(sender), in: &turn)
         }
-        // The sender may have answered for this node's addresses: its clients must learn the right node.
-        if outdated.contains(where: { isAnswering($0.address) }) { turn.emit(.network(.announceAll)) }
+        return outdated.contains { isAnswering($0.address) }
     }
 }

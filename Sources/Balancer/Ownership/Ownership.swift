@@ -149,6 +149,14 @@ struct Ownership {
         return true
     }
 
+    /// Accepts the rejected claims of `node` after all, which cannot learn of their rejection.
+    mutating func concede(to node: String, in turn: inout Turn) {
+        for address in rejections.overdue(of: node, at: turn.now) where !isLost(address) {
+            claim(address, for: node)
+            turn.mark(address)
+        }
+    }
+
     /// Takes over an address of the previous daemon on this node.
     mutating func inherit(_ address: IPAddress, epoch: UInt64) {
         _ = registers.merge(Register(epoch: epoch, owner: nodeName), at: address)

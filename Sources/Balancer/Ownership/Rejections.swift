@@ -4,20 +4,22 @@ import Wire
 /// gateway too, and the two must not trade the address for ever.
 struct Rejections {
     private static let lifetime = Duration.seconds(10)
+    /// By then the other node has given way, unless it receives nothing from this one.
+    private static let patience = Duration.seconds(1)
 
-    private struct Claim: Hashable {
-        var address: IPAddress
-        var node: String
-    }
-
-    private var claims: Set<Claim> = []
-    private var expiresAt = Instant.zero
+    private var byNode: [String: (addresses: Set<IPAddress>, at: Instant)] = [:]
 
     /// Returns whether the claim of `node` to `address` is new.
     mutating func insert(_ address: IPAddress, of node: String, at now: Instant) -> Bool {
-        if expiresAt <= now { claims = [] }
-        guard claims.insert(Claim(address: address, node: node)).inserted else { return false }
-        expiresAt = now.advanced(by: Self.lifetime)
-        return true
+        byNode = byNode.filter { now < $0.value.at.advanced(by: Self.lifetime) }
+        return byNode[node, default: ([], now)].addresses.insert(address).inserted
+    }
+
+    /// The addresses that `node` should have given up by now, ascending.
+    func overdue(of node: String, at now: Instant) -> [IPAddress] {
+        guard let (addresses, at) = byNode[node], (Self.patience...Self.lifetime).contains(at.duration(to: now)) else {
+            return []
+        }
+        return addresses.sorted()
     }
 }

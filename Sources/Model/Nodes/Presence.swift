@@ -15,6 +15,7 @@ import Wire
 ///   pods, and `handover` where it can give and take open connections
 /// - in the gossip alone: `grace` where it waits for a stalled owner and yields after a partition, and
 ///   `*dc:a6:32:00:00:01` for each MAC address with which others may reply for it while it is stalled
+/// - `no-gateway`, in the Lease alone, while neither its gateway nor some other node replies
 /// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
 /// - `@eth0` for an interface that an L2Advertisement chooses
 /// - `-blackberry`, in the gossip alone, for a node that lives and that this one hears nothing of by the gossip; `-`
@@ -40,6 +41,7 @@ package struct Presence: Hashable, Sendable {
     private static let podsWord = "pods"
     private static let handoverWord = "handover"
     private static let graceWord = "grace"
+    private static let noGatewayWord = "no-gateway"
     private static let macMark: Character = "*"
     private static let defectMark = "defect:"
     private static let silenceMark: Character = "!"
@@ -87,6 +89,8 @@ package struct Presence: Hashable, Sendable {
     package var hasGrace = false
     /// The MAC addresses with which it announces; empty if its addresses are not to wait for a stalled daemon.
     package var macAddresses: [MACAddress] = []
+    /// Neither its gateway nor some other node replies, so it may be behind a dead uplink.
+    package var lacksGateway = false
     /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
     package var offer: Offer?
     /// Nothing is known of its network: it counts as able to answer for any address.
@@ -151,6 +155,7 @@ package struct Presence: Hashable, Sendable {
             case Self.podsWord: followsPods = true
             case Self.handoverWord: handsOver = true
             case Self.graceWord: hasGrace = true
+            case Self.noGatewayWord: lacksGateway = true
             case Self.namedWord: hasNamedInterface = true
             case Self.unnumberedWord: hasUnnumberedInterface = true
             case Self.preferredWord: isPreferred = true
@@ -178,7 +183,7 @@ package struct Presence: Hashable, Sendable {
             (!canDeliver && mark.isEmpty, String(Self.silenceMark) + Self.proxyWord),
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
             (followsPods, Self.podsWord), (handsOver, Self.handoverWord), (servesOwnPods, Self.localWord),
-            (hasGrace, Self.graceWord),
+            (hasGrace, Self.graceWord), (lacksGateway, Self.noGatewayWord),
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }
