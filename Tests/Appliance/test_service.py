@@ -112,14 +112,16 @@ def test_a_reboot_hands_over_and_takes_nothing_back(served: Served) -> None:
 
 
 def test_a_daemon_that_hangs_is_started_again(served: Served) -> None:
-    """`systemctl kill -s STOP`: another node takes over, the watchdog ends it, and systemd starts it."""
+    """`systemctl kill -s STOP`: the watchdog ends it, systemd starts it, and no request is lost meanwhile."""
     shelf, owner = served.shelf, served.owner
     before, restarts, cursor = owner.pid, owner.restarts, owner.machine.cursor()
-    with shelf.without_bypass(), shelf.sniffer.move(settle=15, returns=True):
+    with shelf.without_bypass(), served.probed() as probe:
         owner.systemctl("kill", "--signal=STOP", "lbd")
         eventually("systemd has started it again", lambda: owner.restarts == restarts + 1, 30)
         eventually("it is active", lambda: owner.is_running and owner.pid != before)
-        _stays_away(served)
+        shelf.wait_settled()
+    probe.assert_nothing_lost()
+    _is_as_it_was(served)
     messages = [entry["MESSAGE"] for entry in owner.machine.journal("--unit=lbd", f"--after-cursor={cursor}")]
     assert any("Watchdog timeout" in message for message in messages), messages
     assert shelf.curl(served.address).startswith("hello from web-")

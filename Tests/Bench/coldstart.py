@@ -55,17 +55,17 @@ def _watch_loop(node: LbdNode) -> subprocess.Popen[bytes]:
 
 
 def takeover(bed: Bed) -> list[Row]:
-    """From the death of the daemon that has most of the addresses to the first answer of another one for the last of them.
+    """From the death of the node that has most of the addresses to the first answer of another one for the last of them.
     The daemons run at the start and at the end."""
     node, lost = largest_owner(bed)
     floor = _answered(bed, lost, time.monotonic())
     start = time.monotonic()
-    node.kill()
+    node.die()
     lbd = _answered(bed, lost, start)
     node.start()
     bed.wait_settled()
     say(f"takeover of {len(lost)} addresses: the first after {min(lbd):.2f} s, the last after {max(lbd):.2f} s")
-    row = Row("daemon killed → its addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
+    row = Row("node dies → its addresses all answered", "s", max(lbd), max(floor), "floor + 1 s")
     return [row, Row("addresses that it owned", "", len(lost))]
 
 

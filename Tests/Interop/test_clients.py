@@ -93,7 +93,7 @@ def test_each_client_follows_the_address(six: Cluster, clients: list[Host], end:
     time.sleep(1)
     with six.sniffer.move(four):
         if end == "killed":
-            owner.kill()
+            owner.die()
         elif end == "drained":
             owner.exclude()
         else:

@@ -58,7 +58,7 @@ def reboot_and_fail_over(cluster: Cluster, address: str) -> None:
             eventually(f"{node.name} knows the owner", lambda node=node: knows_an_owner(node))
     with cluster.sniffer.move(address, returns=True):
         owner = cluster.owner(address)
-        owner.kill()
+        owner.die()
         cluster.sniffer.wait_for_answer(address, 30, other_than=owner.host.mac)
         owner.start()
         eventually(f"{owner.name} is back", lambda: knows_an_owner(owner))
@@ -128,7 +128,7 @@ def test_a_refused_event_is_no_problem_after_the_cure(cluster: Cluster, control:
     delete(cluster, f"{RBAC}/clusterrolebindings/lbd", address)
     with cluster.sniffer.move(address, returns=True):
         owner = cluster.owner(address)
-        owner.kill()
+        owner.die()
         cluster.sniffer.wait_for_answer(address, 30, other_than=owner.host.mac)
         others = [node for node in cluster.nodes.values() if node is not owner]
         eventually("the refusal", lambda: "cannot write Events" in str([node.status()["problems"] for node in others]))

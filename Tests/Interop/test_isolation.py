@@ -103,7 +103,7 @@ def test_who_is_left_and_hears_the_router_serves_on(cluster: Cluster) -> None:
     lines = survivor.process.mark()
     with cluster.sniffer.move(address):
         since = time.monotonic()
-        owner.kill()
+        owner.die()
         packet = cluster.sniffer.wait_for_answer(address, AT_ONCE_SECONDS, since=since, other_than=owner.host.mac)
         assert packet.sender_mac == survivor.host.mac
         assert eventually("the page", lambda: cluster.curl(address)).startswith("hello from web-")

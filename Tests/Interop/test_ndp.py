@@ -62,7 +62,7 @@ def test_a_clients_entry_follows_the_address(six: Cluster, end: str) -> None:
     assert resolve(client, address) == owner.host.mac
     with contextlib.ExitStack() as stack:
         if end == "killed":
-            owner.kill()
+            owner.die()
         elif end == "stopped":
             owner.stop()
         else:

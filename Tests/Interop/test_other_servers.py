@@ -86,7 +86,6 @@ def test_the_walk(cluster: Cluster) -> None:
 def test_a_storm(cluster: Cluster) -> None:
     """Everything that can go wrong does, while Services come and go: no address is given twice or moves, and afterwards
     all is as it should be."""
-    cluster.share_core()
     standin = _standin(cluster)
     namespace = cluster.namespace()
     cluster.pods(namespace, "web", cluster.nodes)
@@ -130,7 +129,6 @@ def test_a_storm(cluster: Cluster) -> None:
 def test_daemons_that_start_into_a_storm(cluster: Cluster) -> None:
     """All at once, and nothing that they ask for at the start comes at first: no address moves, and nothing is told
     twice."""
-    cluster.share_core()
     standin = _standin(cluster)
     namespace = cluster.namespace()
     cluster.pods(namespace, "web", cluster.nodes)

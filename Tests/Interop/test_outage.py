@@ -21,12 +21,6 @@ AFTER_OUTAGE_SECONDS = 60
 refuses for a while, and the waits between attempts have grown."""
 
 
-@pytest.fixture
-def cluster(cluster: Cluster) -> Cluster:
-    """Most of these tests fail at any failover."""
-    return cluster.share_core()
-
-
 @contextlib.contextmanager
 def always_answered(cluster: Cluster, addresses: Iterable[str]) -> Iterator[None]:
     """Inside, every ARP request for these addresses gets a reply."""
@@ -84,6 +78,37 @@ def test_a_node_that_loses_the_api_server_alone_goes_on(cluster: Cluster) -> Non
     ended = time.monotonic()
     assert cluster.sniffer.macs_between(address, began, ended) == {owner.host.mac}
     assert cluster.events(namespace) == events, f"the leader was cut: {leader_is_cut}"
+
+
+def test_a_late_lease_renewal_revives_no_stopped_daemon(cluster: Cluster) -> None:
+    """The last daemon misses the others' last renewals, and reads them after those daemons have left."""
+    namespace = cluster.namespace()
+    cluster.pods(namespace, "web", cluster.nodes)
+    addresses = cluster.services(namespace, [f"service-{number}" for number in range(6)]).values()
+    cluster.wait_caught_up()
+    last, *others = cluster.nodes.values()
+
+    def renewals() -> set[str]:
+        return {cluster.leases()[f"lbd-node-{node.name}"]["spec"]["renewTime"] for node in others}
+
+    with cluster.sniffer.move(returns=True):
+        cluster.lan.set_management(last.name, False)
+        try:
+            seen = renewals()
+            eventually("a renewal of each", lambda: renewals().isdisjoint(seen))
+            cluster.control.stop()
+            for node in others:
+                node.stop()
+            time.sleep(4)
+        finally:
+            cluster.lan.set_management(last.name, True)
+        mark = last.process.mark()
+        with always_answered(cluster, addresses):
+            cluster.control.start()
+            cluster.service(namespace, "later", "web")
+            address = cluster.address(namespace, "later", AFTER_OUTAGE_SECONDS * 2)
+            assert cluster.owner(address) is last
+    assert not [line for line in last.process.lines(mark) if "no longer announcing" in line or "7946" in line]
 
 
 def test_boot_without_the_api_server(cluster: Cluster) -> None:
@@ -156,7 +181,7 @@ def test_all_daemons_start_without_the_api_server(cluster: Cluster) -> None:
             assert any("is used by another host" in node.tail(200) for node in cluster.nodes.values())
 
             dead = owners[kept[0]]
-            dead.kill()
+            dead.die()
             died = time.monotonic()
             for address in (address for address, owner in owners.items() if owner is dead):
                 answer = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=died, other_than=dead.host.mac)

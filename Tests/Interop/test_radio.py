@@ -41,7 +41,7 @@ def test_a_radio_takes_in_everything_while_it_has_an_address(cluster: Cluster, r
     assert _promiscuity(owner.host) == (1, 1)
     assert {_promiscuity(node.host) for node in radios.values() if node is not owner} == {(0, 0)}
     with cluster.sniffer.move(address):
-        owner.kill()
+        owner.die()
         heir = eventually("an heir", lambda: None if (found := cluster.owner(address)) is owner else found)
     assert _promiscuity(owner.host) == (0, 0)
     assert _promiscuity(heir.host) == (1, 1)

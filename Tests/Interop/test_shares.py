@@ -75,7 +75,7 @@ def test_only_the_clients_of_a_lost_node_move(home: Home, end: str, is_owner: bo
     if end == "cut":
         cluster.lan.set_cable(node.name, False)
     elif end == "killed":
-        node.kill()
+        node.die()
     elif end == "stopped":
         node.stop()
     else:

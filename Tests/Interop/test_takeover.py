@@ -45,8 +45,8 @@ def _taken_over(cluster: Cluster, address: str, owner: LbdNode, since: float, wi
 
 
 @pytest.mark.parametrize("has_server", [True, False], ids=["", "without the API server"])
-def test_a_killed_daemon_is_replaced_at_once(cluster: Cluster, has_server: bool) -> None:
-    """SIGKILL, which nobody is told of: the others miss its beats."""
+def test_a_dead_owner_is_replaced_at_once(cluster: Cluster, has_server: bool) -> None:
+    """Nobody is told of it: the others miss its beats."""
     address, owner = cluster.served()
     if not has_server:
         cluster.control.stop()
@@ -54,7 +54,7 @@ def test_a_killed_daemon_is_replaced_at_once(cluster: Cluster, has_server: bool)
     marks = cluster.marks()
     with cluster.sniffer.move(address):
         killed = time.monotonic()
-        owner.kill()
+        owner.die()
         heir = _taken_over(cluster, address, owner, killed, HANG_SECONDS)
     _assert_before_the_gossip(heir, address, owner, marks)
     # What the gossip finds out later is no news.
@@ -67,7 +67,7 @@ def test_a_killed_daemon_is_replaced_at_once(cluster: Cluster, has_server: bool)
     _keeps(cluster, address, heir)
 
 
-def test_a_killed_daemon_is_replaced_at_once_where_multicast_is_dropped(
+def test_a_dead_owner_is_replaced_at_once_where_multicast_is_dropped(
     standin_cluster: Callable[..., Cluster]
 ) -> None:
     """As by access points, and by switches that snoop IGMP without a querier. The owner's status names whom it does not
@@ -83,19 +83,19 @@ def test_a_killed_daemon_is_replaced_at_once_where_multicast_is_dropped(
     marks = cluster.marks()
     with cluster.sniffer.move(address):
         killed = time.monotonic()
-        owner.kill()
+        owner.die()
         packet = cluster.sniffer.wait_for_answer(address, HANG_SECONDS, since=killed, other_than=owner.host.mac)
     _assert_before_the_gossip(cluster.node_with(packet.sender_mac), address, owner, marks)
 
 
 def test_a_hung_daemon_is_replaced_and_comes_back(cluster: Cluster) -> None:
-    """SIGSTOP, as of a board whose card stalls: when it goes on it knows that it was away, and answers nothing before it has
-    heard who has the address now."""
+    """SIGSTOP for longer than the others wait: when it goes on it knows that it was away, and answers nothing before it
+    has heard who has the address now."""
     address, owner = cluster.served()
     with cluster.sniffer.move(address):
         stopped = time.monotonic()
         owner.freeze()
-        heir = _taken_over(cluster, address, owner, stopped, AT_ONCE_SECONDS)
+        heir = _taken_over(cluster, address, owner, stopped, HANG_SECONDS)
     owner.thaw()
     _keeps(cluster, address, heir)
     assert heir.host.mac in cluster.lan.client.namespace.ip("neighbour", "show", address)
@@ -122,7 +122,7 @@ def test_beats_are_heard_where_the_gossip_listens_on_all_addresses_of_both_famil
         with cluster.sniffer.move(address):
             marks = cluster.marks()
             killed = time.monotonic()
-            owner.kill()
+            owner.die()
             heir = _taken_over(cluster, address, owner, killed, AT_ONCE_SECONDS)
         heir.wait_for_line(f'node "{owner.name}" is unreachable', since=marks[heir.name])
         owner.start()

@@ -6,7 +6,6 @@ import abc
 import contextlib
 import itertools
 import json
-import os
 import random
 import re
 from collections.abc import Iterable
@@ -292,16 +291,6 @@ class Cluster(Fleet[LbdNode]):
         for node in self.nodes.values():
             for name in self.nodes:
                 node.wait_for_line(f'node "{name}" is alive')
-        return self
-
-    def share_core(self) -> Cluster:
-        """Pins all daemons to one CPU core, for long tests in which no address may move.
-
-        A hypervisor can suspend a single core for long enough that a daemon on it loses its addresses. Daemons that
-        pause together keep theirs. This is not the default, because a busy daemon then delays the others."""
-        core = random.choice(sorted(os.sched_getaffinity(0)))
-        for node in self.nodes.values():
-            node.process.pin(core)
         return self
 
     def reset(self) -> None:

@@ -224,6 +224,22 @@ class Lan(Scope):
         for node in nodes:
             self.wait_for_carrier(node)
 
+    @contextlib.contextmanager
+    def second_switch(self, nodes: Sequence[str]) -> Iterator[None]:
+        """Inside, these nodes are on a switch whose uplink is out: on the LAN they reach only each other."""
+
+        def connect(bridge: str) -> None:
+            commands = "".join(f"link set port{self.nodes[node].number} master {bridge}\n" for node in nodes)
+            self.switch.run("ip", "-batch", "-", stdin=commands)
+
+        self.switch.ip("link", "add", "second", "up", "type", "bridge", "forward_delay", "0", "mcast_snooping", "0")
+        try:
+            connect("second")
+            yield
+        finally:
+            connect("lan")
+            self.switch.ip("link", "delete", "second")
+
     def set_gateway(self, replies: bool) -> None:
         """Whether the router replies to ARP and NDP."""
         rules = "add table bridge gateway\ndelete table bridge gateway\n"

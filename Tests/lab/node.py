@@ -94,6 +94,7 @@ class LbdNode(Node, Program):
             else:
                 self.settings[key] = value
         self.write_settings()
+        self._is_off = False
         self.process = Process(
             f"lbd on {name}", self.host.namespace, [str(lbd_binary()), "run", "--config", str(self.config)],
             self.folder / "lbd.log",
@@ -115,8 +116,17 @@ class LbdNode(Node, Program):
     def start(self) -> LbdNode:
         """Starts the daemon."""
         assert lbd_binary().exists(), f"{lbd_binary()} is missing: build it first, or set LBD_BINARY"
+        if self._is_off:
+            self.lan.join_switch(self.name)
+            self._is_off = False
         self.process.start()
         return self
+
+    def die(self) -> None:
+        """The host vanishes from the LAN with its daemon, until `start`. After `kill` it would keep its addresses."""
+        self.lan.leave_switch(self.name)
+        self._is_off = True
+        self.kill()
 
     def stop(self, timeout: float = HANG_SECONDS) -> int:
         """SIGTERM, the planned stop; waits for the end and gives the exit status."""

@@ -29,6 +29,7 @@ class Part(enum.Enum):
 
     OWNER = "the owner's cable"
     DAEMON = "the owner's daemon"
+    CRASH = "the owner's process"
     BYSTANDER = "a bystander's cable"
     SWITCH = "the switch"
 
@@ -43,7 +44,7 @@ class Outage:
     times: int = 1
 
     def __str__(self) -> str:
-        verb = "paused" if self.part is Part.DAEMON else "out"
+        verb = {Part.DAEMON: "paused", Part.CRASH: "killed"}.get(self.part, "out")
         repeated = f"{self.times} times " if self.times > 1 else ""
         return f"{self.part.value} {verb} {repeated}for {self.seconds:g} s{', no carrier' * self.loses_carrier}"
 
@@ -166,6 +167,10 @@ class Target(abc.ABC):
         finally:
             self.thaw(node)
 
+    def killed(self, node: str) -> contextlib.AbstractContextManager[None]:
+        """SIGKILL to the node's daemon, and a new one at the end."""
+        raise NotImplementedError(f"{type(self).__name__} cannot restart a daemon")
+
     def suffer(self, outage: Outage) -> Result:
         """Opens streams of each use, inflicts the outage, and watches them until lbd's grace time is over."""
         owner = self.settle()
@@ -178,8 +183,8 @@ class Target(abc.ABC):
             began = time.monotonic()
             for number in range(outage.times):
                 time.sleep(_FLAP_SECONDS if number else 0)
-                is_paused = outage.part is Part.DAEMON
-                with self._paused(owner) if is_paused else self.lan.unplugged(nodes, outage.loses_carrier):
+                silence = {Part.DAEMON: self._paused, Part.CRASH: self.killed}.get(outage.part)
+                with silence(owner) if silence else self.lan.unplugged(nodes, outage.loses_carrier):
                     time.sleep(outage.seconds)
             over = time.monotonic()
             time.sleep(_WAKE_SECONDS)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
 from pathlib import Path
 
 from .outages import Target, announcers, assert_calm
@@ -74,3 +76,12 @@ class PodTarget(PodService):
     def thaw(self, node: str) -> None:
         """SIGCONT."""
         self._cluster.nodes[node].thaw()
+
+    @contextlib.contextmanager
+    def killed(self, node: str) -> Iterator[None]:
+        """SIGKILL to the node's daemon, and a new one at the end."""
+        self._cluster.nodes[node].kill()
+        try:
+            yield
+        finally:
+            self._cluster.nodes[node].start()

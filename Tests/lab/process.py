@@ -31,7 +31,6 @@ class Process:
         self.descriptors: tuple[int, ...] = ()
         """What of this process's open descriptors the program gets, by the same numbers."""
         self._child: subprocess.Popen[bytes] | None = None
-        self._core: int | None = None
 
     @property
     def pid(self) -> int:
@@ -52,18 +51,10 @@ class Process:
                 self.namespace.command(*self.argv), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                 start_new_session=True, pass_fds=self.descriptors, env=os.environ | OWN_BUS,
             )
-        if self._core is not None:
-            self.pin(self._core)
         if not _running:
             atexit.unregister(end_all)
             atexit.register(end_all)
         _running.add(self)
-
-    def pin(self, core: int) -> None:
-        """Keeps its main thread on one CPU core, also after later starts."""
-        self._core = core
-        if self.is_running:
-            os.sched_setaffinity(self.pid, {core})
 
     def signal(self, number: signal.Signals) -> None:
         """Sends a signal to it; an error if it has ended."""

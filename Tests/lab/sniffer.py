@@ -203,8 +203,10 @@ class Sniffer(Scope):
         the old and the new one are heard for no longer than `instant_seconds`; nor is one that it passes to and
         back."""
         answers = self.answers_for(address)
+        # Another node answers for a stalled owner.
+        owners = {packet.sender_mac for packet in answers if packet.ethernet_source == packet.sender_mac}
         for packet in answers:
-            assert packet.ethernet_source == packet.sender_mac, f"a frame's source and its sender differ: {packet}"
+            assert packet.sender_mac in owners, f"a frame names a node that never answered: {packet}"
         windows = [(start, end) for start, end, only in self._moves if only in (None, address)]
         # If the first node in the order learns late of a new address, its claim can cross that of the second.
         early = [packet for packet in answers if packet.time < answers[0].time + _CROSSED_CLAIMS_SECONDS]

@@ -31,7 +31,7 @@ _ROUNDS = 3
 _DOCUMENTED = {
     "speed": ("Service created", "ARP reply, median, against the kernel", f"{MANY} Services"),
     "BGP": ("",),
-    "many Services": ("cold start", "daemon killed", "RssAnon", "idle CPU"),
+    "many Services": ("cold start", "node dies", "RssAnon", "idle CPU"),
     "bypass": ("",),
     "7 idle nodes": ("idle CPU", "bytes"),
     "shares": ("",),

@@ -29,6 +29,8 @@ class Fault:
     """Whether there is a new daemon in the end, which must ask the API server what there is."""
     is_told_by_server: bool = False
     """Whether the daemons learn of it from the API server."""
+    may_stay: bool = False
+    """Whether the host goes on forwarding, so that the address need not move."""
 
 
 def _nothing(contender: Contender, owner: Host) -> None:
@@ -94,9 +96,12 @@ THAWED = "return: hung daemon goes on"
 
 FAULTS = (
     Fault(NOTHING, _nothing),
-    Fault(KILLED, lambda one, owner: one.kill(owner), lambda one, owner: one.start(owner), STARTED, starts_anew=True),
+    Fault(
+        KILLED, lambda one, owner: one.kill(owner), lambda one, owner: one.start(owner), STARTED, starts_anew=True,
+        may_stay=True,
+    ),
     Fault(POWER_CUT, _cut, _rejoin, REJOINED),
-    Fault(HUNG, lambda one, owner: one.freeze(owner), lambda one, owner: one.thaw(owner), THAWED),
+    Fault(HUNG, lambda one, owner: one.freeze(owner), lambda one, owner: one.thaw(owner), THAWED, may_stay=True),
     Fault(CARRIER_LOST, _unplug, _plug, REJOINED),
     Fault(STOPPED, lambda one, owner: one.stop(owner), lambda one, owner: one.start(owner), STARTED, starts_anew=True),
     Fault(UPGRADED, lambda one, owner: one.upgrade(owner), starts_anew=True),

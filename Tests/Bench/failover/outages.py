@@ -28,14 +28,15 @@ OUTAGES = (
     (1, Outage(Part.BYSTANDER, 8)),
     (3, Outage(Part.OWNER, 1)),
     (3, Outage(Part.OWNER, 3)),
-    (3, Outage(Part.DAEMON, 1)),
+    *((3, Outage(Part.DAEMON, seconds)) for seconds in (1, 3, 8)),
+    *((3, Outage(Part.CRASH, seconds)) for seconds in (0.2, 3)),
     (3, Outage(Part.SWITCH, 8)),
 )
 """Each with the number of pods."""
 _OWNER = NODES[0]
 """It has the highest priority in keepalived, and a Service's only pod."""
 _MOST_ROUNDS = 3
-"""A round takes about ten minutes."""
+"""A round takes about a quarter of an hour."""
 _ADVERT_SECONDS = (1, 0.1)
 
 _MakeTarget = Callable[[str, list[EchoPod]], PodService]
@@ -83,6 +84,15 @@ class _KeepalivedTarget(PodService):
     def thaw(self, node: str) -> None:
         """SIGCONT."""
         self._keepalived.thaw(self.lan.nodes[node])
+
+    @contextlib.contextmanager
+    def killed(self, node: str) -> Iterator[None]:
+        """SIGKILL to both processes, and new ones at the end."""
+        self._keepalived.kill(self.lan.nodes[node])
+        try:
+            yield
+        finally:
+            self._keepalived.start(self.lan.nodes[node])
 
 
 def _contenders(cluster: PodCluster) -> Iterator[tuple[str, _MakeTarget]]:

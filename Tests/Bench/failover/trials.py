@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass
@@ -25,6 +26,8 @@ _AFTER_SECONDS = 0.15
 _STILL_SECONDS = 0.3
 """How long a fault is watched that makes nobody else the owner."""
 _TAKEOVER_SECONDS = 15
+_STAY_SECONDS = 5
+"""How long a fault lasts after which the address need not move."""
 _MOST_SECONDS = 60
 """A client's kernel asks anew before that, whatever it was not told."""
 _SETTLE_SECONDS = 60
@@ -91,7 +94,10 @@ class Trials:
         start = time.monotonic()
         fault.inflict(self._contender, owner)
         if fault.repair is not None:
-            self._wait(lambda: self._prober.is_taken_from(owner), _TAKEOVER_SECONDS, "another owner")
+            end = start + (_STAY_SECONDS if fault.may_stay else math.inf)
+            self._wait(
+                lambda: self._prober.is_taken_from(owner) or time.monotonic() > end, _TAKEOVER_SECONDS, "another owner"
+            )
             time.sleep(_AFTER_SECONDS)
             self._wait_for_clients()
         else:

@@ -55,11 +55,11 @@ def _stays(cluster: Cluster, namespace: str, addresses: dict[str, str], owners: 
 
 
 def _dies(cluster: Cluster, namespace: str, owner: LbdNode) -> None:
-    """A node's daemon is killed: the others answer for all that it had, and it takes nothing back."""
+    """A node dies: the others answer for all that it had, and it takes nothing back."""
     had = [address for address in cluster.addresses(namespace).values() if cluster.owner(address) is owner]
     with cluster.sniffer.move():
         killed = time.monotonic()
-        owner.kill()
+        owner.die()
         heirs = {}
         for address in had:
             packet = cluster.sniffer.wait_for_answer(
