@@ -198,6 +198,8 @@ let package = Package(
         unitTests(
             "ReportingTests",
             dependencies: ["Wire", "System", "EventLoop", "Varlink", "Model", "Reporting", "TestFiles", "TestStatus"]),
+        unitTests(
+            "LivenessTests", dependencies: ["Wire", "NetLink", "ARP", "KubeWatch", "Model", "Liveness", "TestClock"]),
         unitTests("MDNSTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Balancer", "MDNS", "TestClock"]),
         unitTests(
             "BypassTests",

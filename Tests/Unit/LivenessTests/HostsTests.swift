@@ -1,0 +1,97 @@
+import Model
+import Testing
+import Wire
+
+@testable import Liveness
+
+@Suite struct HostsTests {
+    @Test func anOwnerKeepsItsAddressesWhileItsKernelReplies() {
+        var rig = Rig()
+        rig.loseHeartbeats()
+        rig.pass(.seconds(14))
+        #expect(rig.state == HostState(.stalled, .reachable, process: 1))
+        #expect(rig.hosts.stalledOwners == ["pi2": [2: Rig.cable]])
+        rig.hearHeartbeats(of: 1)
+        #expect(rig.state?.daemon == .alive && !rig.keepsAddresses)
+    }
+
+    @Test func theLimitFreesTheAddressesAndLeavesTheHostReachable() {
+        var rig = Rig()
+        rig.loseHeartbeats()
+        rig.pass(Hosts.graceLimit)
+        #expect(rig.state == HostState(.silent, .reachable, process: 1) && !rig.keepsAddresses)
+    }
+
+    @Test func aFailoverDoesNotWaitForTheProbe() {
+        var rig = Rig()
+        rig.links = []
+        rig.loseHeartbeats()
+        #expect(rig.state == HostState(.silent, .unknown, process: 1))
+        rig.pass(.milliseconds(55))
+        #expect(rig.state?.reachability == .unreachable)
+    }
+
+    @Test func aReplyFromAnotherInterfaceKeepsNothing() {
+        var rig = Rig()
+        rig.links = [Rig.radio]
+        rig.loseHeartbeats()
+        #expect(rig.state?.daemon == .silent)
+    }
+
+    @Test func aReplyAfterAGapRestoresNothing() {
+        var rig = Rig()
+        rig.loseHeartbeats()
+        rig.links = []
+        rig.pass(.milliseconds(500))
+        #expect(!rig.keepsAddresses)
+        rig.links = [Rig.cable]
+        rig.pass(.seconds(2))
+        #expect(rig.state == HostState(.silent, .reachable, process: 1))
+    }
+
+    @Test func crashesInARowShareOneLimit() {
+        var rig = Rig()
+        var kept: [Bool] = []
+        for process: UInt64 in 2...5 {
+            rig.loseHeartbeats()
+            kept.append(rig.keepsAddresses)
+            rig.pass(.seconds(3))
+            rig.hearHeartbeats(of: process)
+            rig.pass(.seconds(3))
+        }
+        #expect(kept == [true, true, true, false])
+        rig.pass(Hosts.graceLimit)
+        rig.loseHeartbeats()
+        #expect(rig.keepsAddresses)
+    }
+
+    @Test func nobodyWaitsBesideAnOlderDaemon() {
+        var rig = Rig()
+        rig.waitsForOwners = false
+        rig.loseHeartbeats()
+        #expect(rig.state == HostState(.silent, .reachable, process: 1))
+    }
+
+    @Test(arguments: [(UInt64(1), HostState.Daemon.left), (2, .blocked)])
+    func onlyANewProcessRenewsTheLeaseOfOneThatHasLeft(writer: UInt64, verdict: HostState.Daemon) {
+        var rig = Rig()
+        (rig.evidence.status, rig.evidence.since) = (.left, rig.now)
+        rig.pass(.seconds(10))
+        (rig.evidence.leaseProcess, rig.evidence.leaseRenewedAt) = (writer, rig.now)
+        #expect(rig.state?.daemon == verdict)
+    }
+
+    @Test(arguments: [true, false]) func theSideWithTheGatewayWinsAPartition(hasGateway: Bool) {
+        var rig = Rig()
+        (rig.links, rig.hasGateway) = ([], hasGateway)
+        rig.loseHeartbeats()
+        rig.pass(.seconds(10))
+        #expect(rig.hosts.lacksGateway == !hasGateway && rig.hosts.mayBeRejected(by: "pi2") == !hasGateway)
+        (rig.links, rig.hasGateway) = ([Rig.cable], true)
+        rig.hearHeartbeats(of: 1)
+        #expect(rig.hosts.rejectsClaims(of: "pi2") == hasGateway)
+        #expect(rig.directives.contains(.resynchronize) == !hasGateway)
+        rig.pass(.seconds(2))
+        #expect(!rig.hosts.rejectsClaims(of: "pi2") && !rig.hosts.lacksGateway)
+    }
+}

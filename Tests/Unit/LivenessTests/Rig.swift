@@ -1,0 +1,86 @@
+import ARP
+import Model
+import NetLink
+import TestClock
+import Wire
+
+@testable import KubeWatch
+@testable import Liveness
+
+/// The verdict of one node about pi2, which announces addresses. Requests take as long as the real resolver's.
+struct Rig: Clocked {
+    static let (cable, radio) = (MACAddress(rawValue: 0x0200_0000_0001), MACAddress(rawValue: 0x0200_0000_0002))
+
+    var now = Instant.zero
+    var wakeAt: Instant? {
+        get { ([hosts.nextDeadline] + reports.map(\.at)).compactMap { $0 }.min() }
+        set {}
+    }
+    /// The MAC addresses from which pi2's kernel replies.
+    var links = [Self.cable]
+    var hasGateway = true
+    var waitsForOwners = true { didSet { follow() } }
+    var evidence = Evidence(.heard) { didSet { follow() } }
+    private(set) var hosts = Hosts()
+    private(set) var directives: [Hosts.Directive] = []
+    private var reports: [(at: Instant, report: Resolver.Report)] = []
+    private let gateway = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0101)), on: 2)
+
+    init() {
+        (evidence.process, evidence.takesPart, evidence.isAnnouncing) = (1, true, true)
+        evidence.presence = Presence("192.168.1.12/24,grace,*\(Self.cable)")
+        evidence.addresses = [.v4(IPv4Address(rawValue: 0xC0A8_010C))]
+        follow()
+        pass(.seconds(20))
+    }
+
+    var state: HostState? { hosts.states["pi2"] }
+    var keepsAddresses: Bool { hosts.stalledOwners["pi2"] != nil }
+
+    /// Its heartbeats stop, and the inquiry ends without news.
+    mutating func loseHeartbeats() {
+        hosts.suspect("pi2", at: now)
+        act()
+        pass(.milliseconds(25))
+        var new = evidence
+        (new.status, new.since, new.hasMissedHeartbeats) = (.silent, now, true)
+        evidence = new
+    }
+
+    mutating func hearHeartbeats(of process: UInt64) {
+        var new = evidence
+        (new.status, new.hasMissedHeartbeats, new.process) = (.heard, false, process)
+        evidence = new
+    }
+
+    mutating func pass(_ duration: Duration) {
+        pass(duration) { rig in
+            for each in rig.reports where each.at <= rig.now { rig.hosts.hear(each.report, at: rig.now) }
+            rig.reports.removeAll { [now = rig.now] in $0.at <= now }
+            rig.act()
+        }
+    }
+
+    private mutating func follow() {
+        guard let own = Prefix("192.168.1.11/24") else { return }
+        let interface = Interface(
+            index: 2, name: "eth0", macAddress: MACAddress(rawValue: 9), isUp: true, addresses: [own])
+        var surroundings = Hosts.Surroundings(
+            LocalNetworks([Model.Link(interface)]), addresses: [own.address], port: 7_946)
+        (surroundings.pools, surroundings.gateways) = ([own.range], [gateway])
+        surroundings.waitsForOwners = waitsForOwners
+        hosts.follow(["pi2": evidence], in: surroundings, at: now)
+        act()
+    }
+
+    private mutating func act() {
+        let new = hosts.act(at: now, slices: EndpointSlices())
+        directives += new
+        for case .ask(let address) in new where !reports.contains(where: { $0.report.question == address }) {
+            let senders = address != gateway ? links : hasGateway ? [MACAddress(rawValue: 0x0200_0000_00FF)] : []
+            reports += senders.map { (now.advanced(by: .milliseconds(1)), .answered(address, by: $0)) }
+            let end = now.advanced(by: .milliseconds(senders.isEmpty ? 300 : 100))
+            reports.append((end, .ended(address, answers: senders)))
+        }
+    }
+}
