@@ -179,7 +179,9 @@ struct Probe {
         }
         // A host that replies by another link may stay so for days.
         let isHurried = missCount > 0 || now < hurriesUntil && !links.isUnplugged
-        dueAt = dueAt ?? now.advanced(by: isHurried ? Self.shortPause : period)
+        // Without a route, a round fails at once.
+        let earliest = hasReplied == true ? now : begunAt.advanced(by: Resolver.requestInterval * Resolver.requestCount)
+        dueAt = dueAt ?? max(earliest, now.advanced(by: isHurried ? Self.shortPause : period))
         resultDueAt = dueAt?.advanced(by: Self.roundLimit)
     }
 

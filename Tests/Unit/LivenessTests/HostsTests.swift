@@ -65,6 +65,15 @@ import Wire
         #expect(rig.keepsAddresses)
     }
 
+    @Test func aProbeThatFailsAtOnceIsNotRepeatedAtOnce() {
+        var rig = Rig()
+        rig.evidence.addresses = [.v4(IPv4Address(rawValue: 0x0A00_0001))]
+        rig.loseHeartbeats()
+        rig.pass(.seconds(2))
+        #expect(rig.state?.reachability == .unreachable)
+        #expect(rig.directives.count { if case .connect = $0 { true } else { false } } <= 10)
+    }
+
     @Test func nobodyWaitsBesideAnOlderDaemon() {
         var rig = Rig()
         rig.waitsForOwners = false

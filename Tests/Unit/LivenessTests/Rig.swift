@@ -76,6 +76,8 @@ struct Rig: Clocked {
     private mutating func act() {
         let new = hosts.act(at: now, slices: EndpointSlices())
         directives += new
+        for case .connect(let address) in new { hosts.hear(.failed, from: address, at: now) }
+        if hosts.isDue(at: now) { act() }
         for case .ask(let address) in new where !reports.contains(where: { $0.report.question == address }) {
             let senders = address != gateway ? links : hasGateway ? [MACAddress(rawValue: 0x0200_0000_00FF)] : []
             reports += senders.map { (now.advanced(by: .milliseconds(1)), .answered(address, by: $0)) }
