@@ -48,7 +48,7 @@ extension Instance {
             nodes.hosts.suspect(name, at: turn.now)
         case .silent:
             loseOthersIfSilent(in: &turn)
-            nodes.isolation.loseOwner()
+            nodes.isolation.losePeer()
         case .heard, .alone(false): hearSomebody(in: &turn)
         case .alone(true): loseOthers(in: &turn)
         case .differs(let name):
@@ -56,7 +56,9 @@ extension Instance {
             ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
         case .late(by: let duration): noticeAbsence(of: duration, in: &turn)
         // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
-        case .lost: if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
+        case .lost:
+            if nodes.gossip.heardCount == 0 { loseOthers(in: &turn) }
+            nodes.isolation.losePeer()
         case .answering, .steady, .replaced: break
         }
     }

@@ -24,8 +24,8 @@ package struct Isolation: Sendable {
         case inCompany
         /// No other node is heard, and it is not known yet whether a gateway is.
         case inDoubt
-        /// The same, and an owner has been declared unreachable since, although the fault may be this node's.
-        case inDoubtAboutOwners
+        /// The same, and another node has been declared unreachable since, although the fault may be this node's.
+        case inDoubtAboutPeers
         /// Neither another node nor a gateway is heard.
         case cutOff
         /// There is no gateway and no client replies, or no request can be sent.
@@ -112,9 +112,9 @@ package struct Isolation: Sendable {
         return true
     }
 
-    /// An owner has been declared unreachable.
-    package mutating func loseOwner() {
-        if state == .inDoubt { state = .inDoubtAboutOwners }
+    /// Another node's heartbeats have stopped.
+    package mutating func losePeer() {
+        if state == .inDoubt { state = .inDoubtAboutPeers }
     }
 
     /// Another node is heard.
@@ -213,7 +213,7 @@ package struct Isolation: Sendable {
     }
 
     /// Whether no other node is heard, and it is not known yet whether a gateway is.
-    package var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutOwners }
+    package var isInDoubt: Bool { state == .inDoubt || state == .inDoubtAboutPeers }
 
     /// Whether no other node is heard although, as far as this node can tell, it is not cut off.
     package var isAlone: Bool { state == .alone || state == .aloneUnchecked }
@@ -235,8 +235,8 @@ package struct Isolation: Sendable {
         askAt = nil
         switch old {
         case .inDoubt: return .servesOn
-        case .inDoubtAboutOwners:
-            // The outage was brief. The other owners' next heartbeats may be yet to come.
+        case .inDoubtAboutPeers:
+            // The outage was brief. The others' next heartbeats may be yet to come.
             if new == .inCompany, !isHolding { heldUntil = now.advanced(by: Hosts.heartbeatTime) }
             return .servesOn
         case .cutOff:

@@ -41,6 +41,7 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "a leader does not wait for the writes of the process before it") { scenario in
             scenario.weather?.faults = [.crash, .restart]
+            scenario.weather?.troubleInterval = .seconds(3)
             scenario.mutations.balancer = .forgetsFormerWrites
             // A leader that probes an address first has waited long enough by then.
             scenario.probes = false

@@ -178,6 +178,17 @@ import Wire
         #expect(questions(rig) == 1 && rig.node.view.isCutOff)
     }
 
+    /// One of the others may have taken its address, and still count as unreachable.
+    @Test func theOnlyOwnerWaitsForTheOthersAfterABriefOutage() {
+        var rig = group()
+        for name in ["pi2", "pi3"] { rig.send(.heartbeat(.lost(name))) }
+        rig.pass(.milliseconds(100))
+        rig.send(.heartbeat(.heard("pi2")))
+        #expect(rig.node.nodes.isolation.takesNothingOver)
+        rig.pass(.milliseconds(300))
+        #expect(!rig.node.nodes.isolation.takesNothingOver)
+    }
+
     @Test func whoIsAloneFromTheBeginningAsksNobody() {
         var rig = Rig.leader(services: [.named("web")])
         rig.gateways = [Self.gateway]
