@@ -174,12 +174,13 @@ def test_each_cause_is_named_on_every_node(cluster: Cluster) -> None:
     bare.start()
     wait_for_outages(others, web=None, local=None, **kinds)
     bare.process.kill()
-    wait_for_outages(others, web="node-down", local="node-down", **kinds)
     # Only the daemon has died: the other nodes still forward the traffic of "web" to its pod.
+    wait_for_outages(others, web=None, local="not-announced", **kinds)
     causes = unreachable(examine(others[:1], status=1)[0])
-    assert "web" not in causes and "which is up, but lbd" in causes["local"]
+    assert "web" not in causes and "lbd is not running where its endpoints are" in causes["local"]
     cluster.lan.set_cable(bare.name, False)
     cluster.lan.set_management(bare.name, False)
+    wait_for_outages(others, web="node-down", local="node-down", **kinds)
     for findings in examine(others, status=1):
         assert all(f'node "{bare.name}" is down' in unreachable(findings)[name] for name in ("web", "local"))
 
