@@ -325,7 +325,9 @@ public struct Instance: Sendable {
         // Without a witness, this node may be the one that is cut off. It must have reported that before it frees
         // addresses, and a late packet of any node delays the report.
         let mayDecideAlone = aloneSince != nil || !hasAddresses(node)
-        if inquiry.silentCount > 0 || !inquiry.hasWitnesses && mayDecideAlone {
+        // The witnesses may be dead too, and giving up a node without addresses only has its host probed.
+        let hasAskedEnough = inquiry.number != inquiry.firstNumber && !hasAddresses(node)
+        if inquiry.silentCount > 0 || !inquiry.hasWitnesses && mayDecideAlone || hasAskedEnough {
             giveUp(node, at: now, &directives)
         } else {
             ask(about: node, at: now, using: &rng, &directives)
