@@ -139,7 +139,7 @@ extension Instance {
         }
         let questions = nodes.silentNodes.takeDue(at: turn.now, isLost: ownership.isLost)
         for question in questions { turn.emit(.network(.ask(question))) }
-        if nodes.isolation.reachesNobody != nodes.reported.isCutOff { turn.markNodes() }
+        if nodes.hosts.mayBeCutOff != nodes.reported.isCutOff { turn.markNodes() }
         nodes.isolation.isAwaitingOwner = nodes.silentNodes.isAwaited(among: nodes.hosts.states)
         guard nodes.isolation.takeChange() else { return }
         presenceChanged(in: &turn)

@@ -79,16 +79,14 @@ extension Instance {
     private func rejects(_ register: Register, at address: IPAddress) -> Bool {
         nodes.hosts.rejectsClaims(of: register.owner) && announcer.current[address] != nil && !ownership.isAbsent
             && !ownership.handovers.isDonating && !knowledge.isLeaving
-            && candidates(for: address).map { $0.haveRegisters && $0.include(settings.nodeName) } == true
+            && candidates(for: address)?.include(settings.nodeName) == true
     }
 
     /// Keeps silent until the other side of a partition has had the time to reject this node's claims, and to tell its
     /// own. Otherwise clients would be led here for a moment, and their connections reset.
     mutating func resynchronize(in turn: inout Turn) {
         // A node that was isolated is asking already, or has been told.
-        guard !nodes.isolation.isInformed, !nodes.isolation.isHolding || !ownership.isAbsent,
-            !announcer.current.isEmpty
-        else { return }
+        guard !nodes.isolation.isInformed, !nodes.isolation.isHolding || !ownership.isAbsent else { return }
         beAbsent(in: &turn)
         ownership.synchronization.quietUntil = turn.now.advanced(by: Hosts.heartbeatTime)
     }

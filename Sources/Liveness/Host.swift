@@ -97,7 +97,7 @@ struct Host {
 
     /// Follows the partition between the two nodes. Returns whether it has just ended, and this node's side had no
     /// gateway.
-    mutating func followPartition(gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
+    mutating func followPartition(_ hasGateways: Bool, repliedAt gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
         if let due = partition?.forgottenAt, due <= now { partition = nil }
         let isMissing = evidence.status == .silent || evidence.hasMissedHeartbeats
         guard isMissing, probe.reachability != .reachable else {
@@ -110,7 +110,7 @@ struct Host {
         guard evidence.presence?.hasGrace == true, evidence.status == .silent || probe.missedRound != nil else {
             return false
         }
-        if partition == nil || partition?.forgottenAt != nil {
+        if hasGateways, partition == nil || partition?.forgottenAt != nil {
             partition = Partition(from: evidence.process, in: probe.begunAt, gatewayRepliedAt: gatewayRepliedAt)
         }
         if let round = probe.missedRound { partition?.miss(round, gatewayRepliedAt: gatewayRepliedAt) }
@@ -138,8 +138,8 @@ struct Host {
         guard evidence.status == .silent || evidence.status == .left && hasSuccessor,
             let renewedAt = evidence.leaseRenewedAt
         else { return false }
-        // It reaches the API server by another network, and cannot serve the clients.
-        if evidence.lacksGateway, partition?.hasGateway == true { return false }
+        // Both reach the API server by another network, and the one without the gateway cannot serve the clients.
+        if let partition, partition.lacksGateway || evidence.lacksGateway && partition.hasGateway { return false }
         let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
         return since.advanced(by: Self.renewalDelay) <= renewedAt
     }

@@ -81,6 +81,9 @@ package struct Hosts: Sendable {
         (self.mutations, isolation) = (mutations, Isolation(mutations: mutations))
     }
 
+    /// Whether the fault may be this node's, so that it is to destroy nothing.
+    package var mayBeCutOff: Bool { isolation.reachesNobody || lacksGateway }
+
     private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
 
     /// Continues with the previous daemon's verdict that these hosts are unreachable.
@@ -136,8 +139,7 @@ package struct Hosts: Sendable {
 
     /// Whether this node is still cut off from the node `name`, and has been without its gateway meanwhile.
     package func mayBeRejected(by name: String) -> Bool {
-        guard let partition = hosts[name]?.partition, partition.process != nil else { return false }
-        return !partition.hasKeptGateway && !gateways.isEmpty
+        hosts[name]?.partition.map { $0.process != nil && !$0.hasKeptGateway } ?? false
     }
 
     /// Whether `act` may do or change anything.
@@ -145,14 +147,16 @@ package struct Hosts: Sendable {
 
     /// Does what is due, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
     package mutating func act(at now: Instant, slices: EndpointSlices) -> [Directive] {
-        let isIsolated = isolation.reachesNobody
+        let (isIsolated, hasGateways) = (isolation.reachesNobody, !gateways.isEmpty)
         var mayHaveLost = false
         for index in hosts.values.indices {
             hosts.values[index].advance(to: now, isIsolated: isIsolated)
-            if hosts.values[index].followPartition(gatewayRepliedAt: gatewayRepliedAt, at: now) { mayHaveLost = true }
+            if hosts.values[index].followPartition(hasGateways, repliedAt: gatewayRepliedAt, at: now) {
+                mayHaveLost = true
+            }
         }
-        let directives = (mayHaveLost && !gateways.isEmpty ? [.resynchronize] : []) + probe(slices, at: now)
-        lacksGateway = !gateways.isEmpty && hosts.values.contains { $0.partition?.lacksGateway == true }
+        let directives = (mayHaveLost ? [.resynchronize] : []) + probe(slices, at: now)
+        lacksGateway = hosts.values.contains { $0.partition?.lacksGateway == true }
         stalledOwners = hosts.compactMapValues(\.grace.owner)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
         if mutations.contains(.waitsForProbe) {

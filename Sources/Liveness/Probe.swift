@@ -51,7 +51,7 @@ struct Probe {
     private(set) var missCount = 0
     /// When the next round will have ended, unless this process is stalled.
     private var resultDueAt: Instant?
-    /// Whether the last result is old, because this process was stalled.
+    /// Whether the last result is old, because this process was stalled or the daemon is back.
     private(set) var isStale = false
 
     /// A probe whose first round is at `dueAt`, unless the daemon is heard by then.
@@ -88,7 +88,7 @@ struct Probe {
     /// The daemon is alive again.
     mutating func findDaemon(at now: Instant) {
         (isDaemonAlive, dueAt, verdictAt) = (true, now, nil)
-        if reachability != .unreachable { (reachability, missCount) = (.reachable, 0) }
+        if reachability == .unreachable { isStale = true } else { (reachability, missCount) = (.reachable, 0) }
     }
 
     /// The daemon is not alive. `isSudden` says that its heartbeats have stopped, on a link that delays no reply.

@@ -177,10 +177,15 @@ extension World {
         if let only = connections.first(where: { $0.pod.service == ShortOutage.single && $0.resetAt != nil }) {
             return "\(only) is reset"
         }
-        return connections.filter { !cut.contains($0.gateway) && !cut.contains($0.pod.node) }
-            .first { $0.resetAt != nil || !$0.losses.isEmpty }.map {
-                "\($0) has paused at \($0.resetAt ?? $0.losses[0])"
+        for connection in connections where !cut.contains(connection.gateway) && !cut.contains(connection.pod.node) {
+            if let at = connection.resetAt { return "\(connection) is reset at \(at)" }
+            guard let first = connection.losses.first, let last = connection.losses.last else { continue }
+            // A claimant may repeat an announcement just before it notices that the partition has ended.
+            if !mayBeClaimed || first.duration(to: last) > .milliseconds(100) {
+                return "\(connection) has paused at \(first)"
             }
+        }
+        return nil
     }
 
     /// Waits until another node has `address`. Returns how long that took, unless it is `within` the aim.

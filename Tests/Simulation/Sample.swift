@@ -49,7 +49,8 @@ struct Sample {
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
     static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
-    static let hostFaults = Sample(first: 192_000, few: 10, many: 50, onceFailed: [192_007, 192_009])
+    static let hostFaults = Sample(
+        first: 192_000, few: 10, many: 50, onceFailed: [192_007, 192_009, 192_023, 192_033, 192_037, 192_045, 192_047])
     static let carriers = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])

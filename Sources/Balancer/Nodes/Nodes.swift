@@ -75,7 +75,7 @@ struct Nodes {
         let fresh = Reported(
             hosts: hosts.states, isUnplugged: hosts.surroundings.isUnplugged, port: gossip.port,
             hasKubeProxy: dataPath.isExpected, participants: mayFetch ? participants : [],
-            isCutOff: isolation.reachesNobody)
+            isCutOff: hosts.mayBeCutOff)
         if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
         if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }
