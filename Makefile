@@ -277,7 +277,7 @@ packages-bench:
 bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass or names)
 	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
-bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/bench.md and docs/failover.svg (TRIALS=100; ONLY=requests, returns, outages or addresses; needs micromamba)
+bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/bench.md and docs/failover.svg (TRIALS=100; ONLY=requests, returns, outages, addresses or slow-card; needs micromamba)
 	$(BENCH) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
 bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)

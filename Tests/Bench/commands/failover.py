@@ -42,6 +42,7 @@ def main() -> int:
     only.add_argument("--addresses", action="store_true", help="only the tables of address failovers")
     only.add_argument("--lbd", action="store_true", help="lbd on three nodes alone")
     only.add_argument("--seven", action="store_true", help="lbd on seven nodes alone")
+    only.add_argument("--slow-card", action="store_true", help="power cuts while the SD cards are busy")
     only.add_argument("--keepalived", type=float, metavar="SECONDS", help="keepalived alone, with adverts so often")
     options = parser.parse_args()
     if options.trials < 1:
@@ -53,7 +54,7 @@ def main() -> int:
     if options.keepalived is None and not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
     chosen = [name for name in ("requests", "returns", "outages", "addresses") if getattr(options, name)]
-    is_whole = not (chosen or options.lbd or options.seven or options.keepalived is not None)
+    is_whole = not (chosen or options.lbd or options.seven or options.slow_card or options.keepalived is not None)
     if (is_whole or chosen or options.keepalived is not None) and shutil.which("keepalived") is None:
         parser.error("keepalived is missing: install Debian's package")
     samples, counted, returned, suffered = [], [], [], []
@@ -70,6 +71,8 @@ def main() -> int:
             samples = run.lbd(options.trials)
         elif options.seven:
             samples = run.lbd_on_seven(options.trials)
+        elif options.slow_card:
+            samples = run.slow_cards(options.trials)
         elif options.keepalived is not None:
             samples = run.keepalived(options.keepalived, options.trials)
     except KeyboardInterrupt:

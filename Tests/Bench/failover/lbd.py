@@ -50,8 +50,7 @@ class Lbd(Contender):
 
     def _begin(self) -> None:
         self.bed = self._open.enter_context(Bed(self._names))
-        if self._is_released:
-            self.bed.use(released_program())
+        self._choose_programs()
         self.lan = self.bed.lan
         self.bed.set_pools(f"{objects.pools()}- {{name: six, protocol: layer2, addresses: ['{_POOL6}']}}\n")
         for node in self.bed.nodes:
@@ -70,6 +69,10 @@ class Lbd(Contender):
             prepare(host, self.address, self.address6)
             if self._has_readers:
                 self._read(host)
+
+    def _choose_programs(self) -> None:
+        if self._is_released:
+            self.bed.use(released_program())
 
     def _serve6(self) -> str:
         """The address of one more Service, by IPv6."""

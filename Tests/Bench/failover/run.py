@@ -11,9 +11,10 @@ from collections.abc import Sequence
 from ..cells import samples
 from ..cost import NODES as SEVEN
 from ..progress import say
-from .faults import FAULTS, Fault
+from .faults import FAULTS, POWER_CUT, Fault
 from .keepalived import Keepalived
 from .lbd import Lbd
+from .slow_card import SlowCard
 from .trials import Sample, Trials
 
 _CELLS = {1.0: 10, 0.1: 5}
@@ -55,11 +56,17 @@ def lbd_on_seven(trials: int) -> list[Sample]:
     return _with_server(Lbd(SEVEN), trials)
 
 
-def _with_server(contender: Lbd, trials: int) -> list[Sample]:
+def slow_cards(trials: int) -> list[Sample]:
+    """Power cuts of lbd and the last release, while the other nodes' SD cards are busy."""
+    faults = [fault for fault in FAULTS if fault.name == POWER_CUT]
+    return [one for is_released in (False, True) for one in _with_server(SlowCard(is_released), trials, faults)]
+
+
+def _with_server(contender: Lbd, trials: int, faults: Sequence[Fault] = FAULTS) -> list[Sample]:
     say(f"failover of {contender.name}, {trials} rounds")
     with contender, contender.probed() as prober:
         runner = Trials(contender, prober, tells_logs=True)
-        _rounds(runner, FAULTS, trials)
+        _rounds(runner, faults, trials)
         return runner.samples
 
 
