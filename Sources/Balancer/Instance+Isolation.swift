@@ -130,8 +130,13 @@ extension Instance {
     /// Asks the gateways again if that is due. Judges all addresses anew when it changes whether this node may take
     /// addresses over.
     mutating func askGateways(in turn: inout Turn) {
-        let isWhole = nodes.isolation.isHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
+        let wasHolding = nodes.isolation.isHolding
+        let isWhole = wasHolding && nodes.areAllReached(owners: ownership.registers.digests.keys)
         nodes.isolation.endHoldIfDue(isWhole: isWhole, at: turn.now)
+        // A single datagram may have come between two outages.
+        if wasHolding, !nodes.isolation.isHolding, nodes.gossip.knowsOthers, nodes.gossip.heardCount == 0 {
+            loseOthers(in: &turn)
+        }
         if nodes.isolation.isToAsk(at: turn.now) { findGateways(on: clientInterfaces, in: &turn) }
         if nodes.silentNodes.forgetIfDue(at: turn.now) {
             nodes.gossip.answering = nodes.silentNodes.answering

@@ -35,7 +35,7 @@ struct Sample {
     static let withoutCluster = Sample(first: 61_000, few: 20, many: 100)
     static let shares = Sample(first: 80_000, few: 15, many: 75)
     static let pods = Sample(
-        first: 110_000, few: 8, many: 50, onceFailed: [110_012, 110_017, 110_019, 110_028, 110_110])
+        first: 110_000, few: 8, many: 50, onceFailed: [110_002, 110_012, 110_017, 110_019, 110_028, 110_110])
     static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
     static let rollouts = Sample(first: 170_000, few: 10, many: 50, onceFailed: [170_026, 170_030, 170_097, 170_109])
     static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25)
@@ -47,7 +47,7 @@ struct Sample {
     static let reboots = Sample(first: 140_000, few: 8, many: 25, onceFailed: [140_037])
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25, onceFailed: [150_008])
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
-    static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040])
+    static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040, 190_043])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
     static let hostFaults = Sample(
         first: 192_000, few: 10, many: 50, onceFailed: [192_007, 192_009, 192_023, 192_033, 192_037, 192_045, 192_047])

@@ -80,6 +80,9 @@ extension World {
             known.count < targets.count, "\(daemon.name) has a route to dead pods only: \(targets)", at: now)
         guard weather.lossPercent == 0, let pod = settled.first(where: { !route.living.contains($0.address) })
         else { return }
+        // After a boot it probes its own pods, which begins only once it knows of a kube-proxy.
+        let probing = pod.node == daemon.index ? daemon.bypass?.instance.failures[daemon.name]?.since : nil
+        if let probing, now < probing.advanced(by: patience) { return }
         checker.require(false, "\(daemon.name) still avoids \(pod)", at: now)
     }
 
