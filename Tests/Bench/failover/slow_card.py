@@ -54,7 +54,7 @@ class SlowCard(Lbd):
         self._limit(None)
         for node in self.bed.nodes:
             (self._cgroup / "cgroup.procs").write_text(str(node.process.pid))
-            _drop_pages(node.process.pid, node.process.argv[0])
+            _drop_pages(node.process.pid, str(self._folder / node.name / "lbd"))
         time.sleep(_IDLE_SECONDS)
         self._limit(_READS_PER_SECOND)
         super().mark()
