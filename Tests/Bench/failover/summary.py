@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from lab.outages import Outage, Part
+
 from ..table import aligned
 from . import faults, outages, report, requests, returns, trials
 
 _PROGRAMS = ("lbd", "keepalived, adverts each 1 s", "keepalived, adverts each 0.1 s")
 _FAULTS = (faults.POWER_CUT, faults.CARRIER_LOST, faults.REBOOTED, faults.STOPPED, faults.KILLED, faults.UPGRADED)
+_OMITTED = {str(outage) for outage in (Outage(Part.DAEMON, 1), Outage(Part.DAEMON, 3), Outage(Part.CRASH, 0.2))}
+"""The manual shows only the longest outage of a daemon."""
 
 
 def shown(samples: list[trials.Sample]) -> list[trials.Sample]:
@@ -33,7 +37,7 @@ def of_outages(samples: list[outages.Sample]) -> str:
         return f"{alive}/{total}, {max(one.pause for one in chosen):.1f} s" if alive else f"0/{total}"
 
     lines = [["pods", "what happens", *_PROGRAMS]]
-    for pods, outage in dict.fromkeys((one.pods, one.outage) for one in samples):
+    for pods, outage in dict.fromkeys((one.pods, one.outage) for one in samples if one.outage not in _OMITTED):
         lines.append([str(pods), outage, *(cell(pods, outage, program) for program in _PROGRAMS)])
     return aligned(lines, left=2)
 
