@@ -227,8 +227,8 @@ public struct Instance: Sendable {
             api.featureLeases.observe(lease, at: lease.metadata.key, in: &turn)
             nodes.membership.observe(lease, in: &turn)
             hearNamesake(in: lease, at: turn.now)
-            // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
-            turn.markNodes()
+            // The election follows MetalLB's for a while after its last speaker.
+            if allocator.metalLB.hasSpeakers(at: turn.now) { turn.markNodes() }
         case .route(let route):
             cluster.routes.update(route)
         case .gateway(let gateway):

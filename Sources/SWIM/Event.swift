@@ -26,7 +26,7 @@ public enum Event: Hashable, Sendable {
     /// Use these figures from now on. What is under way ends by the old ones.
     case timing(Timing)
     /// Exactly these members are known to be alive by other means. As long as the answers of such a member come in
-    /// time, it is pinged only in every fourth of its turns. Replaces the list given before.
+    /// time, it is pinged only in every eighth of its turns. Replaces the list given before.
     case knownAlive([String])
     /// Say farewell to the group. `Report.hasLeft` follows within `Timing.leaveTimeout`. Pings are still answered.
     case leave

@@ -3,7 +3,7 @@ internal import Wire
 /// The detection of failures: this node pings the members, suspects those that do not answer, and declares them dead.
 extension Instance {
     /// How often a member that is known to be alive by other means is pinged: once in this many turns.
-    private static let turnsPerPing = 4
+    private static let turnsPerPing = 8
 
     // MARK: Pings of others
 

@@ -109,6 +109,8 @@ struct Membership {
         members[name] = Member(
             lease: lease, changedAt: turn.now, renewedAt: old == nil ? nil : turn.now,
             writtenAfter: old == nil ? nil : writtenAfter, presence: Presence(text), edition: Edition(among: text))
+        // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
+        turn.markNodes()
         if old?.isExpired ?? true {
             turn.record(.notice, .peerAlive, "node \"\(name)\" is alive", node: name)
         }
@@ -121,6 +123,7 @@ struct Membership {
             let limit = Duration.seconds(min(max(member.lease.durationSeconds, 1), 3_600))
             guard member.changedAt.duration(to: heardAt) > limit else { continue }
             members[name]?.isExpired = true
+            turn.markNodes()
             turn.record(
                 .warning, .peerDead,
                 "node \"\(name)\" is dead: its Lease was not renewed for \(limit.components.seconds) s",

@@ -23,8 +23,7 @@ import Wire
         #expect(rig.messages.count == 6)
     }
 
-    /// Who is known otherwise to be alive is pinged in each fourth of its turns, and in each again once that is not
-    /// known, or once it is suspected.
+    /// A member that is known to be alive is pinged in every eighth of its turns, until that ends or it is suspected.
     @Test func whoIsKnownToBeAliveIsPingedSeldom() throws {
         var rig = Rig.group(of: 3)
         func pings(in duration: Duration) -> [String: Int] {
@@ -40,7 +39,7 @@ import Wire
         }
         rig.send(.knownAlive(["b"]))
         let spared = pings(in: .seconds(80))
-        #expect((8...12).contains(spared["b"] ?? 0) && (38...42).contains(spared["c"] ?? 0), "\(spared)")
+        #expect((4...6).contains(spared["b"] ?? 0) && (38...42).contains(spared["c"] ?? 0), "\(spared)")
         rig.send(.knownAlive([]))
         #expect((38...42).contains(pings(in: .seconds(80))["b"] ?? 0))
         rig.send(.knownAlive(["b"]))
