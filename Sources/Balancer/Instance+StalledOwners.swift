@@ -57,7 +57,8 @@ extension Instance {
             case .dead where nodes.hosts.states[name]?.daemon == .silent:
                 turn.record(
                     .warning, .nodeSilent,
-                    "lbd on node \"\(name)\" is still silent, so its addresses fail over: run `systemctl status lbd` there",
+                    "lbd on node \"\(name)\" is still silent, so its addresses fail over: "
+                        + "run `systemctl status lbd` there",
                     node: name)
             default:
                 break

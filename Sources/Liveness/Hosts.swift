@@ -46,8 +46,8 @@ package struct Hosts: Sendable {
 
     /// How long after a link is back each daemon's next heartbeat will have arrived.
     package static let heartbeatTime = Duration.milliseconds(300)
-    /// How long an owner keeps its addresses without a daemon. That is enough for the watchdog's restart, and a host with
-    /// a dead SD card replies too.
+    /// How long an owner keeps its addresses without a daemon. That is enough for the watchdog's restart, and a host
+    /// with a dead SD card replies too.
     package static let graceLimit = Duration.seconds(15)
     /// The time between two rounds for a host that sends no heartbeats.
     private static let pollPeriod = Duration.seconds(1)
@@ -110,7 +110,7 @@ package struct Hosts: Sendable {
         hasNews = true
     }
 
-    /// Takes a reply to ARP or NDP, or the end of a request, whoever made it.
+    /// Takes a reply to ARP or NDP, or the end of a request, also if another part of the daemon asked.
     package mutating func hear(_ report: Resolver.Report, at now: Instant) {
         if case .answered(let address, _) = report, surroundings.gateways.contains(address) { gatewayRepliedAt = now }
         update(at: now) { $0.hear(report, period: $1, at: now) }

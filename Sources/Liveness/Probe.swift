@@ -44,7 +44,7 @@ struct Probe {
     private(set) var missedRound: Instant?
     /// Whether to run one round although all is well.
     private var isRequested = false
-    /// The last reply to ARP or NDP, whoever asked.
+    /// The last reply to ARP or NDP, also to a request of another part of the daemon.
     private var reply: (at: Instant, isDoubtful: Bool)?
     /// When the host counts as unreachable unless it replies.
     private var verdictAt: Instant?
@@ -118,8 +118,8 @@ struct Probe {
         return address
     }
 
-    /// Connects to the gossip's `port`, which no NetworkPolicy covers, and to the host's `pods`, in case a firewall drops
-    /// that port. An unplugged host would reply at the port by its other link.
+    /// Connects to the gossip's `port`, which no NetworkPolicy covers, and to the host's `pods`, in case a firewall
+    /// drops that port. An unplugged host would reply at the port by its other link.
     mutating func connect(
         to pods: () -> Set<SocketAddress>, port: UInt16, period: Duration, at now: Instant
     ) -> [SocketAddress] {
@@ -136,7 +136,7 @@ struct Probe {
         return addresses.sorted()
     }
 
-    /// Notes a reply to ARP or NDP, or the end of a round. Unless a change is expected, the next follows after `period`.
+    /// Notes a reply to ARP or NDP, or the end of a round. The next is after `period`, unless a change is expected.
     mutating func hear(_ report: Resolver.Report, period: Duration, at now: Instant) {
         guard target == .neighbour(report.question) else { return }
         switch report {

@@ -58,7 +58,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let ignoresStalls = Mutation(rawValue: 1 << 17)
     /// A failover waits until the owner's host counts as unreachable.
     package static let waitsForProbe = Mutation(rawValue: 1 << 18)
-    /// A Lease renewal counts from its arrival, whoever has written it.
+    /// A Lease renewal counts from its arrival, also if a former process wrote it.
     package static let trustsOldRenewals = Mutation(rawValue: 1 << 19)
     /// An owner that has kept its gateway yields to a claim from the other side of a partition.
     package static let yieldsToAnyClaim = Mutation(rawValue: 1 << 21)

@@ -1,7 +1,7 @@
 internal import CLinux
 
-/// Keeps this process's code in memory. A failover runs code that is otherwise idle, which the kernel drops under memory
-/// pressure; a busy SD card takes seconds to read it again.
+/// Keeps this process's code in memory. A failover runs code that is otherwise idle, which the kernel drops under
+/// memory pressure; a busy SD card takes seconds to read it again.
 public enum CodeLock {
     /// A range of a mapped file.
     struct Mapping: Equatable {
@@ -31,7 +31,7 @@ public enum CodeLock {
         }
     }
 
-    /// The readable mappings of the program and its libraries in the text of proc_pid_maps(5), the essential ones first.
+    /// The readable mappings of the program and its libraries in proc_pid_maps(5), the essential ones first.
     static func mappings(in maps: String) -> [Mapping] {
         var program: Substring?
         let all = maps.split(separator: "\n").compactMap { line -> Mapping? in

@@ -53,7 +53,7 @@ package protocol ClusterView: AnyObject, Sendable {
     var isUnplugged: Bool { get }
     /// The other nodes that can give and take open connections now. Part of `hosts`.
     var participants: Set<String> { get }
-    /// Whether this node reaches nobody, or neither its gateway nor some host: the fault may be its own. Part of `hosts`.
+    /// Whether this node reaches nobody, or neither its gateway nor some host, so it may be cut off. Part of `hosts`.
     var isCutOff: Bool { get }
     /// The port on which each daemon listens. Part of `hosts`.
     var gossipPort: UInt16 { get }

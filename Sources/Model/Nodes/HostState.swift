@@ -28,7 +28,7 @@ package struct HostState: Hashable, Sendable {
 
     /// The state of its daemon.
     package var daemon: Daemon
-    /// Whether its kernel replies. A host that has lost its cable may be unreachable while its daemon is alive on Wi-Fi.
+    /// Whether its kernel replies. A host without its cable may be unreachable while its daemon is alive on Wi-Fi.
     package var reachability: Reachability
     /// The random number of its daemon's last known process; nil if another process has been heard since.
     package var process: UInt64?
