@@ -30,15 +30,15 @@ import Wire
         var ownerCount = 0
     }
 
-    /// A quiet group: each node is asked once a second and asks once, exchanges its state now and then, and sends
-    /// heartbeats. Among more than ten nodes only those do that answer for an address.
+    /// A quiet group: each node pings others and exchanges its state now and then, and sends heartbeats. Among more
+    /// than ten nodes only those do that answer for an address.
     @Test(arguments: [3, 7] + (isShown ? [100] : Sample.isLarge ? [20] : []))
     func aNodeSendsNoMoreAmongMany(nodeCount: Int) throws {
         let cost = Self.cost(nodeCount: nodeCount)
         Self.show(cost, nodeCount: nodeCount)
         #expect((1...min(nodeCount, Self.services)).contains(cost.ownerCount))
         for gossip in [cost.owners[.gossip], cost.others[.gossip]].compactMap({ $0 }) {
-            #expect((1...6).contains(gossip.packets))
+            #expect((nodeCount <= 10 ? 0.5...2 : 1...6).contains(gossip.packets))
         }
         let beats = try #require(cost.owners[.beats])
         #expect((12...14).contains(beats.packets), "one each 80 ms")

@@ -148,6 +148,8 @@ final class Daemon {
     var backSince: Instant?
     /// Since when it runs, unless it is frozen.
     var awakeSince = Instant.zero
+    /// When it was last frozen.
+    var frozenAt: Instant?
     /// What waits for a frozen process.
     var inbox: [Input] = []
     var missedTimers: Set<Clock> = []

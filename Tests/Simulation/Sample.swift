@@ -31,11 +31,11 @@ struct Sample {
     static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
     static let leftovers = Sample(first: 41_000, few: 10, many: 50, onceFailed: [41_035, 41_048])
     static let kubeProxies = Sample(first: 42_000, few: 15, many: 100)
-    static let hostAddresses = Sample(first: 60_000, few: 20, many: 100, onceFailed: [60_025, 60_054])
+    static let hostAddresses = Sample(first: 60_000, few: 20, many: 100, onceFailed: [60_024, 60_025, 60_054])
     static let withoutCluster = Sample(first: 61_000, few: 20, many: 100)
     static let shares = Sample(first: 80_000, few: 15, many: 75)
     static let pods = Sample(
-        first: 110_000, few: 8, many: 50, onceFailed: [110_002, 110_012, 110_017, 110_019, 110_028, 110_110])
+        first: 110_000, few: 8, many: 50, onceFailed: [110_002, 110_004, 110_012, 110_017, 110_019, 110_028, 110_110])
     static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
     static let rollouts = Sample(first: 170_000, few: 10, many: 50, onceFailed: [170_026, 170_030, 170_097, 170_109])
     static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25)

@@ -48,6 +48,7 @@ extension World {
             server.restore(backup)
             servedBeforeRestart = [:]
             forwardsAtRestore = natRouter?.forwards(at: now) ?? []
+            wasLeaderFrozenAtRestore = daemons.contains { $0.isLeader && $0.frozenUntil != nil }
             for daemon in daemons {
                 daemon.unreachableUntil = now
                 if daemon.isAlive { dropConnection(of: daemon) }

@@ -68,7 +68,7 @@ extension World {
     mutating func freeze(_ index: Int, for pause: Duration) {
         guard daemons[index].isAwake else { return }
         Log.line("\(daemons[index].name) is frozen for \(pause)", at: now)
-        daemons[index].frozenUntil = now.advanced(by: pause)
+        (daemons[index].frozenAt, daemons[index].frozenUntil) = (now, now.advanced(by: pause))
         history.disturbedAt = now
         noteAbsence(of: daemons[index])
         schedule.add(.thaw(index), at: now.advanced(by: pause))

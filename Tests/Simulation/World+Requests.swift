@@ -101,7 +101,9 @@ extension World {
         // Until the node's next daemon is heard, its last word may be that it shuts down.
         // Under a policy only that daemon shows that a flap was no reboot, and the gossip may take it for dead.
         let time = scenario.hasPolicy ? patience + Self.suspicionTime : patience
-        return max(living, ready, host.daemonStartsAt).advanced(by: time) <= now
+        // A daemon that was frozen through the reboot gossips that last word again, until the node refutes it.
+        let thaws = daemons.filter { $0.frozenAt.map { $0 < host.daemonStartsAt } == true }.map(\.awakeSince)
+        return max(living, ready, host.daemonStartsAt, thaws.max() ?? .zero).advanced(by: time) <= now
     }
 
     /// Whether the daemon has had the evidence and the time to know that a listed address is dead. While its host

@@ -123,6 +123,8 @@ struct World {
     var poolName = "home"
     /// The router's port forwards when etcd was last restored.
     var forwardsAtRestore: [Forward] = []
+    /// Whether the leader was frozen then. It goes on from the lost state, so its next writes are late ones.
+    var wasLeaderFrozenAtRestore = false
     /// What was served when all daemons began to restart, except for the Services that were told to move since.
     var servedBeforeRestart: [ObjectKey: [IPAddress]] = [:]
     var metalLB = MetalLBState.absent
@@ -230,7 +232,7 @@ struct World {
     /// The rules that hold after each event.
     private mutating func check() {
         if let duplicate = checker.firstDuplicate {
-            if !scenario.hasLateWrites {
+            if !scenario.hasLateWrites, !wasLeaderFrozenAtRestore {
                 checker.require(false, duplicate, at: now)
             } else if isPeaceful {
                 let hasLeader = daemons.contains { $0.isLeader }
