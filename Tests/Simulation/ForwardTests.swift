@@ -30,6 +30,12 @@ import Wire
         }
     }
 
+    @Test(.long) func aDeletionRacesWithTheFirstRequest() {
+        for seed in UInt64(0)..<30 {
+            #expect(World.raceForwardWithDeletion(seed: seed, .nothing) == nil, "seed \(seed)")
+        }
+    }
+
     /// The successor waits through a restart of all daemons, and then until the forward has expired.
     @Test(arguments: Seeds.batches(of: .deadRouters)) func aForwardOnADeadRouterExpires(seeds: Seeds) throws {
         for seed in seeds.numbers {
@@ -105,6 +111,35 @@ extension World {
             Log.line("port forwarding is \(allowsForwards ? "on" : "off")", at: now)
             for daemon in daemons { plan(.fault(.restart, daemon.index), within: .seconds(2)) }
         }
+    }
+
+    /// A Service is annotated and soon deleted, while another waits for its address and one node's watches lag. Returns the
+    /// rule that is broken, if any. Random faults seldom hit this race.
+    static func raceForwardWithDeletion(seed: UInt64, _ mutations: Mutations) -> String? {
+        var scenario = Scenario()
+        (scenario.hasForwards, scenario.weather, scenario.mutations) = (true, .fair, mutations)
+        var world = World(seed: seed, scenario)
+        world.isPeaceful = true
+        world.pass(.seconds(20))
+        guard let key = world.server.services.keys.min(), let successor = world.addSuccessor(of: key) else {
+            return "no Service"
+        }
+        let address = world.server.services[key]?.ingressAddresses.first
+        let owner = world.daemons.first { $0.claims.keys.contains { $0.address == address } }
+        world.forward(key)
+        world.pass(.milliseconds(100))
+        // Either a leader misses the record of the forward, or an owner misses the deletion.
+        let resumesAt = world.now.advanced(by: .seconds(10))
+        if seed.isMultiple(of: 2) {
+            world.daemons.first(where: \.isLeader)?.lastTold[.lease] = resumesAt
+            world.pass(.seconds(5))
+        } else {
+            for kind in [Kind.service, .endpointSlice] { owner?.lastTold[kind] = resumesAt }
+        }
+        world.take(ForwardStep.delete(key))
+        world.pass(.seconds(30))
+        let isAssigned = world.server.services[successor]?.ingress.isEmpty == false
+        return world.checker.violation ?? (isAssigned ? nil : "\(successor) has no address")
     }
 
     /// Annotates the Service, with one of a few external ports.

@@ -23,6 +23,8 @@ struct Mutant: CustomTestStringConvertible {
         case outage(ShortOutage)
         /// A wrong verdict about a host does harm.
         case host(HostFault)
+        /// A port forward leads to the next Service at its address.
+        case forwardRace
     }
 
     /// The seeds to try.
@@ -78,12 +80,10 @@ struct Mutant: CustomTestStringConvertible {
             $0.useForwards()
             $0.mutations.hidesForwards = true
         },
-        Mutant(name: "a leader gives an address away without listing the Leases") {
-            $0.useForwards()
+        Mutant(name: "a leader gives an address away without listing the Leases", place: .forwardRace) {
             $0.mutations.balancer = .trustsLeaseWatch
         },
-        Mutant(name: "a node asks the router without listing the Services") {
-            $0.useForwards()
+        Mutant(name: "a node asks the router without listing the Services", place: .forwardRace) {
             $0.mutations.trustsServiceWatch = true
         },
         Mutant(name: "that a link is down is not heeded") { $0.mutations.balancer = .ignoresLinks },
@@ -219,6 +219,8 @@ struct Mutant: CustomTestStringConvertible {
             return outage.harm(seed: seed, scenario.mutations)
         case .host(let fault):
             return fault.harm(seed: seed, scenario.mutations)
+        case .forwardRace:
+            return World.raceForwardWithDeletion(seed: seed, scenario.mutations)
         case .calm:
             return Trial.firstFalseAlarm(seed: seed, within: .seconds(60), .drizzle, scenario.mutations)
         }
