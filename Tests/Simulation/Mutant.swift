@@ -222,7 +222,10 @@ struct Mutant: CustomTestStringConvertible {
         case .forwardRace:
             return World.raceForwardWithDeletion(seed: seed, scenario.mutations)
         case .calm:
-            return Trial.firstFalseAlarm(seed: seed, within: .seconds(60), .drizzle, scenario.mutations)
+            // With less loss, even one ping nearly always corrects a hasty suspicion.
+            var weather = Weather.drizzle
+            weather.lossPercent = 15
+            return Trial.firstFalseAlarm(seed: seed, within: .seconds(60), weather, scenario.mutations)
         }
     }
 }
