@@ -117,7 +117,11 @@ struct Checker {
         for (key, service) in server.services.sorted(by: { $0.key < $1.key }) {
             let standing = Standing(of: service, in: pools)
             guard service.isLoadBalancer else {
-                require(standing == .vacant, "\(key) is no load balancer and has an address", at: now)
+                // After a restart, only an annotation shows that a leased address is lbd's to remove.
+                let isUnproven =
+                    standing.addresses.contains { pools.pool(holding: $0)?.isLeased == true }
+                    && [Service.poolAnnotation, Service.leaseAnnotation].allSatisfy { service.annotations[$0] == nil }
+                require(standing == .vacant || isUnproven, "\(key) is no load balancer and has an address", at: now)
                 continue
             }
             guard case .holds(let holdings) = standing else {

@@ -52,7 +52,7 @@ extension World {
     /// them to no other host, and no others.
     mutating func checkLeases() {
         guard let leased = dhcpServer?.leased(at: now) else { return }
-        let used = Set(server.services.values.flatMap(\.ingressAddresses))
+        let used = Set(server.services.values.filter(\.isLoadBalancer).flatMap(\.ingressAddresses))
         checker.require(used.isSubset(of: leased), "\(used.subtracting(leased).sorted()) have no lease", at: now)
         checker.require(leased.isSubset(of: used), "\(leased.subtracting(used).sorted()) are leased in vain", at: now)
     }
