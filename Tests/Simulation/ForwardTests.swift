@@ -113,8 +113,8 @@ extension World {
         }
     }
 
-    /// A Service is annotated and soon deleted, while another waits for its address and one node's watches lag. Returns the
-    /// rule that is broken, if any. Random faults seldom hit this race.
+    /// A Service is annotated and soon deleted, while another waits for its address and one node's watches lag.
+    /// Returns the rule that is broken, if any. Random faults seldom hit this race.
     static func raceForwardWithDeletion(seed: UInt64, _ mutations: Mutations) -> String? {
         var scenario = Scenario()
         (scenario.hasForwards, scenario.weather, scenario.mutations) = (true, .fair, mutations)
