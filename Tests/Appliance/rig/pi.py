@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
+from typing import Any
 
 from lab.control import ControlPlane
 from lab.kube import KubeControlPlane
@@ -71,6 +73,15 @@ class Pi(Node):
     def restarts(self) -> int:
         """How often systemd has started the daemon again by itself."""
         return int(self.show("NRestarts"))
+
+    def status(self) -> dict[str, Any]:
+        """What `lbd status --json` prints."""
+        return dict(json.loads(self.machine.run("lbd", "status", "--json").stdout))
+
+    def gossips_with(self, name: str) -> bool:
+        """Whether its daemon counts that member of the gossip as alive or suspect."""
+        members = self.status()["gossip"]
+        return any(each["name"] == name and each["status"] in ("alive", "suspect") for each in members)
 
     def install(self) -> None:
         """`apt-get update` and `apt-get install lbd`, as a person does it."""

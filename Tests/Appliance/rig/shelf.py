@@ -25,7 +25,7 @@ from .user_data import EXAMPLE, edited
 SPARE = "cloudberry"
 """The fourth node's name."""
 
-_REAL_TIME = "[Service]\nAmbientCapabilities=CAP_SYS_NICE\nCapabilityBoundingSet=CAP_SYS_NICE\n"
+REAL_TIME = "[Service]\nAmbientCapabilities=CAP_SYS_NICE\nCapabilityBoundingSet=CAP_SYS_NICE\n"
 """On a Pi, LimitRTPRIO= gives lbd real-time scheduling. A container may not raise that limit, so it needs this."""
 
 
@@ -83,7 +83,7 @@ class Shelf(Fleet[Pi]):
             node.join(self.kube)
             # Most tests have no pools in the cluster.
             node.machine.write("/etc/lbd/pools.yaml", POOL)
-            node.machine.write("/etc/systemd/system/lbd.service.d/real-time.conf", _REAL_TIME)
+            node.machine.write("/etc/systemd/system/lbd.service.d/real-time.conf", REAL_TIME)
         self._each(lambda node: node.machine.boot())
         self._each(lambda node: node.wait_provisioned())
         self.wait_settled()
@@ -118,6 +118,9 @@ class Shelf(Fleet[Pi]):
             for interface in ("eth0", "mgmt0"):
                 self.lan.set_link(SPARE, True, interface)
             self.control.delete(f"{LEASES}/lbd-node-{SPARE}")
+            # Else the next test finds the warning about its death in the journal.
+            for node in self.nodes.values():
+                eventually(f"{node.name} has given {SPARE} up", lambda node=node: not node.gossips_with(SPARE), 45)
 
     def delete_config_map(self) -> None:
         """Without the ConfigMap each node's pools.yaml is its own again; waits until all have the pool of the tests."""
