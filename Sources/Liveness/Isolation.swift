@@ -282,7 +282,7 @@ package struct Isolation: Sendable {
         let isInformed = isWhole && informedUntil.map { $0 <= now } ?? false
         if let due = heldUntil, due <= now || isInformed {
             if needsConfirmation, isAlone { doubt(at: now) }
-            (heldUntil, needsConfirmation) = (nil, false)
+            (heldUntil, informedUntil, needsConfirmation) = (nil, nil, false)
         }
         if let due = returnsUntil, due <= now { returnsUntil = nil }
     }
