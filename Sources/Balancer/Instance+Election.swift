@@ -21,7 +21,7 @@ extension Instance {
         judgeHosts(in: &turn)
         guard turn.takeNodesMark() else { return }
         turn.mark(hostAddresses.all)
-        defer { nodes.noteHosts(mayFetch: !ownership.synchronization.isAfterPartition, in: &turn) }
+        defer { nodes.noteHosts(mayFetch: !ownership.isAbsent, in: &turn) }
         guard knowledge.takesPart else { return }
         if knowledge.isCurrent, nodes.membership.alive[settings.nodeName] != nil { nodes.lacksLease = false }
         let before = nodes.live

@@ -23,12 +23,15 @@ extension Instance {
         // An earlier owner may have connections too, or a node that is away may have their pods.
         let away = nodes.hosts.states.filter { $0.value.isDaemonMissing && !nodes.gossip.hasLeft($0.key) }.keys
         for wish in wishes {
+            let absent =
+                wish.kind == .unplanned
+                ? nodes.newParticipants(at: turn.now).union(away).union([wish.donor])
+                : Set(away).subtracting(participants).subtracting([wish.donor])
             turn.emit(
                 .fetchConnections(
                     HandoverRequest(
                         addresses: wish.addresses, donor: wish.donor, isOptional: wish.kind == .optional,
-                        participants: participants,
-                        absent: wish.kind == .unplanned ? Set(away).union([wish.donor]) : [])))
+                        participants: participants, absent: absent)))
         }
     }
 

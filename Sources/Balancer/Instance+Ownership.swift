@@ -121,6 +121,7 @@ extension Instance {
         guard !mutations.contains(.ignoresAbsence) else { return }
         if !ownership.isAbsent { turn.emit(.network(.answer(false))) }
         ownership.synchronization.beAbsent(at: turn.now)
+        nodes.noteHosts(mayFetch: false, in: &turn)
         ownership.askGroup(in: &turn)
     }
 
@@ -137,8 +138,8 @@ extension Instance {
     }
 
     private mutating func endAbsence(in turn: inout Turn) {
-        if ownership.synchronization.isAfterPartition { turn.markNodes() }
         ownership.synchronization.endAbsence()
+        nodes.noteHosts(mayFetch: true, in: &turn)
         turn.markAll()
         // What others have taken meanwhile is given up first. The rest waits for its turn: to judge thousands at once
         // would take long enough to be the next absence.

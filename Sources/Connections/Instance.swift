@@ -10,6 +10,8 @@ struct Instance {
         case received(Message)
         /// The end of a `Directive.list`.
         case listed(Listing, for: String)
+        /// The end of a `Directive.connect`.
+        case connected(SocketAddress, ConnectOutcome)
         /// The end of a `Directive.redirect` or `expire`.
         case changed(for: String)
         /// The end of a `Directive.check`.
@@ -31,8 +33,10 @@ struct Instance {
         case list(ClosedRange<IPAddress>, for: String)
         /// Find out what stands against installing these connections, and change nothing.
         case examine([TrackedConnection], participants: Set<String>, donor: String)
-        /// Make these connections lead through this node. If it `isOptional`, move none unless all can move.
-        case install([TrackedConnection], participants: Set<String>, isOptional: Bool)
+        /// Make these connections lead through this node.
+        case install([TrackedConnection], participants: Set<String>, Installation.Mode)
+        /// Try a TCP connection to an endpoint that no EndpointSlice lists.
+        case connect(SocketAddress)
         /// Carry out the message of this name.
         case redirect([TrackedConnection], for: String), expire([TrackedConnection], for: String)
         case check([TrackedConnection], for: String)
@@ -55,6 +59,7 @@ struct Instance {
     private(set) var takeovers: Takeovers
     private var receiver: Receiver
     private var responder: Responder
+    private var leftovers = Leftovers()
     private var releaseAt: Instant?
     /// When the rules were last asked for.
     private var heldAt = Instant.zero
@@ -77,7 +82,8 @@ struct Instance {
         }
         switch event {
         case .fetch(let request):
-            if request.absent.isEmpty { receiver.add(request, at: now) } else { takeovers.add(request, at: now) }
+            takeovers.add(request, at: now)
+            if !request.isFailover { receiver.add(request, at: now) }
         case .surroundings(let new): takeovers.follow(new, at: now)
         case .held: takeovers.finishApplying()
         case .foundPods(let nodes): takeovers.note(nodes, at: now)
@@ -90,7 +96,8 @@ struct Instance {
                 hold(at: now, &directives)
             }
         case .listed(let listing, for: let name):
-            responder.finish(for: name, listing: listing, &directives)
+            responder.finish(for: name, listing: leftovers.remove(from: listing, at: now, &directives), &directives)
+        case .connected(let endpoint, let outcome): leftovers.note(outcome, of: endpoint, at: now)
         case .checked(let areKnown, for: let name):
             responder.finish(for: name, with: areKnown ? .done : .unknown, &directives)
         case .changed(for: let name):
@@ -102,11 +109,7 @@ struct Instance {
         case .timer:
             wakeAt = nil
         }
-        // The Balancer does not wait for a late handover. Its end would make it take an address that it has lost since.
-        directives = directives.filter { directive in
-            guard case .report(.fetched(let addresses, let donor)) = directive else { return true }
-            return !takeovers.finishFetching(addresses, from: donor)
-        }
+        for request in receiver.takeRecovered() { takeovers.finishFetching(request) }
         var changes: [Directive] = []
         for request in takeovers.act(at: now, &changes) { receiver.add(request, at: now) }
         // Before the requests, so that no node adds the rules only after a slow job.

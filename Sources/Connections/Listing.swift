@@ -1,3 +1,4 @@
+import KubeWatch
 import NetLink
 import Wire
 
@@ -26,6 +27,8 @@ struct Listing: Hashable, Sendable {
     var connections: [TrackedConnection] = []
     /// Whether open connections are missing: they are too many, not TCP or UDP, or of an unknown `Origin`.
     var isCut = false
+    /// The endpoints of open TCP connections that no EndpointSlice lists.
+    var unlisted: Set<SocketAddress> = []
 
     /// Whether `flow` leads from one of these `addresses` to a pod, and may carry further packets.
     static func isWanted(_ flow: Flow, to addresses: ClosedRange<IPAddress>) -> Bool {
@@ -35,9 +38,18 @@ struct Listing: Hashable, Sendable {
 }
 
 extension Listing {
-    /// As many of these `connections` as can be handed over, the open ones first.
-    init(_ all: [TrackedConnection], origin: (IPAddress) -> Origin = { _ in .outside }) {
-        let connections = all.filter { origin($0.client.address) == .outside }
+    /// As many of these `connections` as can be handed over, the open ones first. `route` is nil for an address
+    /// without one.
+    init(
+        _ all: [TrackedConnection], slices: EndpointSlices = EndpointSlices([]),
+        route: (IPAddress) -> Origin? = { _ in .outside }
+    ) {
+        // A node that has just got its link back may lack the routes of the clients' network, often those of IPv6.
+        func origin(_ connection: TrackedConnection) -> Origin {
+            let found = route(connection.client.address) ?? .outside
+            return found == .unknown && route(connection.destination.address) ?? .unknown == .unknown ? .outside : found
+        }
+        let connections = all.filter { origin($0) == .outside }
         let movable = connections.filter {
             $0.transport == TrackedConnection.tcp || $0.transport == TrackedConnection.udp
         }
@@ -45,7 +57,12 @@ extension Listing {
         self.connections = Array((open + movable.filter { !$0.isOpen && !$0.isFinishedQuery }).prefix(Self.limit))
         isCut =
             open.count > Self.limit || movable.count < connections.count
-            || all.contains { $0.isOpen && origin($0.client.address) == .unknown }
+            || all.contains { $0.isOpen && origin($0) == .unknown }
+        guard !open.isEmpty else { return }
+        let listed = Set(
+            slices.byService.values.joined().flatMap(\.endpoints).compactMap { IPAddress($0.address ?? "") })
+        unlisted = Set(open.filter { $0.transport == TrackedConnection.tcp }.map(\.server))
+            .filter { !listed.contains($0.address) }
     }
 }
 

@@ -41,6 +41,22 @@ struct Plan: Hashable, Sendable {
 
 /// What has become of a `Plan` on the node that takes the addresses.
 struct Installation: Hashable, Sendable {
+    /// What gives way if this node has an entry of its own for a client's port.
+    enum Mode {
+        /// The address is not here yet, so that entry is a leftover. No connection moves unless all can.
+        case optional
+        /// A live TCP entry stays, since it belongs to a newer connection.
+        case necessary
+        /// So does a UDP flow that another pod has answered.
+        case late
+
+        /// Whether this node's `own` entry stays.
+        func keeps(_ own: Flow) -> Bool {
+            self != .optional && own.isLiveTCP
+                || self == .late && own.transport == TrackedConnection.udp && own.isAnswered
+        }
+    }
+
     /// A connection that leads through this node now.
     struct Moved: Hashable, Sendable {
         /// The old owner's entry.
@@ -60,7 +76,7 @@ struct Installation: Hashable, Sendable {
     /// What is left to ask after a `Directive.examine`.
     var checks: [Check] = []
     var moved: [Moved] = []
-    /// Those whose client port has a live TCP connection here: a newer one, or the same from an earlier handover.
+    /// Those whose client port has an entry here that stays: a newer one, or the same from an earlier handover.
     var superseded: [TrackedConnection] = []
     /// How many open connections cannot move.
     var strandedCount = 0

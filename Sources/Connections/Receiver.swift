@@ -60,6 +60,8 @@ struct Receiver {
     private var holdAt: Instant?
     /// The addresses that were reported as waiting for their connections to end.
     private var postponed: Set<IPAddress> = []
+    /// The requests after a failover that have been carried out. The Balancer does not wait for these.
+    private var recovered: [HandoverRequest] = []
 
     init(nodeName: String, number: UInt32) {
         self.nodeName = nodeName
@@ -72,18 +74,25 @@ struct Receiver {
 
     mutating func add(_ request: HandoverRequest, at now: Instant) {
         // A participant that has only now returned has had no `hold` yet.
-        if !request.absent.isEmpty { holdAt = nil }
+        if request.isFailover { holdAt = nil }
         if request.isOptional {
             let isNew = !waiting.contains { $0.request.addresses == request.addresses }
             if isNew, waiting.count < Self.queueLimit { waiting.append(Round(request: request, dueAt: now)) }
         } else if let twin = waiting.firstIndex(where: {
             $0.index == 0 && !$0.request.isOptional && $0.request.donor == request.donor
+                && ($0.request.isFailover, $0.request.isLate) == (request.isFailover, request.isLate)
         }) {
             waiting[twin].request.addresses = Set(waiting[twin].request.addresses + request.addresses).sorted()
             waiting[twin].request.participants = request.participants
         } else {
             waiting.append(Round(request: request, dueAt: now))
         }
+    }
+
+    /// The requests after a failover that have been carried out since the last call.
+    mutating func takeRecovered() -> [HandoverRequest] {
+        defer { recovered = [] }
+        return recovered
     }
 
     /// Handles a reply.
@@ -186,8 +195,8 @@ struct Receiver {
             addresses.contains($0.destination.address) && round.known.insert($0.identity).inserted
         }
         (current, call) = ((round, .installing), nil)
-        directives.append(
-            .install(new, participants: round.request.participants.union([nodeName]), isOptional: round.mayCancel))
+        let mode: Installation.Mode = round.mayCancel ? .optional : round.request.isLate ? .late : .necessary
+        directives.append(.install(new, participants: round.request.participants.union([nodeName]), mode))
     }
 
     private mutating func tell(
@@ -202,7 +211,7 @@ struct Receiver {
         guard let (round, step) = current else { return }
         if case .telling(let rest) = step {
             // Half of a handover would break the connections, so a node gets the grace time, unless the owner must go.
-            let isUrgent = !round.request.isOptional && round.request.absent.isEmpty
+            let isUrgent = !round.request.isOptional && !round.request.isFailover
             let isLate = isUrgent || round.dueAt.advanced(by: HostState.graceTime) <= now
             let again = isLate ? [] : [(call.node, call.message.body)] + rest.filter { $0.node == call.node }
             return tell(rest.filter { $0.node != call.node } + again, at: now, &directives)
@@ -218,7 +227,11 @@ struct Receiver {
         (current, call) = (nil, nil)
         if round.index == 0, !hasFailed {
             postponed.subtract(round.request.addresses)
-            directives.append(.report(.fetched(round.request.addresses, from: round.request.donor)))
+            if round.request.isFailover {
+                recovered.append(round.request)
+            } else {
+                directives.append(.report(.fetched(round.request.addresses, from: round.request.donor)))
+            }
         }
         if !hasFailed, round.index < Self.pauses.count {
             round.dueAt = now.advanced(by: Self.pauses[round.index])
@@ -244,7 +257,7 @@ struct Receiver {
         for address in request.addresses where postponed.insert(address).inserted {
             directives.append(
                 .log(
-                    "\(address) follows its pod to this node once its open connections can go along: \(reason)",
+                    "\(address) can move to this node once its open connections can go along: \(reason)",
                     .cannotMoveConnections))
         }
     }

@@ -4,8 +4,8 @@ import Wire
 /// The addresses that this node has taken from an owner that could not hand its connections over.
 ///
 /// That owner may be back in a moment. So the kernel drops the segments of unknown connections, which their pods would
-/// reset, and the connections are fetched when the owner returns. After the grace time they are reset, unless a new
-/// connection would have no pod to go to.
+/// reset, and the connections are fetched when the owner returns. After the grace time those that send are reset,
+/// unless a new connection would have no pod to go to. The idle ones are still fetched.
 ///
 /// A node that reaches nobody protects its own addresses in the same way. Another node may have taken them, and clients
 /// of that node may be misled to this one in the moment of its return.
@@ -41,7 +41,10 @@ struct Takeovers {
         /// Those that have handed their connections over since the last one returned.
         var fetched: Set<String> = []
         var since: Instant
+        /// Until when unknown segments are dropped.
         var endsAt: Instant
+        /// Whether a node has returned after the clients had stopped waiting.
+        var isLate = false
     }
 
     private let mutations: Mutation
@@ -71,20 +74,30 @@ struct Takeovers {
         return new == surroundings ? nil : new
     }
 
-    /// This node is about to take these addresses.
+    /// This node is about to take these addresses. Only a failover holds their connections.
     mutating func add(_ request: HandoverRequest, at now: Instant) {
-        let endsAt = now.advanced(by: mutations.contains(.hasNoGrace) ? .zero : HostState.graceTime)
+        guard !request.absent.isEmpty else { return }
+        let isHeld = request.isFailover && !mutations.contains(.hasNoGrace)
         for address in request.addresses {
-            let absent = request.absent.union(byAddress[address]?.absent ?? [])
-            byAddress[address] = Takeover(absent: absent, since: now, endsAt: endsAt)
+            let old = byAddress[address]
+            let absent = request.absent.union(old.map { $0.absent.subtracting($0.fetched) } ?? [])
+            let endsAt = isHeld ? now.advanced(by: HostState.graceTime) : old?.endsAt ?? now
+            // Those that are back already wait for the next review, in case one of them takes the address too.
+            let returned = absent.intersection(request.participants).subtracting([request.donor])
+            byAddress[address] = Takeover(absent: absent, returned: returned, since: now, endsAt: endsAt)
         }
-        requested += request.addresses
+        if request.isFailover { requested += request.addresses }
         surroundings.participants = request.participants
         surroundings.owned.subtract(request.addresses)
     }
 
     mutating func follow(_ new: Surroundings, at now: Instant) {
-        for address in new.owned where new.isCutOff && !surroundings.isCutOff && byAddress[address] == nil {
+        // The connections to the pods of a node that fails later have to wait for that node too.
+        for (address, takeover) in byAddress where !takeover.absent.isEmpty {
+            byAddress[address]?.absent.formUnion(new.unreachable)
+        }
+        let exposed = !new.isCutOff ? [] : surroundings.isCutOff ? new.owned.subtracting(surroundings.owned) : new.owned
+        for address in exposed where byAddress[address] == nil {
             byAddress[address] = Takeover(absent: [], since: now, endsAt: now)
         }
         surroundings = new
@@ -93,11 +106,11 @@ struct Takeovers {
     /// The end of a `Directive.holdUnknown`.
     mutating func finishApplying() { isApplying = false }
 
-    /// The `donor` has handed over the connections of these addresses. Returns whether all were waiting for that.
-    mutating func finishFetching(_ addresses: [IPAddress], from donor: String) -> Bool {
-        let awaited = addresses.filter { byAddress[$0]?.returned.contains(donor) == true }
-        for address in awaited { byAddress[address]?.fetched.insert(donor) }
-        return awaited.count == addresses.count
+    /// The donor has handed over the connections of this `request`.
+    mutating func finishFetching(_ request: HandoverRequest) {
+        for address in request.addresses where byAddress[address]?.returned.contains(request.donor) == true {
+            byAddress[address]?.fetched.insert(request.donor)
+        }
     }
 
     /// The end of a `Directive.findPods`: the ports whose pods are all on these silent nodes.
@@ -114,49 +127,71 @@ struct Takeovers {
         if surroundings.isCutOff {
             for address in byAddress.keys { byAddress[address]?.endsAt = now.advanced(by: HostState.graceTime) }
         }
-        let requests = takeRequests(isRepeating: isDue)
         forget(at: now)
-        if byAddress.isEmpty {
+        let heldAddresses = heldAddresses(at: now)
+        let requests = takeRequests(isRepeating: isDue, heldAddresses: heldAddresses, at: now)
+        let isFetching = byAddress.contains {
+            surroundings.owned.contains($0) && !$1.returned.isSubset(of: $1.fetched)
+        }
+        if heldAddresses.isEmpty, !isFetching {
             reviewAt = nil
         } else if isDue || reviewAt == nil {
             reviewAt = now.advanced(by: Self.period)
-            let taken = Set(byAddress.filter { !$0.value.absent.isEmpty }.keys)
+            let taken = heldAddresses.filter { byAddress[$0]?.absent.isEmpty == false }
             if isDue, !taken.isEmpty { directives.append(.findPods(of: taken)) }
         }
         apply(at: now, &directives)
-        let ends = byAddress.values.lazy.map(\.endsAt).filter { now < $0 }
+        let ends = byAddress.values.lazy.map { now < $0.endsAt ? $0.endsAt : $0.since.advanced(by: Self.limit) }
         nextDeadline = [reviewAt, ends.min(), waiting.values.min()].compactMap { $0 }.min()
         return requests
     }
 
-    private mutating func takeRequests(isRepeating: Bool) -> [HandoverRequest] {
+    /// The addresses of which some clients still wait.
+    private func heldAddresses(at now: Instant) -> Set<IPAddress> {
+        Set(byAddress.filter { now < $0.value.endsAt }.keys).union(waiting.keys.map(\.address))
+    }
+
+    private mutating func takeRequests(isRepeating: Bool, heldAddresses: Set<IPAddress>, at now: Instant)
+        -> [HandoverRequest]
+    {
         var wanted: [String: [IPAddress]] = [:]
         for (address, var takeover) in byAddress where surroundings.owned.contains(address) {
             let returned = takeover.absent.intersection(surroundings.participants)
             // The connections to the pods of a node that has only now returned could not move before.
             let hasNews = !returned.isSubset(of: takeover.returned)
             if hasNews { takeover.fetched = [] }
+            // The bypass may still be resetting connections to that node's pods, so these wait for the next review.
+            if hasNews, !heldAddresses.contains(address) {
+                (takeover.isLate, takeover.endsAt) = (true, now.advanced(by: HostState.graceTime))
+            }
             takeover.returned = returned
             byAddress[address] = takeover
-            for donor in returned.subtracting(takeover.fetched) where hasNews || isRepeating {
+            for donor in returned.subtracting(takeover.fetched) where hasNews && !takeover.isLate || isRepeating {
                 wanted[donor, default: []].append(address)
             }
         }
-        return wanted.sorted { $0.key < $1.key }.map { donor, addresses in
-            HandoverRequest(
-                addresses: addresses.sorted(), donor: donor, isOptional: false,
-                participants: surroundings.participants, absent: [donor])
+        return wanted.sorted { $0.key < $1.key }.flatMap { donor, all in
+            [false, true].compactMap { isLate in
+                let addresses = all.filter { byAddress[$0]?.isLate == isLate }.sorted()
+                var request = HandoverRequest(
+                    addresses: addresses, donor: donor, isOptional: false, participants: surroundings.participants,
+                    absent: [donor])
+                request.isLate = isLate
+                return addresses.isEmpty ? nil : request
+            }
         }
     }
 
     private mutating func forget(at now: Instant) {
-        let patient = Set(waiting.lazy.filter { now < $0.value }.map(\.key.address))
+        waiting = waiting.filter { now < $0.value }
+        let heldAddresses = heldAddresses(at: now)
         byAddress = byAddress.filter { address, takeover in
+            let isAwaited = !takeover.absent.isEmpty && !mutations.contains(.forgetsAbsentOwners)
             let isComplete = !takeover.fetched.isEmpty && takeover.fetched == takeover.absent
-            return (now < takeover.endsAt || patient.contains(address)) && !isComplete
+            return (isAwaited || heldAddresses.contains(address)) && !isComplete
                 && now < takeover.since.advanced(by: Self.limit)
         }
-        waiting = waiting.filter { now < $0.value && byAddress[$0.key.address] != nil }
+        waiting = waiting.filter { byAddress[$0.key.address] != nil }
     }
 
     /// Changes the kernel's table, one change at a time.

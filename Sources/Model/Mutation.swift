@@ -64,4 +64,8 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let yieldsToAnyClaim = Mutation(rawValue: 1 << 21)
     /// A node that is alone never asks its gateway again.
     package static let trustsOldReplies = Mutation(rawValue: 1 << 22)
+    /// An owner that returns after the grace time is not asked for its connections.
+    package static let forgetsAbsentOwners = Mutation(rawValue: 1 << 23)
+    /// An address with session affinity does not go back after a short outage.
+    package static let keepsAfterHiccup = Mutation(rawValue: 1 << 29)
 }

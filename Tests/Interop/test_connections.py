@@ -313,7 +313,7 @@ def test_an_address_follows_its_pod_with_the_connections_that_can_go_along(home:
     cluster.control.api("PATCH", f"/api/v1/namespaces/default/pods/{first.name}", unselect)
     with rolled.in_use(opens_more=False):
         rolled.wait_for_owner(lambda found: found == SECOND, 3 * SETTLE_SECONDS)
-    cluster.nodes[SECOND].wait_for_line(f"{blocked.addresses[0]} follows its pod to this node once")
+    cluster.nodes[SECOND].wait_for_line(f"{blocked.addresses[0]} can move to this node once")
     assert blocked.owner().name == FIRST
     blocked.assert_alive()
     blocked.close()

@@ -128,11 +128,11 @@ def _assert_waits(home: Home, site: Site, reason: str) -> None:
     (connection,) = site.open
     port = f"sport={connection.getsockname()[1]} dport=80 "
     before = entries()
-    line = f"({site.addresses[0]} follows its pod to this node once|announcing {site.addresses[0]} )"
+    line = f"({site.addresses[0]} can move to this node once|announcing {site.addresses[0]} )"
     home.cluster.nodes[SECOND].wait_for_line(line, timeout=3 * SETTLE_SECONDS)
     site.assert_alive()
     assert site.owner().name == FIRST and entries() == before
-    home.cluster.nodes[SECOND].wait_for_line(f"{site.addresses[0]} follows its pod .*{reason}")
+    home.cluster.nodes[SECOND].wait_for_line(f"{site.addresses[0]} can move .*{reason}")
 
 
 @pytest.mark.parametrize("holder", NODES, ids=["old", "new", "third"])

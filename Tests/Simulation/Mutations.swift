@@ -11,6 +11,8 @@ struct Mutations {
     var installsNoTable = false
     var forgetsDroppedEndpoints = false
     var losesHandovers = false
+    var keepsLeftovers = false
+    var keepsRedirects = false
     var hidesForwards = false
     var trustsServiceWatch = false
 

@@ -73,18 +73,26 @@ extension World {
             if !scenario.mutations.losesHandovers { post(message.bytes, from: daemon, to: .member(node)) }
         case .list(let addresses, for: let node):
             let found = machine(of: daemon)?.conntrack.live.filter { addresses.contains($0.destination.address) }
-            finish(.listed(Connections.Listing(found ?? connections(to: addresses)), for: node), of: daemon)
+            let slices = daemon.balancer?.view.routing.slices ?? EndpointSlices([])
+            let listing = Connections.Listing(found ?? connections(to: addresses), slices: slices)
+            finish(.listed(listing, for: node), of: daemon)
+        case .connect(let endpoint):
+            // Only these scenarios have pods to probe.
+            let isProbed = scenario.hasOpenConnections && !scenario.mutations.keepsLeftovers
+            let outcome = isProbed ? connect(to: endpoint, from: daemon) : .accepted
+            let end = now.advanced(by: outcome == .failed ? Leftovers.timeout : Self.kernelTime)
+            schedule.add(.mover(daemon.index, process: daemon.process, .connected(endpoint, outcome)), at: end)
         case .examine(let connections, _, let donor):
             let checks = Connections.Message.pages(of: connections).map { Installation.Check(node: donor, entries: $0) }
             finish(.installed(Installation(checks: checks)), of: daemon)
         case .check(_, for: let node): finish(.checked(areKnown: true, for: node), of: daemon)
-        case .install(let connections, let participants, let isOptional):
+        case .install(let connections, let participants, let mode):
             guard let view = daemon.balancer?.view else { return }
             let plan = Connections.Plan(
                 connections, slices: view.routing.slices, participants: participants, hosts: view.hosts)
             var result = Installation(strandedCount: plan.strandedCount)
             for (node, group) in plan.connections.sorted(by: { $0.key < $1.key })
-            where !isOptional || plan.strandedCount == 0 {
+            where mode != .optional || plan.strandedCount == 0 {
                 result.moved += group.compactMap { install($0, toPodOn: node, by: daemon) }
             }
             finish(.installed(result), of: daemon)

@@ -42,6 +42,9 @@ struct Nodes {
         var isCutOff = false
     }
 
+    /// Since when each participant has been one.
+    private var joinedAt: [String: Instant] = [:]
+
     init(_ settings: Settings, mutations: Mutation = []) {
         ownName = settings.nodeName
         membership = Membership(settings)
@@ -79,7 +82,15 @@ struct Nodes {
         if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
         if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }
+        for name in fresh.participants.subtracting(reported.participants) { joinedAt[name] = turn.now }
+        joinedAt = joinedAt.filter { fresh.participants.contains($0.key) }
         reported = fresh
+    }
+
+    /// The participants that have only just returned. An owner that has failed since may not have fetched their
+    /// connections.
+    func newParticipants(at now: Instant) -> Set<String> {
+        Set(joinedAt.filter { $0.value.duration(to: now) < Hosts.graceLimit + HostState.graceTime }.keys)
     }
 
     /// The other nodes that can give and take open connections now.

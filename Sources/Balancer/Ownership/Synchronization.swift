@@ -87,8 +87,6 @@ struct Synchronization {
     /// The absence ends, since another daemon has told what it knows, or its time is over.
     mutating func endAbsence() { (absentUntil, quietUntil) = (nil, nil) }
 
-    var isAfterPartition: Bool { absentUntil != nil && quietUntil != nil }
-
     /// Whether there is an absence that an answer ends now.
     func mayEndAbsence(at now: Instant) -> Bool { absentUntil != nil && quietUntil ?? now <= now }
 

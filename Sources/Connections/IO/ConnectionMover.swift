@@ -15,6 +15,7 @@ package final class ConnectionMover: Feature {
     private var instance: Instance
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
+    private var probes: [SocketAddress: TCPProbe] = [:]
     private var isStarted = false
 
     /// Does nothing until kube-proxy is healthy.
@@ -67,8 +68,15 @@ package final class ConnectionMover: Feature {
         switch directive {
         case .send(let message, to: let node): host.post(message.bytes, to: node)
         case .list(let addresses, for: let node):
-            let uplinks = Set(host.view.interfaces.keys)
-            run { .listed($0.list(addresses, uplinks: uplinks), for: node) }
+            let (uplinks, slices) = (Set(host.view.interfaces.keys), host.view.routing.slices)
+            run { .listed($0.list(addresses, uplinks: uplinks, slices: slices), for: node) }
+        case .connect(let endpoint):
+            let probe = TCPProbe(endpoint)
+            probes[endpoint] = probe
+            probe.wait(on: host.loop, timeout: Leftovers.timeout) { [unowned self] result in
+                probes[endpoint] = nil
+                handle(.connected(endpoint, ConnectOutcome(result)))
+            }
         case .examine(let connections, let participants, let donor):
             let view = host.view
             run { [slices = view.routing.slices, hosts = view.hosts, name = view.nodeName] kernel in
@@ -76,11 +84,11 @@ package final class ConnectionMover: Feature {
                 return .installed(kernel.examine(plan, on: name, donor: donor))
             }
         case .check(let entries, for: let node): run { .checked(areKnown: $0.knows(entries), for: node) }
-        case .install(let connections, let participants, let isOptional):
+        case .install(let connections, let participants, let mode):
             let view = host.view
             run { [slices = view.routing.slices, hosts = view.hosts, name = view.nodeName] kernel in
                 let plan = Plan(connections, slices: slices, participants: participants, hosts: hosts)
-                return .installed(kernel.install(plan, on: name, isOptional: isOptional))
+                return .installed(kernel.install(plan, on: name, mode))
             }
         case .redirect(let connections, for: let node):
             run {

@@ -1,4 +1,5 @@
 internal import Glibc
+import KubeWatch
 import NetLink
 import Netfilter
 import System
@@ -31,16 +32,16 @@ final class Kernel: Sendable {
 
     /// The connections to `addresses` of clients behind the `uplinks`. Those of this node's own pods and programs do
     /// not depend on who announces the address.
-    func list(_ addresses: ClosedRange<IPAddress>, uplinks: Set<UInt32>) -> Listing {
+    func list(_ addresses: ClosedRange<IPAddress>, uplinks: Set<UInt32>, slices: EndpointSlices) -> Listing {
         do throws(Errno) {
             let flows = try Conntrack.flows { Listing.isWanted($0, to: addresses) }
-            let hops = try Routes.nextHops(to: Set(flows.lazy.map(\.client.address)))
+            let hops = try Routes.nextHops(to: Set(flows.flatMap { [$0.client.address, $0.destination.address] }))
             let origins = try Dictionary(
                 uniqueKeysWithValues: Set(hops.values).map { (hop) throws(Errno) in
                     let kind = try Routes.kind(ofInterface: hop.interfaceIndex)
                     return (hop, Listing.Origin(hop, kind: kind, uplinks: uplinks))
                 })
-            return Listing(flows.map(\.connection)) { hops[$0].flatMap { origins[$0] } ?? .unknown }
+            return Listing(flows.map(\.connection), slices: slices) { hops[$0].flatMap { origins[$0] } }
         } catch {
             return Listing(isCut: true)
         }
@@ -54,9 +55,6 @@ final class Kernel: Sendable {
             let socket = try ConntrackSocket()
             for (node, connections) in plan.connections {
                 let open = connections.filter(\.isOpen)
-                for connection in open where try socket.find(connection)?.isLiveTCP == true {
-                    return Installation(problem: "this node has another connection from \(connection.client)")
-                }
                 var entries = open.map(\.forwarded)
                 if node == donor {
                     // Its entries are those of the clients, and do not show that it tracks what other nodes send.
@@ -82,9 +80,9 @@ final class Kernel: Sendable {
     }
 
     /// Makes the connections of the `plan` lead through this node, `nodeName`.
-    func install(_ plan: Plan, on nodeName: String, isOptional: Bool) -> Installation {
+    func install(_ plan: Plan, on nodeName: String, _ mode: Installation.Mode) -> Installation {
         var result = Installation(strandedCount: plan.strandedCount)
-        guard !isOptional || plan.strandedCount == 0 else { return result }
+        guard mode != .optional || plan.strandedCount == 0 else { return result }
         do throws(Errno) {
             try hold()
             let socket = try ConntrackSocket()
@@ -92,7 +90,7 @@ final class Kernel: Sendable {
                 for connection in connections {
                     do throws(Errno) {
                         let own = try socket.find(connection)
-                        if let own, own.isLiveTCP {
+                        if let own, mode.keeps(own) {
                             result.superseded.append(connection)
                         } else if node != nodeName {
                             let source = try Self.forward(connection, inPlaceOf: own?.connection, socket)

@@ -10,9 +10,13 @@ public struct HandoverRequest: Hashable, Sendable {
     public var isOptional: Bool
     /// The other nodes that can rewrite the connections of their pods.
     public var participants: Set<String>
-    /// Empty for a planned move. Otherwise the `donor` and the other nodes that have become unreachable: their
-    /// connections can only be fetched later.
+    /// The nodes that are unreachable, whose connections can only be fetched later. In a failover the `donor` is one.
     public var absent: Set<String>
+    /// Whether clients have stopped waiting for the `donor`, so that their UDP flows may have new pods for good.
+    public var isLate = false
+
+    /// Whether the `donor` has lost the addresses without handing them over.
+    public var isFailover: Bool { absent.contains(donor) }
 
     /// A value with these fields.
     package init(

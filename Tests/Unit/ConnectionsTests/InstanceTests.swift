@@ -66,10 +66,10 @@ private struct Group {
                     let problem = node == blind ? Installation.untracked(on: node) : nil
                     queue.append((node, .installed(Installation(checks: checks, problem: problem))))
                 case .check(_, for: let other): queue.append((node, .checked(areKnown: node != blind, for: other)))
-                case .install(let all, let participants, let isOptional):
-                    queue.append((node, .installed(Self.install(all, participants, isOptional: isOptional))))
+                case .install(let all, let participants, let mode):
+                    queue.append((node, .installed(Self.install(all, participants, isOptional: mode == .optional))))
                 case .wake(at: let instant): wakes[node] = instant
-                case .hold, .release, .holdUnknown, .findPods, .report, .log: break
+                case .hold, .release, .holdUnknown, .findPods, .connect, .report, .log: break
                 }
             }
         }
@@ -278,8 +278,25 @@ private struct Group {
         #expect([origin(1, nil), origin(3, "veth"), origin(3, "bridge")].allSatisfy { $0 == .local })
         let others = [origin(3, nil), origin(3, "wireguard"), origin(3, "bridge", via: Group.address)]
         #expect(others.allSatisfy { $0 == .unknown })
-        #expect(Listing([connection()]) { _ in .unknown } == Listing(isCut: true))
+        #expect(Listing([connection()]) { $0 == Group.address ? .outside : .unknown } == Listing(isCut: true))
         #expect(Listing([connection()]) { _ in .local } == Listing(isCut: false))
+    }
+
+    @Test(arguments: [nil, Listing.Origin.unknown])
+    func aNodeThatLacksTheRoutesOfTheClientsNetworkListsItsConnections(route: Listing.Origin?) {
+        let listing = Listing([connection()]) { _ in route }
+        #expect(listing.connections == [connection()] && !listing.isCut)
+    }
+
+    @Test(arguments: [ConnectOutcome.accepted, .refused, .failed])
+    func theEntriesOfAnUnlistedPodAreLeftOutOnceItIsKnownToBeGone(outcome: ConnectOutcome) {
+        var (leftovers, directives) = (Leftovers(), [Connections.Instance.Directive]())
+        let (listing, pod) = (Listing([connection()]), connection().server)
+        #expect(leftovers.remove(from: listing, at: .zero, &directives) == listing && directives == [.connect(pod)])
+        leftovers.note(outcome, of: pod, at: .zero)
+        let (soon, late) = (Instant.zero.advanced(by: .seconds(10)), Instant.zero.advanced(by: .seconds(60)))
+        #expect(leftovers.remove(from: listing, at: soon, &directives).connections.isEmpty == (outcome != .accepted))
+        #expect(leftovers.remove(from: listing, at: late, &directives) == listing, "another pod may have the address")
     }
 
     @Test func aNecessaryMoveTakesWhatItCanAndReportsTheRest() {

@@ -66,7 +66,33 @@ private struct Rig {
         rig.pass(.milliseconds(4_999))
         #expect(rig.held.addresses == [Rig.address])
         rig.pass(.seconds(1))
-        #expect(rig.held == Takeovers.Held() && rig.wakeAt == nil && rig.donors.isEmpty)
+        #expect(rig.held == Takeovers.Held() && rig.donors.isEmpty)
+    }
+
+    @Test(arguments: [(6, true), (898, true), (901, false)])
+    func anOwnerIsAskedHoweverLateWithin15MinutesItReturns(seconds: Int, isAsked: Bool) {
+        var rig = Rig()
+        rig.takeOver()
+        rig.pass(.seconds(seconds))
+        #expect(rig.directives.count < 30, "it does not poll")
+        rig.send(.surroundings(.init(participants: ["old"], owned: [Rig.address])))
+        #expect(rig.donors.isEmpty && rig.held.addresses.isEmpty != isAsked, "the bypass gets a moment to end")
+        rig.pass(.seconds(1))
+        #expect(rig.donors == (isAsked ? ["old"] : []))
+    }
+
+    @Test func anAddressThatMovesOnTakesTheAbsentOwnerAlong() {
+        var rig = Rig()
+        rig.send(
+            .fetch(
+                HandoverRequest(
+                    addresses: [Rig.address], donor: "second", isOptional: false, participants: ["second"],
+                    absent: ["old"])))
+        rig.pass(.seconds(60))
+        #expect(rig.held == Takeovers.Held())
+        rig.send(.surroundings(.init(participants: ["second", "old"], owned: [Rig.address])))
+        rig.pass(.seconds(1))
+        #expect(rig.donors == ["second", "old"])
     }
 
     @Test func clientsWaitWhileNoPodIsReachable() {
