@@ -53,6 +53,7 @@ extension Instance {
         Duty({ $0.ownership.exchange.sendAnswers(in: &$1) }, at: { [$0.ownership.exchange.answers.nextDeadline] }),
         Duty({ $0.announce(in: &$1) }, at: { [$0.announcer.backlog.pacer.dueAt] }),
         Duty({ $0.fetchConnections(in: &$1) }),
+        Duty({ $0.offerAddresses(in: &$1) }, at: { [$0.ownership.affinityFailback.nextDeadline] }),
         Duty({ $0.probeAhead(in: &$1) }, at: { [$0.detectsConflicts ? $0.allocator.conflictDetection.dueAt : nil] }),
         Duty({ $0.speak(in: &$1) }),
         Duty({ $0.tellGroup(in: &$1) }),

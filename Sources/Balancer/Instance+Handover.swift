@@ -35,6 +35,20 @@ extension Instance {
         }
     }
 
+    /// Offers addresses with session affinity back to their owners: see `AffinityFailback`.
+    mutating func offerAddresses(in turn: inout Turn) {
+        for address in ownership.affinityFailback.addresses where ownership.isLost(address) {
+            ownership.affinityFailback.forget(address)
+        }
+        // The participants are unknown while this node was away itself.
+        guard !ownership.affinityFailback.addresses.isEmpty, !ownership.isAbsent else { return }
+        for (address, node) in ownership.affinityFailback.takeOffers(to: nodes.reported.participants, at: turn.now)
+        where candidates(for: address)?.include(node) == true {
+            ownership.affinityFailback.hearOffer(of: address, to: node, at: turn.now)
+            ownership.exchange.post(.offer(address, to: node), to: .group, in: &turn)
+        }
+    }
+
     mutating func hear(_ report: HandoverReport, in turn: inout Turn) {
         switch report {
         case .supported:

@@ -30,8 +30,9 @@ extension Instance {
             if to == nil { addresses.removeAll { !allocator.book.occupants(of: $0).isEmpty } }
             guard let first = addresses.first else { continue }
             let from = Register.isNode(route.from) ? route.from : nil
-            let reason: Move.Reason? =
+            var reason: Move.Reason? =
                 to == nil ? .unneeded : from.map { objection(to: $0, answeringFor: first) } ?? .new
+            if ownership.affinityFailback.isOffered(first, to: route.to, at: now) { reason = .affinity }
             var move = Move(
                 addresses: addresses, services: Set(addresses.flatMap(allocator.book.occupants)).sorted(), from: from,
                 to: to, reason: reason ?? .order, at: now,

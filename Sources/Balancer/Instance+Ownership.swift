@@ -45,6 +45,10 @@ extension Instance {
             if let finding = try? Finding(from: &reader) { weigh(finding, from: message.sender, in: &turn) }
         case .doubted(let address):
             ownership.inspection.want(address, at: turn.now)
+        case .offer(let address, to: let node):
+            guard ownership.registers[address]?.owner == message.sender else { return }
+            ownership.affinityFailback.hearOffer(of: address, to: node, at: turn.now)
+            turn.mark(address)
         case .metadata(let bytes):
             if nodes.gossip.hear(metadata: bytes, from: message.sender) { turn.markNodes() }
         }

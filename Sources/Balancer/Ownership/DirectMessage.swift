@@ -24,8 +24,11 @@ struct DirectMessage: Hashable {
         /// Another node did not hear the sender answer for this address. The recipient is to ask for it too, and
         /// report.
         case doubted(IPAddress)
+        /// The sender owns this address, and that node may take it back. 0.5 ignores it.
+        case offer(IPAddress, to: String)
     }
 
+    /// Each is one of `Transport.directKinds` that no other message has.
     private enum Kind: UInt8 {
         case registers = 4
         case answer = 5
@@ -33,6 +36,7 @@ struct DirectMessage: Hashable {
         case metadata = 7
         case finding = 8
         case doubted = 9
+        case offer = 13
     }
 
     private static let version: UInt8 = 1
@@ -70,6 +74,10 @@ struct DirectMessage: Hashable {
             var address = ByteReader(rest)
             body = .doubted(try address.readIPAddress())
             guard address.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
+        case .offer:
+            var offer = ByteReader(rest)
+            body = .offer(try offer.readIPAddress(), to: try offer.readNodeName())
+            guard offer.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
         case .wanted:
             guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
             var question = ByteReader(rest)
@@ -90,6 +98,9 @@ struct DirectMessage: Hashable {
             writer.write(bytes)
         case .wanted(let question): writer.write(question)
         case .doubted(let address): writer.write(address)
+        case .offer(let address, to: let node):
+            writer.write(address)
+            writer.write(nodeName: node)
         }
         return writer.bytes
     }
@@ -102,6 +113,7 @@ struct DirectMessage: Hashable {
         case .metadata: .metadata
         case .finding: .finding
         case .doubted: .doubted
+        case .offer: .offer
         }
     }
 }

@@ -83,11 +83,16 @@ struct Handovers {
     mutating func attract(_ address: IPAddress, from donor: String, at now: Instant) -> Instant {
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
-            wishes.append(Wish(addresses: [address], donor: donor, kind: .optional))
+            fetchAll(address, from: donor)
         }
         let until = now.advanced(by: Self.settleTime)
         states[address] = .settling(until: until)
         return until
+    }
+
+    /// Asks for the connections of `address`, which stays where it is unless all of them can move.
+    mutating func fetchAll(_ address: IPAddress, from donor: String) {
+        wishes.append(Wish(addresses: [address], donor: donor, kind: .optional))
     }
 
     /// The connections of `address` have arrived. From now on they depend on this node, so it has to take the address.

@@ -58,6 +58,7 @@ struct Ownership {
     var reputation = Reputation()
     var moves = Moves()
     var handovers = Handovers()
+    var affinityFailback = AffinityFailback()
     var unconfirmed = Unconfirmed()
     private var rejections = Rejections()
     let nodeName: String
@@ -216,8 +217,8 @@ struct Ownership {
         return claimVacant(address, position: position, notBefore: introducedAt, in: circumstances, at: now)
     }
 
-    /// Takes `address` from an `owner` that could keep it, by failback or to be on the pod's node. Returns whether this
-    /// node answers for it.
+    /// Takes `address` from an `owner` that could keep it, by failback, on its offer or to be on the pod's node.
+    /// Returns whether this node answers for it.
     private mutating func claimOwned(
         _ address: IPAddress, from owner: String, in circumstances: Circumstances, at now: Instant
     ) -> Bool {
@@ -225,6 +226,11 @@ struct Ownership {
         let backOffEnd = renouncedUntil[address] ?? now
         if now < backOffEnd { schedule(address, at: backOffEnd) }
         let mayTake = !circumstances.isHeldBack && !isAbsent && backOffEnd <= now
+        if mayTake, case .present(let donor) = circumstances.donor, candidates.include(nodeName),
+            affinityFailback.accept(address, by: nodeName, at: now)
+        {
+            handovers.fetchAll(address, from: donor)
+        }
         // Without the pods, the order does not depend on the view.
         let isInformed = candidates.pods == .everywhere || circumstances.isFresh && !unconfirmed.contains(address)
         if mayTake, isInformed, !candidates.isOwnerOnTrust, !candidates.isStalled(owner) {
@@ -302,6 +308,10 @@ struct Ownership {
             return isAnswering && !candidates.haveRegisters
         }
         guard isAnswering || !awaitsConnections(of: address, in: circumstances, at: now) else { return false }
+        if candidates.hasAffinity, case .absent(let owner) = circumstances.donor, !mutations.contains(.keepsAfterHiccup)
+        {
+            affinityFailback.note(address, takenFrom: owner, at: now)
+        }
         take(address, at: now)
         return true
     }

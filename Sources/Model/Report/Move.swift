@@ -23,6 +23,8 @@ public struct Move: Hashable, Sendable {
         case defect
         /// The old owner has no ready endpoint, and the new one has.
         case pod
+        /// The new owner is back from a short outage, and its kube-proxy knows the clients' pods.
+        case affinity
         /// The old owner has no endpoint that could serve the address.
         case endpoint
         /// The old owner's check for an address of `hostAddresses` fails.
@@ -41,6 +43,7 @@ public struct Move: Hashable, Sendable {
             case .kubeProxy: "has no healthy kube-proxy"
             case .defect: "cannot deliver traffic"
             case .pod: "has none of its ready pods"
+            case .affinity: "gave it back for session affinity"
             case .endpoint: "no longer has an endpoint for it"
             case .check: "fails its health check"
             case .order: "ranks lower in the election"
@@ -81,7 +84,7 @@ public struct Move: Hashable, Sendable {
     public var description: String {
         guard let to else { return "stopped announcing \(subject): no Service uses it" }
         guard let from else { return "\"\(to)\" announces \(subject)" }
-        let verb = [.new, .unneeded, .stopped, .pod, .order].contains(reason) ? "moved" : "failed over"
+        let verb = [.new, .unneeded, .stopped, .pod, .affinity, .order].contains(reason) ? "moved" : "failed over"
         let words = reason == .silent && isHostReachable ? "replies, but its lbd is silent" : reason.words
         return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(words)"
     }

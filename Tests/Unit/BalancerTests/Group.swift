@@ -78,7 +78,7 @@ extension Rig {
             case .registers(let bytes), .answer(let bytes, to: _):
                 var reader = ByteReader(bytes)
                 return (try? Registers.read(from: &reader)) ?? []
-            case .wanted, .metadata, .finding, .doubted: return []
+            case .wanted, .metadata, .finding, .doubted, .offer: return []
             }
         }
         return Dictionary(entries.map { ($0.address, $0.register) }) { $1 }

@@ -12,7 +12,7 @@ import Wire
 /// bytes, so that nodes can be upgraded one by one.
 @Suite struct MessageSampleTests {
     /// The first bytes of the messages that were added since the last release, and so have no sample yet.
-    private static let unreleasedKinds: Set<UInt8> = []
+    private static let unreleasedKinds: Set<UInt8> = [13]
 
     private static let now = Instant.zero.advanced(by: .seconds(3_600))
 
@@ -198,6 +198,7 @@ import Wire
                 #expect(finding.bytes == bytes)
             case .doubted(let address):
                 #expect(kind == "doubted" && release.owned.contains(address.description))
+            case .offer: Issue.record("no release has sent an offer")
             }
         }
     }

@@ -17,7 +17,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
         case .registers(let bytes), .answer(let bytes, to: _): checkRegisters(bytes)
         case .metadata(let bytes): checkMetadata(bytes)
         case .finding(let bytes): checkFinding(bytes)
-        case .wanted, .doubted: break
+        case .wanted, .doubted, .offer: break
         }
     }
     checkMetadata(bytes)
