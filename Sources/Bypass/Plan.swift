@@ -13,6 +13,9 @@ struct Plan: Sendable {
         var localPods: Set<IPAddress> = []
         /// See `Surroundings`.
         var uplinks: Set<UInt32> = []
+
+        /// Whether connections to a pod's own address are redirected.
+        var replacesPods: Bool { routes.values.contains { $0.choice == .sticky } }
     }
 
     /// What to do about an entry of the connection tracking.

@@ -99,7 +99,8 @@ extension Ruleset {
     private static func rules(for route: Route) -> [[Statement]] {
         let count = route.living.count
         let index: Field = route.choice == .random ? .random(count: count) : .hash(count: count)
-        let translate = Statement.translate(frontend + [index], map: "endpoints")
+        let mark: [Statement] = route.choice == .sticky ? [.markConnection(set: Redirect.redirected.rawValue)] : []
+        let translate = mark + [Statement.translate(frontend + [index], map: "endpoints")]
         var rules: [[Statement]] = []
         if route.choice == .affinity {
             rules.append([.lookup([.source] + frontend, set: "moved", isIn: false), .accept])
@@ -107,10 +108,11 @@ extension Ruleset {
         // A pod is known by its interface, since not every network plugin uses the Node's podCIDR.
         for kind in ["veth", "bridge"] where route.scope != .external {
             let name = Array(kind.utf8) + [UInt8](repeating: 0, count: 16 - kind.utf8.count)
-            rules.append([.match(.inputKind, name), .lookup([.inputInterface], set: "uplinks", isIn: false), translate])
+            rules.append(
+                [.match(.inputKind, name), .lookup([.inputInterface], set: "uplinks", isIn: false)] + translate)
         }
         let origin: [Statement] = route.scope == .node ? [.match(.inputInterface, UInt32(0).nativeBytes)] : []
-        return rules + [origin + [.mark(masqueradeMark, isSet: true), translate]]
+        return rules + [origin + [.mark(masqueradeMark, isSet: true)] + translate]
     }
 
     private static func match(_ source: Prefix) -> Statement {

@@ -7,6 +7,8 @@ public struct Flow: Hashable, Sendable {
     /// CTA_TUPLE_ORIG, CTA_TUPLE_REPLY, CTA_PROTOINFO, CTA_STATUS, CTA_TIMEOUT, CTA_ID and CTA_ZONE.
     static let (original, reply, protocolInfo): (UInt16, UInt16, UInt16) = (1, 2, 4)
     static let (status, timeout, id, zone): (UInt16, UInt16, UInt16, UInt16) = (3, 7, 12, 18)
+    /// CTA_MARK and CTA_MARK_MASK.
+    static let (mark, markMask): (UInt16, UInt16) = (8, 21)
     /// CTA_TUPLE_ZONE.
     static let tupleZone: UInt16 = 3
     /// IPS_SEEN_REPLY and IPS_ASSURED, in the last byte of the status.
@@ -22,6 +24,8 @@ public struct Flow: Hashable, Sendable {
     public var isAnswered: Bool
     /// Whether it is in a conntrack zone, in one direction or both.
     public var hasZone: Bool
+    /// Its `ct mark`.
+    public var mark: UInt32
     /// The request that deletes it.
     public var deletion: Message
 
@@ -43,6 +47,14 @@ public struct Flow: Hashable, Sendable {
     /// The request for all entries, of both families.
     public static let dump = Message(type: get, flags: [.request, .dump], payload: [0, 0, 0, 0])
 
+    /// The request for the entries whose mark has these `bits`.
+    public static func dump(marked bits: UInt32) -> Message {
+        var payload = ByteWriter()
+        payload.write(dump.payload)
+        for type in [mark, markMask] { payload.write(type, bits.networkBytes) }
+        return Message(type: get, flags: dump.flags, payload: payload.bytes[...])
+    }
+
     /// Reads a part of the answer to `dump`; nil if it is no entry, or one without ports.
     ///
     /// - Throws: `WireError` if it is malformed.
@@ -61,6 +73,8 @@ public struct Flow: Hashable, Sendable {
             transport: there.transport, client: there.source, destination: there.destination, server: back.source,
             peer: back.destination, state: state ?? 0, isAssured: status & Self.assured != 0,
             timeoutSeconds: try timeout.read())
+        var markBytes = ByteReader(attributes[Self.mark] ?? [0, 0, 0, 0])
+        mark = try markBytes.read()
         isAnswered = status & Self.seenReply != 0
         hasZone = attributes[Self.zone] != nil || there.hasZone || back.hasZone
         var payload = ByteWriter()

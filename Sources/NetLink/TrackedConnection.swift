@@ -89,6 +89,14 @@ extension TrackedConnection {
         request(Flow.new, flags: [.request, .acknowledge]) { writeState(to: &$0) }
     }
 
+    /// The request that sets and clears bits of that entry's mark, and leaves the others alone.
+    public func marking(set: UInt32, clear: UInt32) -> Message {
+        request(Flow.new, flags: [.request, .acknowledge]) {
+            $0.write(Flow.mark, set.networkBytes)
+            $0.write(Flow.markMask, (set | clear).networkBytes)
+        }
+    }
+
     /// The request that creates the entry.
     public func creation(_ variant: Variant) -> Message {
         request(Flow.new, flags: [.request, .acknowledge, .create, .exclusive]) { payload in
@@ -161,5 +169,5 @@ extension ByteWriter {
 }
 
 extension FixedWidthInteger {
-    fileprivate var networkBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
+    var networkBytes: [UInt8] { withUnsafeBytes(of: bigEndian) { Array($0) } }
 }

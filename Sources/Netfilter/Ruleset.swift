@@ -11,7 +11,8 @@ package struct Ruleset: Hashable, Sendable {
         case replySource
         /// `ct direction`: 0 for the client's packets, 1 for replies.
         case direction
-        case inputInterface, inputName, inputKind, priority, mark, connectionState, connectionStatus, tcpFlags
+        case inputInterface, inputName, inputKind, priority, mark, tcpFlags, tcpWindow
+        case connectionState, connectionStatus, connectionMark
         /// The type of an ICMP or ICMPv6 message.
         case icmpType
         /// A number below `count`, at random or by the source address.
@@ -40,6 +41,8 @@ package struct Ruleset: Hashable, Sendable {
         case originalZone(UInt16)
         /// Sets or clears these bits of the packet's mark.
         case mark(UInt32, isSet: Bool)
+        /// Sets and clears bits of the connection's mark.
+        case markConnection(set: UInt32, clear: UInt32 = 0)
         case goto(String)
         case accept, drop, reset, masquerade
 

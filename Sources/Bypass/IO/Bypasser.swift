@@ -18,6 +18,8 @@ package final class Bypasser: Feature {
     private var instance: Instance
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
+    private var sweeps = Sweeps()
+    private var sweepTimer: Timer?
     private var probes: [SocketAddress: TCPProbe] = [:]
     /// What the previous daemon knew. It stands in for the cluster's objects until they are listed.
     private var handover: Handover?
@@ -35,6 +37,7 @@ package final class Bypasser: Feature {
         plane = DataPlane(inherited: handover == nil ? nil : inherited)
         instance = Instance(nodeName: host.view.nodeName, after: handover, at: loop.now)
         timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
+        sweepTimer = try loop.timer { [unowned self] in sweep() }
         if let handover { host.tell(.inherited(unreachable: handover.unreachable)) }
         update([.networks])
     }
@@ -51,6 +54,7 @@ package final class Bypasser: Feature {
             surroundings.mayHaveBooted = host.wereKubeProxyRulesMissing
             if surroundings != instance.surroundings { handle(.surroundings(surroundings)) }
             checkKernel()
+            sweep()
         }
         if isNewlyListed || !changes.isDisjoint(with: [.services, .endpoints, .routes]) { handle(.routingChanged) }
     }
@@ -129,10 +133,28 @@ package final class Bypasser: Feature {
                 plane.apply(Plan(ports(), failures, after: history, surroundings))
             } completion: { [unowned self] in
                 handle(.applied($0))
+                sweeps.request()
+                sweep()
             }
         case .log(let text, let id): host.report.notifyAndKeep(text, id)
         case .warn(about: let service, let reason, let message):
             host.tell(.warning(about: service, reason: reason, message: message))
+        }
+    }
+
+    /// Ends the connections that were redirected from pods that are back, if that is due.
+    private func sweep() {
+        guard isListed, instance.surroundings.hasKubeProxy else { return }
+        guard sweeps.begin(at: host.loop.now) else {
+            if let due = sweeps.nextDeadline { sweepTimer?.arm(at: due) }
+            return
+        }
+        worker.run {
+            [plane, slices = host.view.routing.slices, hosts = host.view.hosts, isOverdue = sweeps.isOverdue] in
+            plane.sweep { Sweeps.Sweep(slices: slices, hosts: hosts, isOverdue: isOverdue) }
+        } completion: { [unowned self] hasMore in
+            sweeps.finish(hasMore: hasMore, at: host.loop.now)
+            sweep()
         }
     }
 

@@ -13,6 +13,7 @@ final class DataPlane: Sendable {
     }
 
     private let kernel: KernelTable
+    private let redirects = KernelTable("lbd-redirects", isOwned: true)
     private let state: Mutex<State>
 
     init(inherited: NFTables?) {
@@ -33,6 +34,7 @@ final class DataPlane: Sendable {
         }
         do throws(Errno) {
             try kernel.check { Ruleset(sample, overdue: [], family: $0) }
+            try redirects.check(Ruleset.redirects)
             return nil
         } catch {
             return "\(error)"
@@ -51,9 +53,49 @@ final class DataPlane: Sendable {
                 try? install(Plan.Table(), overdue: [], &state)
                 return outcome
             }
+            if plan.table.replacesPods, !redirects.isInstalled { try? redirects.replace(by: Ruleset.redirects) }
             // Without this, the flows only take longer to fail.
             outcome.resetCounts = (try? Self.freeFlows(plan)) ?? [:]
             return outcome
+        }
+    }
+
+    /// Takes the next step for each connection that was redirected from a pod that is back. Returns whether there was
+    /// one. `make` is only called if there are redirected connections.
+    func sweep(_ make: () -> Sweeps.Sweep) -> Bool {
+        let dump = Flow.dump(marked: Redirect.redirected.rawValue)
+        let flows = try? Conntrack.flows(in: dump) {
+            Redirect(rawValue: $0.mark).contains(.redirected) && $0.connection.state <= TrackedConnection.established
+        }
+        guard let flows, let table = state.withLock({ $0.installed }) else { return false }
+        guard !flows.isEmpty else {
+            if !table.replacesPods { redirects.release() }
+            return false
+        }
+        if !redirects.isInstalled { try? redirects.replace(by: Ruleset.redirects) }
+        let sweep = make()
+        let steps = flows.compactMap { flow in
+            // A connection that is being opened is not idle.
+            let redirect = Redirect(rawValue: flow.mark).union(flow.isEstablished ? [] : .asked)
+            return sweep.step(for: redirect, to: flow.destination, table).map { (flow, $0) }
+        }
+        try? Self.take(steps)
+        return !steps.isEmpty
+    }
+
+    private static func take(_ steps: [(Flow, Redirect.Step)]) throws(Errno) {
+        let conntrack = try ConntrackSocket()
+        for (flow, step) in steps {
+            let connection = flow.connection
+            switch step {
+            case .watch(let bits):
+                try? conntrack.send(connection.marking(set: bits.rawValue, clear: Redirect.answered.rawValue))
+            case .close:
+                try? conntrack.send(connection.update, connection.marking(set: Redirect.closing.rawValue, clear: 0))
+                let peer = connection.peer
+                try? RawSocket(peer.address.family).send(Tickle.packet(from: flow.server, to: peer), to: peer.address)
+            case .delete: try? conntrack.send(flow.deletion)
+            }
         }
     }
 

@@ -7,12 +7,12 @@ public enum Conntrack {
     /// How many datagrams of the list are read, each with some 150 entries.
     private static let datagramLimit = 16_384
 
-    /// The entries that `isWanted` accepts. The kernel makes each part of its list while the one before is read.
+    /// The entries of a `dump` that `isWanted` accepts. The kernel makes each part while the one before is read.
     ///
     /// - Throws: `Errno` if the kernel gives no socket.
-    public static func flows(where isWanted: (Flow) -> Bool) throws(Errno) -> [Flow] {
+    public static func flows(in dump: Message = Flow.dump, where isWanted: (Flow) -> Bool) throws(Errno) -> [Flow] {
         let socket = try NetlinkSocket(.netfilter, groups: 0, receiveBufferBytes: Int32(4 * bufferBytes))
-        try socket.send(Flow.dump.bytes)
+        try socket.send(dump.bytes)
         var buffer = [UInt8](repeating: 0, count: bufferBytes)
         var flows: [Flow] = []
         for _ in 0..<datagramLimit {

@@ -37,7 +37,8 @@ extension Ruleset.Field {
         case .icmpType: (4, family == .ipv4 ? 14 : 29)
         case .inputInterface: (4, 20)
         case .inputName, .inputKind: (16, 41)
-        case .priority, .mark, .connectionState, .connectionStatus, .direction, .tcpFlags, .random, .hash: (4, 19)
+        case .priority, .mark, .direction, .tcpFlags, .tcpWindow, .random, .hash: (4, 19)
+        case .connectionState, .connectionStatus, .connectionMark: (4, 19)
         }
     }
 
@@ -71,6 +72,7 @@ extension Ruleset.Field {
         case .destination: return payload(NFT_PAYLOAD_NETWORK_HEADER, isIPv4 ? 16 : 24, addressLength)
         case .port: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2)
         case .tcpFlags: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 13, 1)
+        case .tcpWindow: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 14, 2)
         case .icmpType: return payload(NFT_PAYLOAD_TRANSPORT_HEADER, 0, 1)
         case .transport: return meta(NFT_META_L4PROTO)
         case .inputInterface: return meta(NFT_META_IIF)
@@ -84,6 +86,7 @@ extension Ruleset.Field {
         case .originalPort: return tracked(NFT_CT_PROTO_DST)
         case .connectionState: return connection(NFT_CT_STATE)
         case .connectionStatus: return connection(NFT_CT_STATUS)
+        case .connectionMark: return connection(NFT_CT_MARK)
         case .direction: return connection(NFT_CT_DIRECTION)
         case .random(let count):
             return [
@@ -159,6 +162,11 @@ extension Ruleset.Statement {
             return Ruleset.Field.mark.load(into: scratch, family) + [
                 Self.bitwise(and: (~bits).nativeBytes, xor: (isSet ? bits : 0).nativeBytes),
                 Expression("meta", [NFTNL_EXPR_META_SREG: scratch, NFTNL_EXPR_META_KEY: NFT_META_MARK.rawValue]),
+            ]
+        case .markConnection(let set, let clear):
+            return Ruleset.Field.connectionMark.load(into: scratch, family) + [
+                Self.bitwise(and: (~(set | clear)).nativeBytes, xor: set.nativeBytes),
+                Expression("ct", [NFTNL_EXPR_CT_SREG: scratch, NFTNL_EXPR_CT_KEY: NFT_CT_MARK.rawValue]),
             ]
         case .goto(let chain): return [Self.verdict(NFT_GOTO.rawValue, [NFTNL_EXPR_IMM_CHAIN: chain.terminated])]
         case .accept: return [Self.verdict(NF_ACCEPT)]

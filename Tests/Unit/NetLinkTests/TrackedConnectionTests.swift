@@ -31,6 +31,17 @@ import Wire
         #expect(connection.update.bytes == bytes("7000000000010500000000000000000002000000", Self.original, Self.state))
     }
 
+    @Test func aMarkIsChangedReadAndSoughtByItsBits() throws {
+        let marking = try connection().marking(set: 0x200, clear: 0x400)
+        let (mark, mask) = ("0800080000000200", "0800150000000600")
+        #expect(marking.bytes == bytes("5800000000010500000000000000000002000000", Self.original, mark, mask))
+        #expect(Array(Flow.dump(marked: 0x106C).payload) == bytes("00000000", "080008000000106c", "080015000000106c"))
+        var entry = try connection().creation(.exact)
+        #expect(try Flow(entry)?.mark == 0)
+        entry.payload += bytes(mark)[...]
+        #expect(try Flow(entry)?.mark == 0x200)
+    }
+
     @Test func anEntryIsCreatedWithBothTranslations() throws {
         let (connection, header) = (try connection(), "00010506000000000000000002000000")
         let fromPeer = "20000680080001000af40100140003800600010004d200000600020004d20000"
