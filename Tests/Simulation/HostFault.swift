@@ -167,7 +167,8 @@ extension World {
     fileprivate mutating func harm(
         since tenures: [IPAddress: History.Tenure], besides cut: [Int] = [], mayBeClaimed: Bool = false
     ) -> String? {
-        pass(.seconds(17))
+        if let trace = Recovery(&self).trace(in: &self, wasBrief: false) { return trace }
+        pass(.seconds(4))
         for (address, tenure) in tenures.sorted(by: { $0.key < $1.key }) where !cut.contains(tenure.owner) {
             let isSameEpoch = daemons[tenure.owner].epoch(of: address) == tenure.epoch
             guard owner(of: address) == tenure.owner, isSameEpoch || mayBeClaimed else {
@@ -180,8 +181,9 @@ extension World {
         for connection in connections where !cut.contains(connection.gateway) && !cut.contains(connection.pod.node) {
             if let at = connection.resetAt { return "\(connection) is reset at \(at)" }
             guard let first = connection.losses.first, let last = connection.losses.last else { continue }
-            // A claimant may repeat an announcement just before it notices that the partition has ended.
-            if !mayBeClaimed || first.duration(to: last) > .milliseconds(100) {
+            // A claimant or a former owner may announce just before it notices that the partition has ended.
+            let wasLost = tenures[connection.entry.destination.address].map { cut.contains($0.owner) } == true
+            if !mayBeClaimed && !wasLost || first.duration(to: last) > .milliseconds(100) {
                 return "\(connection) has paused at \(first)"
             }
         }

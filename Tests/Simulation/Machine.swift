@@ -41,6 +41,8 @@ final class Machine {
     /// The bypass in its kernel.
     var table = Plan.Table()
     var conntrack = Conntrack()
+    /// The pod that its kube-proxy has chosen for each client of each Service with session affinity.
+    var affinities: [Visitor: Replica] = [:]
     /// Whether other nodes reach its pods.
     var hasPodNetwork = true
 }

@@ -158,6 +158,18 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "an address follows its pod despite session affinity", place: .outage(.lostPodWithAffinity)) {
             $0.mutations.balancer = .ignoresAffinity
         },
+        Mutant(name: "an owner that returns late keeps its idle connections", place: .outage(.longCable)) {
+            $0.mutations.balancer = .forgetsAbsentOwners
+        },
+        Mutant(name: "a hiccup costs clients with session affinity their pods", place: .outage(.cable)) {
+            $0.mutations.balancer = .keepsAfterHiccup
+        },
+        Mutant(name: "a proxy keeps its redirected connections", place: .outage(.cable)) {
+            $0.mutations.keepsRedirects = true
+        },
+        Mutant(name: "the entries of a deleted pod hold an address back", place: .outage(.deletedPod)) {
+            $0.mutations.keepsLeftovers = true
+        },
         Mutant(name: "a stalled owner loses its addresses", place: .host(.stall)) {
             $0.mutations.balancer = .ignoresStalls
         },

@@ -35,7 +35,8 @@ struct Sample {
     static let withoutCluster = Sample(first: 61_000, few: 20, many: 100)
     static let shares = Sample(first: 80_000, few: 15, many: 75)
     static let pods = Sample(
-        first: 110_000, few: 8, many: 50, onceFailed: [110_002, 110_004, 110_012, 110_017, 110_019, 110_028, 110_110])
+        first: 110_000, few: 8, many: 50,
+        onceFailed: [110_002, 110_004, 110_012, 110_017, 110_019, 110_028, 110_042, 110_110])
     static let podsOfFailingDaemons = Sample(first: 120_000, few: 10, many: 50)
     static let rollouts = Sample(first: 170_000, few: 10, many: 50, onceFailed: [170_026, 170_030, 170_097, 170_109])
     static let rolloutsAmongFaults = Sample(first: 180_000, few: 6, many: 25)
@@ -47,16 +48,18 @@ struct Sample {
     static let reboots = Sample(first: 140_000, few: 8, many: 25, onceFailed: [140_037])
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25, onceFailed: [150_008])
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
-    static let shortOutages = Sample(first: 190_000, few: 10, many: 50, onceFailed: [190_040, 190_043])
+    static let shortOutages = Sample(
+        first: 190_000, few: 10, many: 50, onceFailed: [190_012, 190_031, 190_040, 190_043, 190_114, 190_158])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
     static let hostFaults = Sample(
-        first: 192_000, few: 10, many: 50, onceFailed: [192_007, 192_009, 192_023, 192_033, 192_037, 192_045, 192_047])
+        first: 192_000, few: 10, many: 50,
+        onceFailed: [192_007, 192_009, 192_023, 192_033, 192_037, 192_045, 192_047, 192_053])
     static let carriers = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])
     static let closedPorts = Sample(first: 75_000, few: 10, many: 50)
     static let briefOutages = Sample(
-        first: 76_000, few: 5, many: 50, onceFailed: [76_006, 76_018, 76_043, 76_340])
+        first: 76_000, few: 5, many: 50, onceFailed: [76_006, 76_014, 76_018, 76_023, 76_043, 76_340])
     static let deaths = Sample(few: 60, many: 120)
     static let deathsAfterReturns = Sample(few: 25, many: 80)
     static let deathsAfterCables = Sample(few: 15, many: 80)

@@ -9,12 +9,20 @@ enum ShortOutage: CaseIterable {
     case cable, flappingCable, pausedDaemon
     /// Of one node, for longer.
     case longCable
+    /// Of one node, for up to 14 minutes.
+    case veryLongCable
+    /// Of one node, again and again, with time for an address to go back in between.
+    case badCable
+    /// Of two nodes, at overlapping times.
+    case twoCables
     /// Of all nodes, for up to 10 s.
     case wholeSwitch
     /// k3s restarts on the node of a Service's only pod: kube-proxy is silent, and no other node reaches the pod.
     case restartOfK3s
     /// The owner's pod of a Service with session affinity is no longer listed.
     case lostPodWithAffinity
+    /// The owner's pod is deleted, and the entries of its connections stay.
+    case deletedPod
 
     /// The number of the Service with one pod.
     static let single = 2
@@ -37,23 +45,27 @@ enum ShortOutage: CaseIterable {
         }
         world.pass(.seconds(1) + world.duration(within: .seconds(1)))
         world.openConnections()
+        world.proxy = Proxy(
+            node: Int(seed / 2 % UInt64(world.daemons.count)), period: .milliseconds(seed % 4 < 2 ? 100 : 2_500))
         world.checker.require(world.connections.count == world.replicas.count, "a pod is unreachable", at: world.now)
         return world
     }
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
-        var world = Self.world(seed: seed, mutations, hasAffinity: self == .lostPodWithAffinity)
+        let hasAffinity = self == .lostPodWithAffinity || self == .badCable || self != .deletedPod && seed % 3 == 0
+        var world = Self.world(seed: seed, mutations, hasAffinity: hasAffinity)
         guard let home = world.replicas.first(where: { $0.service == Self.single })?.node else { return "no pod" }
         let node = self == .restartOfK3s ? home : Int.random(in: world.daemons.indices, using: &world.rng)
-        let (before, start) = (world.history.tenures, world.now)
+        let (before, start, recovery) = (world.history.tenures, world.now, Recovery(&world))
         happen(to: node, in: &world)
         let due = self == .restartOfK3s ? start : world.now.advanced(by: .seconds(1))
         // Long enough for an address to follow its pod back.
-        world.pass(.seconds(13))
+        if let trace = recovery.trace(in: &world, wasBrief: isBrief) { return trace }
+        if let harm = harmOfMoves(since: before, in: &world) { return harm }
         world.sendSegments()
         let last = world.now
-        for connection in world.connections where mustSurvive(connection, faultOf: node) {
+        for connection in world.connections + world.idleConnections where mustSurvive(connection, faultOf: node) {
             if let at = connection.resetAt { return "\(connection) is reset at \(at)" }
             // A handover that follows the pod later may lose a segment, but must not block for good.
             let lost = connection.losses.last { due < $0 && ($0 < due.advanced(by: .seconds(8)) || $0 == last) }
@@ -66,14 +78,32 @@ enum ShortOutage: CaseIterable {
         return world.checker.violation
     }
 
+    /// Whether no node was away for the grace time, and none came back only to fail again.
+    private var isBrief: Bool {
+        [.cable, .flappingCable, .pausedDaemon, .wholeSwitch, .lostPodWithAffinity].contains(self)
+    }
+
+    private func harmOfMoves(since before: [IPAddress: History.Tenure], in world: inout World) -> String? {
+        guard let address = world.address(of: 0), let old = before[address] else { return "no owner" }
+        if self == .deletedPod {
+            world.pass(.seconds(10))
+            return world.history.tenures[address]?.owner == old.owner ? "\(address) has not followed its pod" : nil
+        }
+        // Away, back, and away for good.
+        let moveCount = (world.history.tenures[address]?.epoch ?? 0) - (old.epoch ?? 0)
+        return self == .badCable && moveCount > 3 ? "\(address) has moved \(moveCount) times" : nil
+    }
+
     private func mustSurvive(_ connection: OpenConnection, faultOf node: Int) -> Bool {
         let isOnlyPod = connection.pod.service == Self.single
-        guard self == .longCable || self == .restartOfK3s else { return true }
+        guard self != .twoCables else { return false }
+        guard [.longCable, .veryLongCable, .restartOfK3s].contains(self) else { return true }
         return isOnlyPod || connection.gateway != node && connection.pod.node != node
     }
 
     private func mustStay(at owner: Int, faultOf node: Int) -> Bool {
-        self == .wholeSwitch || self == .lostPodWithAffinity || owner != node
+        self == .wholeSwitch || self == .lostPodWithAffinity
+            || owner != node && self != .twoCables && self != .deletedPod
     }
 
     private func happen(to node: Int, in world: inout World) {
@@ -92,6 +122,23 @@ enum ShortOutage: CaseIterable {
             world.passOpeningConnections(brief)
         case .longCable:
             world.unplug([node], for: .seconds(6) + world.duration(within: .seconds(10)), hasCarrier: hasCarrier)
+        case .veryLongCable:
+            let limit = Duration.seconds(Int.random(in: 0..<10, using: &world.rng) == 0 ? 800 : 40)
+            world.unplug([node], for: .seconds(40) + world.duration(within: limit), hasCarrier: hasCarrier)
+        case .badCable:
+            for number in 0..<4 {
+                if number > 0 { world.pass(.seconds(1) + world.duration(within: .seconds(12))) }
+                world.unplug([node], for: .seconds(1) + world.duration(within: .seconds(2)), hasCarrier: hasCarrier)
+            }
+        case .twoCables:
+            let nodes = [node, (node + 1) % world.daemons.count].shuffled(using: &world.rng)
+            let first = world.duration(within: .seconds(16))
+            world.noteLinkDown(of: nodes[0])
+            world.isolate(nodes[0], until: world.now.advanced(by: first))
+            let (end, gap) = (world.now.advanced(by: first), world.duration(within: first))
+            world.pass(gap)
+            world.unplug([nodes[1]], for: world.duration(within: .seconds(16)), hasCarrier: hasCarrier)
+            if world.now < end { world.pass(world.now.duration(to: end)) }
         case .wholeSwitch:
             world.unplug(
                 Array(world.daemons.indices), for: world.duration(within: .seconds(10)), hasCarrier: hasCarrier)
@@ -101,10 +148,11 @@ enum ShortOutage: CaseIterable {
                 world.tellKubeProxy(of: world.daemons[node])
                 if !isUp { world.pass(.seconds(8)) }
             }
-        case .lostPodWithAffinity:
+        case .lostPodWithAffinity, .deletedPod:
             let owner = world.address(of: 0).flatMap { world.history.tenures[$0]?.owner }
             world.connections.removeAll { $0.pod.service == 0 && $0.pod.node == owner }
-            if let owner {
+            world.idleConnections.removeAll { $0.pod.service == 0 && $0.pod.node == owner }
+            if let owner, self == .lostPodWithAffinity {
                 world.machines[owner].conntrack = world.machines[owner].conntrack.without(service: 0, on: owner)
             }
             world.replicas.removeAll { $0.service == 0 && $0.node == owner }

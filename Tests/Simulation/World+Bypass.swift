@@ -21,6 +21,7 @@ final class BypassShell {
     var listedSince: Instant?
     /// The addresses whose connections have been reset.
     var overdue: Set<IPAddress> = []
+    var sweeps = Sweeps()
 
     init(nodeName: String, handover: Bypass.Handover?, mayHaveBooted: Bool, at now: Instant) {
         (self.handover, self.mayHaveBooted) = (handover, mayHaveBooted)
@@ -95,6 +96,8 @@ extension World {
             let machine = machines[daemon.index]
             if machine.table.routes.isEmpty, !plan.table.routes.isEmpty { requests.bypassCount += 1 }
             if !scenario.mutations.installsNoTable { machine.table = plan.table }
+            resetIdleConnections(by: plan, on: daemon.index)
+            daemon.bypass?.sweeps.request()
             bypass(.applied(plan.outcome), by: daemon)
         }
     }
@@ -123,7 +126,9 @@ extension World {
             Log.line("\(daemon.name) plans for \(Self.text(failures.mapValues(\.cause)))", at: now)
             checkEvidence(against: Set(failures.filter { !$0.value.isPresumed }.keys), at: daemon)
             let history = scenario.mutations.forgetsDroppedEndpoints ? Bypass.History() : shell.instance.history
-            let made = Plan(shell.ports(for: failures, in: view), failures, after: history, shell.instance.surroundings)
+            var ports = shell.ports(for: failures, in: view)
+            for index in ports.indices { ports[index].isIngressBackend = scenario.hasOpenConnections }
+            let made = Plan(ports, failures, after: history, shell.instance.surroundings)
             plan(.bypass(daemon.index, process: daemon.process, .planned(made)), within: .milliseconds(20))
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .warn(about: let service, let reason, let message):

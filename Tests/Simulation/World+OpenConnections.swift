@@ -2,6 +2,7 @@ import NetLink
 import Wire
 
 @testable import Balancer
+@testable import Bypass
 @testable import Connections
 
 /// A TCP connection of the first client to a pod.
@@ -24,22 +25,43 @@ final class OpenConnection: CustomStringConvertible {
 
 /// Connections that stay open. A client may send at any instant, so each is judged after every event.
 extension World {
-    private enum Fate { case answered, lost, reset }
+    enum Fate { case answered, lost, reset }
 
-    /// Opens a connection to each pod that a new connection can reach now.
+    /// Opens a busy and an idle connection to each pod that a new connection can reach now.
     mutating func openConnections() {
         for pod in replicas {
             guard let address = address(of: pod.service), let node = node(for: address), reaches(pod, from: node) else {
                 continue
             }
-            let client = SocketAddress(.v4(client.address), port: 30_000 + UInt16(connections.count))
-            let wanted = TrackedConnection(
-                transport: TrackedConnection.tcp, client: client, destination: SocketAddress(address, port: 80),
-                server: pod.address, peer: client, state: TrackedConnection.established, isAssured: true,
-                timeoutSeconds: 86_400)
-            let entry = machines[node].conntrack.add(wanted, masqueradingAs: daemons[node].address)
-            if pod.node != node { machines[pod.node].conntrack.add(entry.forwarded) }
-            connections.append(OpenConnection(entry, to: pod, through: node))
+            let number = UInt16(connections.count + idleConnections.count)
+            connections.append(open(to: pod, at: address, through: node, fromPort: 30_000 + number))
+            idleConnections.append(open(to: pod, at: address, through: node, fromPort: 50_000 + number))
+        }
+    }
+
+    private func open(to pod: Replica, at address: IPAddress, through node: Int, fromPort port: UInt16)
+        -> OpenConnection
+    {
+        let client = SocketAddress(.v4(client.address), port: port)
+        let wanted = TrackedConnection(
+            transport: TrackedConnection.tcp, client: client, destination: SocketAddress(address, port: 80),
+            server: pod.address, peer: client, state: TrackedConnection.established, isAssured: true,
+            timeoutSeconds: 86_400)
+        let entry = machines[node].conntrack.add(wanted, masqueradingAs: daemons[node].address)
+        if pod.node != node { machines[pod.node].conntrack.add(entry.forwarded) }
+        return OpenConnection(entry, to: pod, through: node)
+    }
+
+    /// As `DataPlane` does: it makes an idle client send, so that the table resets it.
+    func resetIdleConnections(by plan: Bypass.Plan, on node: Int) {
+        for connection in idleConnections where connection.resetAt == nil {
+            let destination = Destination(transport: .tcp, address: connection.entry.destination)
+            guard let entry = machines[node].conntrack[connection.entry], entry.state == TrackedConnection.established,
+                case .reset = plan.treatment(of: destination, server: entry.server.address, isEstablished: true)
+            else { continue }
+            Log.line("\(connection), which is idle, is reset", at: now)
+            machines[node].conntrack.retire(entry)
+            connection.resetAt = now
         }
     }
 
@@ -60,7 +82,7 @@ extension World {
     }
 
     /// The node that gets the client's packets for `address`; nil if none does.
-    private func node(for address: IPAddress) -> Int? {
+    func node(for address: IPAddress) -> Int? {
         daemons.firstIndex { $0.hardwareAddress == client.belief(of: address) }.flatMap { reachesClient($0) ? $0 : nil }
     }
 
@@ -68,11 +90,11 @@ extension World {
         daemons[node].isLinkUp && lan.carries(from: daemons.count, to: node, at: now)
     }
 
-    private func reaches(_ pod: Replica, from node: Int) -> Bool {
+    func reaches(_ pod: Replica, from node: Int) -> Bool {
         pod.listens(at: now) && connects(node, pod.node) && (node == pod.node || machines[pod.node].hasPodNetwork)
     }
 
-    private func fate(of connection: OpenConnection) -> Fate {
+    func fate(of connection: OpenConnection) -> Fate {
         let (first, pod) = (connection.entry, connection.pod)
         guard let node = node(for: first.destination.address) else { return .lost }
         guard var entry = machines[node].conntrack[first] else {

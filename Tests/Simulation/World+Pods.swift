@@ -53,7 +53,7 @@ extension World {
             continueShutdowns()
             followKubelets()
             updateKubeProxies()
-            if !scenario.hasOpenConnections { sendRequests() }
+            if scenario.hasOpenConnections { runProxy() } else { sendRequests() }
         case .trouble:
             guard !isPeaceful else { return }
             plan(.pods(.trouble), within: .seconds(25))
@@ -97,7 +97,7 @@ extension World {
         end(index, startsAgainWithin: .zero)
         (machine.isOn, machine.shutdown, machine.offSince, machine.table) = (false, nil, now, Plan.Table())
         (daemons[index].handover, daemons[index].bypassHandover) = (nil, nil)
-        machine.conntrack = Conntrack()
+        (machine.conntrack, machine.affinities) = (Conntrack(), [:])
         stopPods(on: index)
         schedule.add(.pods(.powerOn(index)), at: now.advanced(by: time))
     }

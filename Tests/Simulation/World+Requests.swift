@@ -122,7 +122,9 @@ extension World {
         let noticedAt = max(down, since).advanced(by: wasWatched ? patience : patience + Self.suspicionTime)
         if !daemons[node].isLinkUp { return noticedAt <= now }
         if let shutdown = host.shutdown {
+            // An address from before its last boot is dead already, and the plan takes a moment.
             return shutdown.isAnnounced && since.advanced(by: patience) <= shutdown.since
+                && shutdown.since.advanced(by: .milliseconds(50)) <= now
         }
         return noticedAt <= host.onSince
     }
@@ -143,7 +145,8 @@ extension World {
         for pod in replicas where addresses.contains(pod.address.address) {
             requests.resetCount += 1
             // A daemon that takes an overdue failure over resets again before it has asked the host.
-            guard let since = livingSince(pod, for: daemon), !daemon.hasInherited else { continue }
+            guard let living = livingSince(pod, for: daemon), !daemon.hasInherited else { continue }
+            let since = max(living, lan.openSince(between: daemon.index, and: pod.node))
             checker.require(
                 since.duration(to: now) < .milliseconds(700) || weather.lossPercent > 0,
                 "\(daemon.name) resets connections to \(pod), which lives", at: now)

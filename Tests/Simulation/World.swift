@@ -112,6 +112,9 @@ struct World {
     var controlPlane: Int?
     var requests = Requests()
     var connections: [OpenConnection] = []
+    /// Those on which the client sends nothing until a fault has passed.
+    var idleConnections: [OpenConnection] = []
+    var proxy: Proxy?
     /// The nodes that have lost the API server, and until when each Service's pods are being replaced.
     var apiOutages: [Int: APIOutage] = [:]
     var rolloutEnds: [ObjectKey: Instant] = [:]
