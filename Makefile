@@ -39,7 +39,8 @@ ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_resta
   test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade \
   test_unplugged.py::test_a_reboot_hands_over_before_k3s_ends_the_pod_network
 VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
-DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs/*.[58] kubernetes monitoring systemd)
+DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs/*.[58] kubernetes monitoring \
+  systemd ufw)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
 DEB_ARM64 := dist/lbd_$(VERSION)_arm64.deb
 ARCHITECTURES := amd64 arm64

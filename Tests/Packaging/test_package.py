@@ -14,6 +14,7 @@ _LIBRARIES = {
 """What the program may ask the dynamic linker for, beside that itself."""
 
 _FILES = {
+    "/etc/ufw/applications.d/lbd": "-rw-r--r--",
     "/usr/bin/lbd": "-rwxr-xr-x",
     "/usr/lib/systemd/catalog/lbd.catalog": "-rw-r--r--",
     "/usr/lib/systemd/system/lbd-join.socket": "-rw-r--r--",
