@@ -130,7 +130,7 @@ package final class Examination {
                     naming: vendors.describe)
                 + AnswersCheck.findings(status == nil ? nil : answers, naming: vendors.describe)
                 + HostAddressCheck.findings(hostAddresses, rivals: Rivals.find(hostAddresses))
-                + KernelCheck.findings(kernel)
+                + KernelCheck.findings(kernel) + linkFindings(usable, visit.routing, hasDaemon: status != nil)
                 + WirelessCheck.findings(radios(usable, status))
                 + GossipCheck.findings(
                     peers, port: configuration.gossip.port, from: gossiper(status, visit),
@@ -153,7 +153,19 @@ package final class Examination {
     private func firewall(_ links: [Link], isAlone: Bool = false) -> [Finding] {
         let web = configuration.metrics.map(\.address).flatMap { $0.address.isLoopback ? nil : $0.port }
         return FirewallCheck.findings(
-            Firewall.read(for: links), gossipPort: configuration.gossip.port, webPort: web, isAlone: isAlone)
+            Firewall.read(for: links), gossipPort: configuration.gossip.port, webPort: web, isAlone: isAlone,
+            hasProfile: access(FirewallCheck.profile, R_OK) == 0)
+    }
+
+    private func linkFindings(_ usable: [Link], _ routing: Routing, hasDaemon: Bool) -> [Finding] {
+        let (folder, limit) = (configuration.runtime, Self.daemonLimitSeconds)
+        let history = hasDaemon ? try? StatusClient.history(folder: folder, timeoutSeconds: limit) : nil
+        let names = (interfaces ?? []).map(\.name)
+        let podInterfaces = LinkManager.podInterfaces(in: routing)
+        return LinkCheck.findings(flapping: names, in: history ?? [], nowSeconds: WallClock.now)
+            + usable.map(\.interface).filter { podInterfaces.contains($0.index) }.compactMap { interface in
+                LinkManager.read(of: interface.index).map { LinkCheck.finding(interface.name, losingAddressesTo: $0) }
+            }
     }
 
     /// The addresses of `services` that no pool announces by BGP, nor another class of load balancer in its own way.

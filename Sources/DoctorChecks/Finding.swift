@@ -34,6 +34,7 @@ package struct Finding: Codable, Hashable {
         case hostAddresses
         case bgp
         case kernel
+        case links
         case wireless
         case cluster
         case permissions
@@ -58,6 +59,7 @@ package struct Finding: Codable, Hashable {
             case .hostAddresses: "Host addresses"
             case .bgp: "BGP peers"
             case .kernel: "Kernel settings"
+            case .links: "Network links"
             case .wireless: "Wi-Fi"
             case .cluster: "API server"
             case .permissions: "RBAC permissions"

@@ -77,4 +77,6 @@ package enum MessageID: String, CaseIterable {
     case podStays = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce3"
     /// A request for rescheduling has failed.
     case cannotReschedule = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce4"
+    /// An interface that lbd uses has lost its link.
+    case linkLost = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce6"
 }

@@ -94,8 +94,12 @@ final class LocalNetwork {
     }
 
     private func update(_ fresh: [Interface]) {
+        let used = senders.uplinks
         interfaces = fresh
         let links = patterns.look(at: fresh)
+        for interface in fresh where !interface.isUp && used.contains(interface.index) {
+            report.notifyAndKeep(HistoryEntry.linkLoss(of: interface.name), .linkLost)
+        }
         announcer.update(
             interfaces: links.compactMap { link in
                 guard link.interface.isUp, let address = link.interface.macAddress else { return nil }

@@ -2,10 +2,14 @@ internal import Glibc
 
 /// Whether this node's firewall lets other hosts reach lbd's ports.
 enum FirewallCheck {
+    /// The package's application profile for ufw, and the ports in it that are checked here.
+    static let (profile, profilePorts): (String, Set<UInt16>) = ("/etc/ufw/applications.d/lbd", [7946, 7472])
+
     /// The findings about `firewall`, which is nil if its rules could not be read. `webPort` is nil if the status page
     /// is not served to other hosts. A node that `isAlone` does not need the gossip yet.
     static func findings(
-        _ firewall: Firewall?, gossipPort: UInt16, webPort: UInt16?, isAlone: Bool, isRoot: Bool = geteuid() == 0
+        _ firewall: Firewall?, gossipPort: UInt16, webPort: UInt16?, isAlone: Bool, hasProfile: Bool = false,
+        isRoot: Bool = geteuid() == 0
     ) -> [Finding] {
         let ports = "port \(gossipPort) (gossip)" + (webPort.map { " or port \($0) (status page, metrics)" } ?? "")
         guard let firewall else {
@@ -25,7 +29,7 @@ enum FirewallCheck {
             let what =
                 "the firewall blocks port \(gossipPort) (\(names.joined(separator: " and ").uppercased())), which the "
                 + "nodes need for gossip and heartbeats"
-            let (end, command) = opening(gossipPort, names, in: blocker)
+            let (end, command) = opening(gossipPort, names, in: blocker, hasProfile: hasProfile)
             let advice = "Open it to the other nodes" + end
             findings.append(
                 isAlone
@@ -33,7 +37,7 @@ enum FirewallCheck {
                     : .warning(.firewall, what, advice: advice, command: command))
         }
         if let webPort, let blocker = firewall.blocker(of: "tcp", webPort) {
-            let (end, command) = opening(webPort, ["tcp"], in: blocker)
+            let (end, command) = opening(webPort, ["tcp"], in: blocker, hasProfile: hasProfile)
             findings.append(
                 .hint(
                     .firewall,
@@ -45,11 +49,12 @@ enum FirewallCheck {
 
     /// The end of a sentence, and the command that opens `port`.
     private static func opening(
-        _ port: UInt16, _ protocols: [String], in blocker: Firewall.Blocker
+        _ port: UInt16, _ protocols: [String], in blocker: Firewall.Blocker, hasProfile: Bool
     ) -> (end: String, command: String) {
         let save = ", run this and add the rule to the firewall's saved configuration:"
         func each(_ command: (String) -> String) -> String { protocols.map(command).joined(separator: "; ") }
         return switch blocker {
+        case .ufw where hasProfile && profilePorts.contains(port): (":", "sudo ufw allow lbd")
         case .ufw: (":", each { "sudo ufw allow \(port)/\($0)" })
         case .firewalld:
             (

@@ -36,7 +36,7 @@ extension Firewall {
     }
 
     /// The output of `command`; nil if it fails, takes too long or prints too much.
-    private static func output(of command: String) -> String? {
+    static func output(of command: String) -> String? {
         guard let pipe = popen("PATH=$PATH:/usr/sbin:/sbin timeout 3 \(command) 2>/dev/null", "r") else { return nil }
         var bytes = [UInt8](repeating: 0, count: limit)
         let count = fread(&bytes, 1, limit, pipe)

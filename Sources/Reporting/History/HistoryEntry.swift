@@ -41,6 +41,9 @@ package struct HistoryEntry: Codable, Hashable {
         (self.time, self.kind, self.text) = (time, kind, shortened(text))
     }
 
+    /// The text for an interface that has lost its link. `lbd doctor` counts these entries.
+    package static func linkLoss(of interface: String) -> String { "\(interface) has lost its link" }
+
     /// Whether `other` says the same of a later time.
     func isRepeated(by other: HistoryEntry) -> Bool {
         (kind, text, from, to, reason) == (other.kind, other.text, other.from, other.to, other.reason)

@@ -74,6 +74,9 @@ import Wire
         #expect(found.map(\.level) == [.warning, .hint])
         #expect(found[0].advice?.hasSuffix("\nsudo ufw allow 7946/udp; sudo ufw allow 7946/tcp") == true)
         #expect(found[1].advice?.hasSuffix("\nsudo ufw allow 7472/tcp") == true)
+        let packaged = FirewallCheck.findings(
+            firewall(iptables: Self.ufw), gossipPort: 7946, webPort: 8080, isAlone: false, hasProfile: true)
+        #expect(packaged.map(\.adviceLines.last) == ["sudo ufw allow lbd", "sudo ufw allow 8080/tcp"])
         let alone = FirewallCheck.findings(firewall(iptables: Self.ufw), gossipPort: 7946, webPort: nil, isAlone: true)
         #expect(alone.map(\.level) == [.hint])
         #expect(FirewallCheck.findings(nil, gossipPort: 7946, webPort: 7472, isAlone: false).map(\.level) == [.unknown])
