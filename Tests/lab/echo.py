@@ -1,6 +1,6 @@
 """A pod's process: `echo.py NAME PORT...` replies to all data on these TCP and UDP ports with its name and the
-sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end. An HTTP GET
-gets the reply as its page. A port like `53/udp` is closed for TCP."""
+sender's address. The request `@` gets the sender's port too, and `>` begins a download without an end. An HTTP GET or
+POST gets the reply as its page, at `/wait/2` after 2 s. A port like `53/udp` is closed for TCP."""
 
 from __future__ import annotations
 
@@ -24,7 +24,8 @@ def _talk(connection: socket.socket, peer: tuple[str, int]) -> None:
                 connection.sendall(b"." * 1000)
                 time.sleep(0.1)
             reply = _reply(request, peer)
-            if request.startswith(b"GET "):
+            if request.startswith((b"GET ", b"POST ")):
+                time.sleep(float(request.split()[1].partition(b"/wait/")[2] or 0))
                 reply = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(reply), reply)
             connection.sendall(reply)
 

@@ -73,6 +73,14 @@ class Flannel:
         for other in self._others(host):
             self._add_peers(other, [host])
 
+    def restore_routes(self, host: Host) -> None:
+        """Without an overlay: adds the routes to the other nodes' pods, as far as the host has its addresses."""
+        routes = "".join(
+            f"route add {network}/{length} via {address} dev eth0\n" for other in self._others(host)
+            for network, length, address in zip(pod_addresses(other, 0), _LENGTHS, lan_addresses(other))
+        )
+        host.namespace.run("ip", "-force", "-batch", "-", stdin=routes, check=False)
+
     def add_radio_routes(self, host: Host) -> None:
         """Lets routed pod traffic fall back to the node's `wlan0`. VXLAN follows the host's routes anyway."""
         for other in [] if self.has_overlay else self._others(host):

@@ -17,6 +17,8 @@ from .waiting import eventually
 
 GRACE_SECONDS = 5
 """For so long after a fault, lbd destroys no connection."""
+RECOVERY_SECONDS = 10
+"""So long after a fault has passed, clients have what they had before."""
 
 _WAKE_SECONDS = 1
 """So long after an outage, the idle connections send again."""
@@ -66,7 +68,7 @@ def matrix(pod_count: int) -> list[Outage]:
 def passing_tables(host: Host) -> set[str]:
     """Those of the host's nftables tables that lbd only has during a fault or a move."""
     listed = host.namespace.run("nft", "list", "tables").stdout
-    return {"lbd", "lbd-handover", "lbd-takeover"}.intersection(listed.split())
+    return {"lbd", "lbd-handover", "lbd-takeover", "lbd-redirects"}.intersection(listed.split())
 
 
 def assert_calm(host: Host, status: dict[str, Any], running: set[str]) -> bool:

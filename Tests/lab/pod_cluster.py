@@ -32,7 +32,7 @@ from .waiting import eventually
 
 _PODS = "/api/v1/namespaces/default/pods"
 _SLICES = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices"
-_POOLS = POOL6 + "- {name: routed, protocol: bgp, auto-assign: false, addresses: [10.9.0.0/24]}\n"
+POOLS = POOL6 + "- {name: routed, protocol: bgp, auto-assign: false, addresses: [10.9.0.0/24]}\n"
 
 PORTS = [
     {"name": "tcp", "protocol": "TCP", "port": 80, "targetPort": 8080},
@@ -372,11 +372,8 @@ def load_balancer_addresses(service: objects.Json) -> list[str]:
     return sorted(each["ip"] for each in service["status"]["loadBalancer"]["ingress"])
 
 
-@contextlib.contextmanager
-def pod_cluster(
-    folder: Path, proxy: str = "iptables-nft", has_overlay: bool = True, **settings: Any
-) -> Iterator[PodCluster]:
-    """A running cluster with its own control plane."""
+def dual_stack_control(folder: Path) -> contextlib.AbstractContextManager[KubeControlPlane]:
+    """A running control plane whose Services have both families."""
 
     def make(namespace: Namespace) -> KubeControlPlane:
         control = KubeControlPlane(namespace, folder / "control")
@@ -384,11 +381,19 @@ def pod_cluster(
         assert control.version >= (1, 31), "this needs a current Kubernetes: install micromamba, and run it again"
         return control
 
+    return running(make)
+
+
+@contextlib.contextmanager
+def pod_cluster(
+    folder: Path, proxy: str = "iptables-nft", has_overlay: bool = True, **settings: Any
+) -> Iterator[PodCluster]:
+    """A running cluster with its own control plane."""
     with (
-        running(make) as control,
+        dual_stack_control(folder) as control,
         contextlib.closing(PodCluster(control, folder, proxy, has_overlay, **settings)) as cluster,
     ):
         cluster.start()
-        cluster.pools(_POOLS)
+        cluster.pools(POOLS)
         cluster.wait_fit()
         yield cluster

@@ -34,11 +34,11 @@ class PodService(Target):
         flows = [Flow(cluster.lan.client.namespace, address) for address in addresses]
         super().__init__(cluster.lan, flows, 443, {pod.name: pod.host.name for pod in pods})
         self.addresses = addresses
-        self._cluster, self._name, self._echo_pods = cluster, name, pods
+        self._cluster, self.name, self._echo_pods = cluster, name, pods
 
     def close(self) -> None:
         """Deletes the Service."""
-        self._cluster.delete_service(self._name)
+        self._cluster.delete_service(self.name)
 
     def wait_for_pods(self) -> None:
         """Waits until the client reaches the pods, and so does the kube-proxy of each node that may take over."""
@@ -50,22 +50,22 @@ class PodService(Target):
 class PodTarget(PodService):
     """A LoadBalancer of lbd."""
 
-    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], owner: str) -> None:
+    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], owner: str, **spec: object) -> None:
         """The addresses begin at `owner`."""
         wait_until_calm(cluster)
-        service = cluster.add_service(name, pods, owner, ports=STREAM_PORTS)
+        service = cluster.add_service(name, pods, owner, ports=STREAM_PORTS, **spec)
         super().__init__(cluster, name, pods, load_balancer_addresses(service))
         self._owner = owner
 
     def owners(self) -> set[str]:
         """The nodes whose daemons say that they announce one of the addresses."""
         statuses = {name: node.status() for name, node in self._cluster.nodes.items() if node.is_running}
-        return announcers(statuses, self._name)
+        return announcers(statuses, self.name)
 
     def settle(self) -> str:
         """The addresses have to be where they began."""
         wait_until_calm(self._cluster)
-        eventually(f"{self._owner} announces {self._name}", lambda: self.owners() == {self._owner})
+        eventually(f"{self._owner} announces {self.name}", lambda: self.owners() == {self._owner})
         self.wait_for_pods()
         return self._owner
 

@@ -17,8 +17,8 @@ than two hours where they were told more before (RFC 4862 section 5.5.3)."""
 class Radvd(Scope):
     """From `with` to the end of it, in a namespace that is a router, on an interface of it."""
 
-    def __init__(self, namespace: Namespace, interface: str, folder: Path) -> None:
-        self._interface = interface
+    def __init__(self, namespace: Namespace, interface: str, folder: Path, valid_seconds: int = VALID_SECONDS) -> None:
+        self._interface, self._valid_seconds = interface, valid_seconds
         self._config = folder / "radvd.conf"
         argv = ["radvd", "--nodaemon", "--logmethod", "stderr", "--config", str(self._config)]
         argv += ["--pidfile", str(folder / "radvd.pid")]
@@ -30,10 +30,10 @@ class Radvd(Scope):
 
     def advertise(self, *prefixes: str, deprecated: tuple[str, ...] = ()) -> None:
         """Advertises these prefixes of 64 bits from now on, and those that are not to be used for anything new."""
-        told = [(prefix, VALID_SECONDS - 5) for prefix in prefixes] + [(prefix, 0) for prefix in deprecated]
+        told = [(prefix, self._valid_seconds - 5) for prefix in prefixes] + [(prefix, 0) for prefix in deprecated]
         lines = [f"interface {self._interface} {{", "AdvSendAdvert on; MinRtrAdvInterval 3; MaxRtrAdvInterval 4;"]
         for prefix, preferred in told:
-            lifetimes = f"AdvValidLifetime {VALID_SECONDS}; AdvPreferredLifetime {preferred};"
+            lifetimes = f"AdvValidLifetime {self._valid_seconds}; AdvPreferredLifetime {preferred};"
             lines.append(f"prefix {prefix} {{ {lifetimes} }};")
         self._config.write_text("\n".join([*lines, "};", ""]))
         if self.process.is_running:

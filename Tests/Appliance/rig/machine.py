@@ -72,11 +72,13 @@ class Machine:
         """Whether it was booted and is not off."""
         return self._nspawn is not None and self._nspawn.poll() is None
 
-    def write(self, path: str, text: str) -> None:
+    def write(self, path: str, text: str, mode: int | None = None) -> None:
         """Writes a file onto its disk, whether it is on or off."""
         place = self.path(path) if self.is_up else self._disk / "upper" / path.lstrip("/")
         place.parent.mkdir(parents=True, exist_ok=True)
         place.write_text(text)
+        if mode is not None:
+            place.chmod(mode)
 
     def boot(self) -> None:
         """Switches it on, and waits until systemd has started all that starts at boot."""

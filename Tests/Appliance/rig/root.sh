@@ -15,9 +15,10 @@ case $suite in
         ;;
     *)
         packages+=(linux-sysctl-defaults libcurl4t64 libmicrohttpd12t64 libssl3t64 avahi-daemon)
-        # It runs for the test of names alone.
-        image_hooks=(--customize-hook='ln -s /dev/null "$1/etc/systemd/system/avahi-daemon.service"
-            ln -s /dev/null "$1/etc/systemd/system/avahi-daemon.socket"')
+        packages+=(network-manager netplan.io ufw)
+        # Each runs only in the tests that unmask it.
+        image_hooks=(--customize-hook='for unit in avahi-daemon.service avahi-daemon.socket NetworkManager.service \
+            NetworkManager-wait-online.service; do ln -s /dev/null "$1/etc/systemd/system/$unit"; done')
         ;;
 esac
 
