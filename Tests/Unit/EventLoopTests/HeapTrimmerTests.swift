@@ -4,11 +4,13 @@ import Testing
 import Wire
 
 @Suite struct HeapTrimmerTests {
-    /// RssAnon, in bytes.
-    private func anonymousBytes() throws -> Int {
-        let status = try String(contentsOfFile: "/proc/self/status", encoding: .utf8)
-        let line = try #require(status.split(separator: "\n").first { $0.hasPrefix("RssAnon:") })
-        return try #require(Int(line.split(separator: " ")[1])) * 1024
+    /// How many of the `blocks` are in memory. The process's total would include what other tests allocate meanwhile.
+    private func residentCount(_ blocks: [UnsafeMutableRawPointer]) -> Int {
+        let pageSize = sysconf(Int32(_SC_PAGESIZE))
+        return blocks.count { block in
+            var state: UInt8 = 0
+            return mincore(block - Int(bitPattern: block) % pageSize, 1, &state) == 0 && state & 1 == 1
+        }
     }
 
     /// A block at the heap's end keeps malloc from giving back what was freed before it.
@@ -22,12 +24,12 @@ import Wire
         let last = UnsafeMutableRawPointer.allocate(byteCount: 1000, alignment: 8)
         defer { last.deallocate() }
         for block in blocks { block.deallocate() }
-        let before = try anonymousBytes()
+        let before = residentCount(blocks)
 
         let loop = try Loop()
         let trimmer = try HeapTrimmer(loop: loop, period: .milliseconds(1))
         try loop.turn()
         withExtendedLifetime(trimmer) {}
-        #expect(try anonymousBytes() < before - size / 2)
+        #expect(residentCount(blocks) < before / 2)
     }
 }
