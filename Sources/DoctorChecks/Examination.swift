@@ -110,6 +110,7 @@ package final class Examination {
             first += targetPorts.findings(refused: Set(contacts.outcomes.filter { $0.value == .refused }.keys))
             first += AppsCheck.findings(status)
         }
+        let nameServers = NameServers { try? File.read($0, limit: NameServers.fileLimit) }
         let ofCluster =
             !hasCluster
             ? []
@@ -117,6 +118,7 @@ package final class Examination {
                 + PoolsCheck.findings(isMetalLBHoldingPools: visit.hasPools && visit.hasMetalLB)
                 + BypassCheck.findings(status, isEnabled: configuration.bypasses)
                 + ReschedulingCheck.findings(status, isEnabled: visit.reschedules, tainted: visit.tainted)
+                + ResolverCheck.findings(nameServers, visit.routing)
                 + ForwardsCheck.findings(status, isEnabled: configuration.forwardsPorts)
                 + BGPCheck.findings(status?.peers ?? [])
                 + ClusterCheck.findings(visit.way, certificateSecondsLeft: visit.certificateSecondsLeft)

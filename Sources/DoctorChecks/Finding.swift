@@ -36,6 +36,7 @@ package struct Finding: Codable, Hashable {
         case kernel
         case links
         case wireless
+        case resolver
         case cluster
         case permissions
         case serviceLB
@@ -61,6 +62,7 @@ package struct Finding: Codable, Hashable {
             case .kernel: "Kernel settings"
             case .links: "Network links"
             case .wireless: "Wi-Fi"
+            case .resolver: "DNS servers"
             case .cluster: "API server"
             case .permissions: "RBAC permissions"
             case .serviceLB: "k3s ServiceLB"
