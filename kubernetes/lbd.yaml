@@ -69,7 +69,7 @@ subjects:
     namespace: lbd-system
     name: lbd
 ---
-# The leader's Lease, one for each node, and one each for former addresses, names, port forwards and evictions.
+# The leader's Lease, one for each node, and those for former addresses, names, port forwards and rescheduling.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

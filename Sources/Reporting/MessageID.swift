@@ -77,6 +77,8 @@ package enum MessageID: String, CaseIterable {
     case podStays = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce3"
     /// A request for rescheduling has failed.
     case cannotReschedule = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce4"
+    /// The replacement of an evicted pod cannot get its image, and lbd has given up.
+    case replacementFailed = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce7"
     /// An interface that lbd uses has lost its link.
     case linkLost = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce6"
 }

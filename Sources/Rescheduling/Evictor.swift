@@ -25,52 +25,93 @@ struct Evictor {
     /// nil unless this node is responsible.
     private var ledger: Ledger?
     private var storeAt = Instant.zero
-    /// The next step for each pod that may still be evicted.
+    private var recordAt = Instant.zero
+    /// What is still to be read about the pods that may be evicted.
     private var queue: [Step] = []
+    /// The pods that raise no objection. Each is evicted as soon as the `survey` shows no obstacle.
+    private var cleared: [Candidate] = []
+    private var survey = Survey()
     /// When the next request may be sent; nil while one is under way.
     private var readyAt: Instant? = .zero
     private var evictionTimes: [Instant] = []
 
-    func nextDeadline(after now: Instant) -> Instant? { [readyAt ?? now, storeAt].filter { $0 > now }.min() }
+    func nextDeadline(after now: Instant) -> Instant? { [readyAt ?? now, storeAt, recordAt].filter { $0 > now }.min() }
 
     /// Sends the next request, if one is due.
     mutating func act(_ suspects: inout [String: Suspect], _ situation: Situation, at now: Instant) -> [Directive] {
         guard situation.isResponsible else {
-            if readyAt != nil { (ledger, queue, problems) = (nil, [], [:]) }
+            if readyAt != nil { (ledger, queue, cleared, survey, problems) = (nil, [], [], Survey(), [:]) }
             return []
         }
         guard let due = readyAt, due <= now else { return [] }
-        var current = ledger ?? Ledger(situation.stored)
-        current.removeAll { situation.nodes[$0.node]?.isTainted != true }
-        ledger = current
-        if let step = next(&suspects, situation, at: now) {
+        ledger = ledger ?? situation.ledger
+        ledger?.removeAll { situation.nodes[$0.node]?.isTainted != true }
+        var directives: [Directive] = []
+        if let step = next(&suspects, situation, at: now, telling: &directives) {
             readyAt = nil
-            return [.call(step)]
+            return directives + [.call(step)]
         }
-        guard storeAt <= now, current != Ledger(situation.stored) else { return [] }
+        guard storeAt <= now, let ledger, ledger != situation.ledger else { return directives }
         storeAt = now.advanced(by: Self.retryDelay * 2)
-        return [.tell(.store(current.text, inLease: Ledger.leaseName))]
+        return directives + [.tell(.store(ledger.text, inLease: Ledger.leaseName))]
     }
 
-    private mutating func next(_ suspects: inout [String: Suspect], _ situation: Situation, at now: Instant) -> Step? {
+    private mutating func next(
+        _ suspects: inout [String: Suspect], _ situation: Situation, at now: Instant,
+        telling directives: inout [Directive]
+    ) -> Step? {
         for (name, node) in situation.nodes.sorted(by: { $0.key < $1.key }) {
             if node.isTainted, suspects[name]?.isAlive != false { return .taint(node, isSet: false) }
             if !node.isTainted, suspects[name]?.isConfirmed(at: now) == true { return .taint(node, isSet: true) }
         }
         let lost = suspects.lost
         // A Service may have got a living endpoint meanwhile.
-        queue = queue.filter { step in
-            step.candidate.map { lost.contains($0.node) && situation.isStranded($0.service, on: $0.node, lost: lost) }
-                ?? false
-        }
-        if let node = queue.first?.candidate?.node {
-            return suspects[node]?.isConfirmed(at: now) == true ? queue.removeFirst() : nil
+        func isNeeded(_ pod: Candidate) -> Bool { lost.contains(pod.node) && situation.isDown(pod.service, lost: lost) }
+        queue = queue.filter { $0.candidate.map(isNeeded) ?? !lost.isEmpty }
+        cleared = cleared.filter(isNeeded)
+        if let node = queue.first?.candidate?.node { problems[node] = nil }
+        if !queue.isEmpty { return queue.removeFirst() }
+        if cleared.isEmpty {
+            survey = Survey()
+        } else if let eviction = nextEviction(suspects, situation, at: now, telling: &directives) {
+            return eviction
         }
         guard let node = suspects.filter({ $1.isConfirmed(at: now) && $1.reviewAt <= now }).keys.min() else {
             return nil
         }
         suspects[node]?.reviewAt = now.advanced(by: Self.reviewPeriod)
         return .pods(node: node)
+    }
+
+    /// Reports the obstacles to the `cleared` pods, and has the others recorded for `Recovery`. Returns the eviction of
+    /// the first one that is recorded.
+    private mutating func nextEviction(
+        _ suspects: [String: Suspect], _ situation: Situation, at now: Instant, telling directives: inout [Directive]
+    ) -> Step? {
+        let lost = suspects.lost
+        let down = situation.routing.services.values.filter { situation.isDown($0.metadata.key, lost: lost) }
+            .sorted { $0.metadata.key < $1.metadata.key }
+        evictionTimes.removeAll { $0.duration(to: now) > Self.rateWindow }
+        var ready: [Candidate] = []
+        for candidate in cleared {
+            if let obstacle = survey.obstacle(to: candidate.pod, in: situation, down: down) {
+                directives += report(candidate, objection: obstacle)
+            } else if evictionTimes.count + ready.count >= Self.rateLimit {
+                directives += report(candidate, objection: "lbd evicts at most \(Self.rateLimit) pods a minute")
+            } else if suspects[candidate.node]?.isConfirmed(at: now) == true {
+                ready.append(candidate)
+            }
+        }
+        let replacements = situation.replacements
+        if let candidate = ready.first(where: replacements.has) {
+            cleared.removeAll { $0.name == candidate.name }
+            evictionTimes.append(now)
+            return .evict(candidate)
+        }
+        guard !ready.isEmpty, recordAt <= now else { return nil }
+        recordAt = now.advanced(by: Self.retryDelay)
+        directives.append(.tell(.store(replacements.adding(ready).text, inLease: Replacements.leaseName)))
+        return nil
     }
 
     /// Takes the answer to the request under way.
@@ -89,16 +130,18 @@ struct Evictor {
             return fail("cannot change its taints: \(problem)", status, on: node.metadata.key.name, at: now)
         case (.pods(let node), .pods(let pods)):
             return review(pods, on: node, suspects, situation)
-        case (.pods(let node), .failed(let status, let problem)):
+        case (.images, .images(let images)): survey.images = images
+        case (.neighbours(let node, _), .pods(let pods)): survey.pods[node] = pods
+        case (.pods(let node), .failed(let status, let problem)), (.images(let node), .failed(let status, let problem)),
+            (.neighbours(_, let node), .failed(let status, let problem)):
+            queue = []
             suspects[node]?.reviewAt = now
-            return fail("cannot list its pods: \(problem)", status, on: node, at: now)
+            return fail("cannot list the pods and nodes: \(problem)", status, on: node, at: now)
         case (.owner(let owner, of: let candidate), .owner(let workload)) where owner.uid == workload.metadata.uid:
-            return judge(candidate, by: workload, isDeployment: owner.kind == "Deployment", at: now)
+            return judge(candidate, by: workload, isDeployment: owner.kind == "Deployment")
         case (.evict(let candidate, _), .done):
             counts["evict", default: 0] += 1
             return report(candidate, objection: nil)
-        case (.evict(let candidate, version: "v1"), .failed(status: 400, _)):
-            queue.insert(.evict(candidate, version: "v1beta1"), at: 0)
         case (.evict(let candidate, _), .failed(let status, let problem)),
             (.owner(_, of: let candidate), .failed(let status, let problem)):
             // A refusal, as for a disruption budget, must not use up the rate of the other pods.
@@ -115,50 +158,51 @@ struct Evictor {
     private mutating func review(
         _ pods: [AppPod], on node: String, _ suspects: [String: Suspect], _ situation: Situation
     ) -> [Directive] {
-        problems[node] = nil
         let (lost, services) = (suspects.lost, situation.routing.services)
         let present = situation.routing.slices.byService.filter { _, slices in
             slices.contains { $0.endpoints.contains { $0.nodeName == node } }
         }.keys.sorted().compactMap { services[$0] }
-        let others = situation.nodes.filter { !$1.isUnreachable && suspects[$0]?.isSilent != true }.map(\.value)
         // DNS and the ingress controller first: the other apps need them.
         func rank(_ pod: AppPod) -> (Int, ObjectKey) {
             (pod.metadata.namespace == "kube-system" ? 0 : 1, pod.metadata.key)
         }
         var (directives, names): ([Directive], Set<String?>) = ([], [])
         for pod in pods.sorted(by: { rank($0) < rank($1) }) where pod.metadata.deletionTimestamp == nil {
-            let own = present.filter { $0.selects(pod.metadata) }
-            guard let service = own.first(where: { situation.isStranded($0.metadata.key, on: node, lost: lost) })
-            else { continue }
-            names.insert(pod.metadata.key.description)
-            let candidate = Candidate(node: node, pod: pod.metadata, service: service.metadata.key)
+            // A pod that the scheduler has put on a node that was already silent never becomes an endpoint.
+            let own = (pod.isPending ? Array(services.values) : present).filter { $0.selects(pod.metadata) }
+            guard let service = own.map(\.metadata.key).filter({ situation.isDown($0, lost: lost) }).min() else {
+                continue
+            }
+            let candidate = Candidate(node: node, pod: pod, service: service)
+            names.insert(candidate.name)
             let optOut = own.compactMap { $0.annotations.optOut(of: "its Service") }.first
-            if let objection = optOut ?? pod.objection(others: others) {
+            if let objection = optOut ?? pod.objection {
                 directives += report(candidate, objection: objection)
             } else if let owner = pod.metadata.controller {
                 queue.append(.owner(owner, of: candidate))
             }
         }
         ledger?.removeAll { $0.node == node && $0.knownState == .stays && !names.contains($0.pod) }
+        cleared.removeAll { $0.node == node }
+        survey.pods[node] = pods
+        if queue.isEmpty {
+            problems[node] = nil
+        } else {
+            let others = situation.nodes.keys.filter { $0 != node }.sorted()
+            queue = [.images(lost: node)] + others.map { .neighbours(node: $0, lost: node) } + queue
+        }
         return directives
     }
 
-    private mutating func judge(_ candidate: Candidate, by owner: Workload, isDeployment: Bool, at now: Instant)
-        -> [Directive]
-    {
+    private mutating func judge(_ candidate: Candidate, by owner: Workload, isDeployment: Bool) -> [Directive] {
         if let objection = isDeployment ? owner.objectionOfDeployment : owner.objectionOfReplicaSet {
             return report(candidate, objection: objection)
         }
         if !isDeployment, let deployment = owner.metadata.controller {
             queue.insert(.owner(deployment, of: candidate), at: 0)
-            return []
+        } else {
+            cleared.append(candidate)
         }
-        evictionTimes.removeAll { $0.duration(to: now) > Self.rateWindow }
-        guard evictionTimes.count < Self.rateLimit else {
-            return report(candidate, objection: "lbd evicts at most \(Self.rateLimit) pods a minute")
-        }
-        evictionTimes.append(now)
-        queue.insert(.evict(candidate), at: 0)
         return []
     }
 

@@ -16,16 +16,12 @@ struct Ledger: Equatable {
         entries = text.flatMap { try? JSONDecoder().decode([NodeStatus.Rescheduling].self, from: Data($0.utf8)) } ?? []
     }
 
-    var text: String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: (try? encoder.encode(entries)) ?? Data(), as: UTF8.self)
-    }
+    var text: String { leaseText(entries) }
 
     /// Notes why a pod stays, or with nil that it is evicted. Returns the sentence for that, if it is news.
     mutating func note(_ candidate: Candidate, objection: String?) -> String? {
         let entry = NodeStatus.Rescheduling(
-            node: candidate.node, state: objection == nil ? .evicted : .stays, pod: candidate.pod.key.description,
+            node: candidate.node, state: objection == nil ? .evicted : .stays, pod: candidate.name,
             reason: objection.map { shortened($0) })
         guard !entries.contains(entry) else { return nil }
         entries.removeAll { $0.pod == entry.pod }
@@ -35,4 +31,11 @@ struct Ledger: Equatable {
     }
 
     mutating func removeAll(where isOver: (NodeStatus.Rescheduling) -> Bool) { entries.removeAll(where: isOver) }
+}
+
+/// The JSON for a Lease. Equal values give the same text.
+func leaseText(_ value: some Encodable) -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    return String(decoding: (try? encoder.encode(value)) ?? Data(), as: UTF8.self)
 }

@@ -1,10 +1,11 @@
 import KubeWatch
 import Model
+import Wire
 
 /// The part of the `ClusterView` that rescheduling needs. It is read for each event, and never stored.
 struct Situation {
     /// The parts whose change is an event.
-    static let parts: Set<ViewPart> = [.phase, .nodes, .hosts, .leadership]
+    static let parts: Set<ViewPart> = [.phase, .nodes, .hosts, .leadership, .lease(Replacements.leaseName)]
 
     var nodeName: String
     var nodes: [String: Node]
@@ -13,8 +14,20 @@ struct Situation {
     /// Whether this node reaches the network and the API server.
     var isConnected = true
     var routing = Routing()
-    /// The text in the Lease `lbd-reschedule`.
-    var stored: String?
+    /// The texts in the features' Leases, by name.
+    var stored: [String: String] = [:]
+
+    var ledger: Ledger { Ledger(stored[Ledger.leaseName]) }
+    var replacements: Replacements { Replacements(stored[Replacements.leaseName]) }
+
+    /// The Lease in which a node lists its DNS servers, if all of them are Services.
+    static func resolverLease(of node: String) -> String { "lbd-resolvers-\(node)" }
+
+    func nameServers(of node: String) -> NameServers {
+        NameServers(stored[Self.resolverLease(of: node)]?.split(separator: ",").compactMap { IPAddress($0) } ?? [])
+    }
+
+    func isUnreachable(_ node: Node) -> Bool { node.isUnreachable || hosts[node.name]?.reachability == .unreachable }
 
     /// The other nodes whose hosts may be gone. Of a node without lbd, only Kubernetes can tell.
     var doubtful: [String] {
@@ -31,11 +44,12 @@ struct Situation {
         return isConnected && (living.first { $0 == leader } ?? living.min()) == nodeName
     }
 
-    /// Whether the Service has an endpoint on `node`, and none that serves outside the `lost` nodes.
-    func isStranded(_ service: ObjectKey, on node: String, lost: Set<String>) -> Bool {
-        let endpoints = routing.slices[service].lazy.flatMap(\.endpoints)
-        return endpoints.contains { $0.nodeName == node }
-            && !endpoints.contains { $0.isServing && !lost.contains($0.nodeName ?? "") }
+    /// Whether the Service has no endpoint that serves outside the `lost` nodes.
+    func isDown(_ service: ObjectKey, lost: Set<String>) -> Bool {
+        routing.services[service] != nil
+            && !routing.slices[service].lazy.flatMap(\.endpoints).contains {
+                $0.isServing && !lost.contains($0.nodeName ?? "")
+            }
     }
 }
 
@@ -44,6 +58,6 @@ extension Situation {
         self.init(
             nodeName: view.nodeName, nodes: view.nodeObjects, hosts: view.hosts, leader: view.leader,
             isConnected: view.phase == .current && view.isUpToDate && !view.isCutOff, routing: view.routing,
-            stored: view.leases[Ledger.leaseName]?.addresses)
+            stored: view.leases.compactMapValues(\.addresses))
     }
 }

@@ -10,8 +10,8 @@ extension AppPod {
     /// The toleration that the API server gives every pod.
     private static let defaultTolerationSeconds = 300
 
-    /// The objection that the pod itself shows. `others` are the nodes that could run a replacement.
-    func objection(others: [Node]) -> String? {
+    /// The objection that the pod itself shows.
+    var objection: String? {
         if let objection = metadata.objection(unlessOwnedBy: "ReplicaSet") ?? metadata.annotations?.optOut(of: "it") {
             return objection
         }
@@ -20,9 +20,7 @@ extension AppPod {
             return "it may still be writing to its \(kind) volume \"\(volume["name"]?.string ?? "")\""
         }
         if let tie = spec.tie { return "it is tied to that node by \(tie)" }
-        if let objection = spec.toleration(longerThanSeconds: Self.defaultTolerationSeconds) { return objection }
-        return others.contains(where: spec.fits)
-            ? nil : "no other node matches its nodeSelector, node affinity and tolerations"
+        return spec.toleration(longerThanSeconds: Self.defaultTolerationSeconds)
     }
 }
 
@@ -59,8 +57,6 @@ extension Metadata {
 }
 
 extension PodSpec {
-    private static let required = "requiredDuringSchedulingIgnoredDuringExecution"
-
     fileprivate var tie: String? {
         if hostNetwork == true { return "hostNetwork" }
         for container in (containers ?? []) + (initContainers ?? []) {
@@ -78,27 +74,5 @@ extension PodSpec {
             $0.matches(.unreachable) || $0.matches(.evicting) && $0.tolerationSeconds ?? .max > limit
         }
         return isAsked == true ? "it has a toleration of its own for an unreachable node" : nil
-    }
-
-    /// Whether its labels and taints let the scheduler choose `node`.
-    fileprivate func fits(_ node: Node) -> Bool {
-        func meets(_ requirements: JSONValue?, _ labels: [String: String]) -> Bool {
-            (requirements?.elements ?? []).allSatisfy { each in
-                guard let key = each["key"]?.string,
-                    let comparison = each["operator"]?.string.flatMap(LabelSelector.Operator.init)
-                else { return false }
-                let values = each["values"]?.elements.compactMap(\.string) ?? []
-                return LabelSelector(requirements: [.init(key: key, comparison: comparison, values: values)])
-                    .matches(labels)
-            }
-        }
-        let isChosen = affinity?["nodeAffinity"]?[Self.required]?["nodeSelectorTerms"]?.elements.contains {
-            meets($0["matchExpressions"], node.labels)
-                && meets($0["matchFields"], ["metadata.name": node.metadata.key.name])
-        }
-        let isTolerated = node.taints.allSatisfy { taint in
-            taint.effect == "PreferNoSchedule" || tolerations?.contains { $0.matches(taint) } == true
-        }
-        return isChosen != false && isTolerated && (nodeSelector ?? [:]).allSatisfy { node.labels[$0] == $1 }
     }
 }

@@ -13,6 +13,7 @@ struct Metadata: Decodable, Sendable {
     var namespace: String
     var name: String
     var uid: String
+    var resourceVersion: String?
     var labels: [String: String]?
     var annotations: [String: String]?
     var ownerReferences: [Owner]?
@@ -24,8 +25,37 @@ struct Metadata: Decodable, Sendable {
 
 /// The part of core/v1 Pod that decides whether it may be evicted.
 struct AppPod: Decodable, Sendable {
+    struct Status: Decodable, Sendable {
+        var phase: String?
+        var containerStatuses: [ContainerStatus]?
+        var initContainerStatuses: [ContainerStatus]?
+    }
+
+    struct ContainerStatus: Decodable, Sendable {
+        struct State: Decodable, Sendable { var waiting: Waiting? }
+        struct Waiting: Decodable, Sendable { var reason: String? }
+
+        var image: String?
+        var state: State?
+    }
+
+    /// Why a kubelet says that a container waits, if its node cannot get the image.
+    private static let imageFailures: Set<String?> = [
+        "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "RegistryUnavailable",
+    ]
+
     var metadata: Metadata
     var spec: PodSpec
+    var status: Status?
+
+    /// Whether some container has never started.
+    var isPending: Bool { status?.phase == "Pending" }
+
+    /// An image that its node has failed to get. A first pull that is still under way does not count.
+    var missingImage: String? {
+        ((status?.initContainerStatuses ?? []) + (status?.containerStatuses ?? []))
+            .first { Self.imageFailures.contains($0.state?.waiting?.reason) }?.image
+    }
 }
 
 /// The same of an apps/v1 ReplicaSet or Deployment.
@@ -57,6 +87,8 @@ struct Workload: Decodable, Sendable {
 /// The spec of a pod or of a template.
 struct PodSpec: Decodable, Sendable {
     struct Container: Decodable, Sendable {
+        var image: String?
+        var imagePullPolicy: String?
         var ports: [Port]?
         var resources: Resources?
     }
@@ -81,12 +113,32 @@ struct PodSpec: Decodable, Sendable {
         }
     }
 
+    struct SpreadConstraint: Decodable, Sendable {
+        var maxSkew: Int
+        var minDomains: Int?
+        var topologyKey: String
+        var whenUnsatisfiable: String
+        var labelSelector: JSONValue?
+        var matchLabelKeys: [String]?
+        var nodeAffinityPolicy: String?
+        var nodeTaintsPolicy: String?
+    }
+
     var nodeName: String?
     var nodeSelector: [String: String]?
     var affinity: JSONValue?
+    var topologySpreadConstraints: [SpreadConstraint]?
     var tolerations: [Toleration]?
     var hostNetwork: Bool?
     var containers: [Container]?
     var initContainers: [Container]?
     var volumes: [[String: JSONValue]]?
+
+    /// The images of its containers and volumes, each with its pull policy.
+    var images: [(reference: String, policy: String?)] {
+        let all =
+            ((initContainers ?? []) + (containers ?? [])).map { ($0.image, $0.imagePullPolicy) }
+            + (volumes ?? []).map { ($0["image"]?["reference"]?.string, $0["image"]?["pullPolicy"]?.string) }
+        return all.compactMap { reference, policy in reference.map { ($0, policy) } }
+    }
 }

@@ -1,3 +1,4 @@
+import Model
 import Wire
 
 @testable import Balancer
@@ -18,33 +19,39 @@ final class ReschedulerShell {
 /// A world in which rescheduling is on. Each node has a kubelet, and the only pod of a Service of its own name.
 struct ReschedulingRun {
     /// A planted bug: evidence that the daemons do not get.
-    enum Blindness { case replies, renewals, ownIsolation, majority }
+    enum Blindness { case replies, renewals, ownIsolation, majority, records }
 
     private static let tick = Duration.milliseconds(50)
 
     var world: World
+    var deployments: Deployments
     var blindness: Blindness?
     var stoppedKubelets: Set<Int> = []
     private(set) var evictedAt: [Int: Instant] = [:]
     private(set) var taintCount = 0
+    private var firstActor: Int?
     private var renewedAt: [Instant] = []
 
     init(seed: UInt64, nodeCounts: ClosedRange<Int>) {
         var scenario = Scenario()
         (scenario.weather, scenario.nodeCounts) = (.fair, nodeCounts)
         world = World(seed: seed, scenario)
+        deployments = Deployments(nodes: world.daemons.map(\.name), seed: seed)
         for daemon in world.daemons {
             renewedAt.append(world.now.advanced(by: world.duration(within: .seconds(10))))
             let metadata = ObjectMeta(key: ObjectKey(namespace: "apps", name: daemon.name))
             _ = world.server.put(Service(metadata: metadata, isLoadBalancer: false, selector: ["app": daemon.name]))
-            _ = world.server.put(
-                EndpointSlice(metadata: metadata, serviceName: daemon.name, endpoints: [.init(nodeName: daemon.name)]))
+            _ = world.server.put(deployments.slice(of: daemon.name))
         }
         pass(.seconds(20))
     }
 
     var leader: Int { world.daemons.firstIndex { $0.holdsLease } ?? 0 }
     var tainted: [String] { world.server.nodes.filter(\.value.isTainted).map(\.key.name) }
+
+    var records: [Replacements.Record] {
+        Replacements(world.server.leases.first { $0.key.name == Replacements.leaseName }?.value.addresses).records
+    }
 
     /// The nodes lose the LAN and the API server.
     mutating func unplug(_ indices: [Int], for time: Duration) {
@@ -63,6 +70,17 @@ struct ReschedulingRun {
                 }
                 if daemon.isAwake { serve(daemon) }
             }
+            runPods()
+        }
+    }
+
+    private mutating func runPods() {
+        let names = world.daemons.map(\.name)
+        let working = world.daemons.filter { reachesAPI($0) && !stoppedKubelets.contains($0.index) }.map(\.name)
+        let (before, tainted) = (names.map(deployments.slice), tainted)
+        deployments.work(untainted: names.filter { !tainted.contains($0) }, working: Set(working), at: world.now)
+        for slice in names.map(deployments.slice) where !before.contains(slice) {
+            world.publish(world.server.put(slice))
         }
     }
 
@@ -78,6 +96,7 @@ struct ReschedulingRun {
         for event in events {
             guard var situation = daemon.balancer.map({ Situation($0.view) }) else { return }
             if blindness == .ownIsolation { situation.isConnected = true }
+            if blindness == .records, daemon.index != firstActor ?? daemon.index { situation.stored = [:] }
             for name in situation.hosts.keys {
                 if blindness == .ownIsolation { situation.hosts[name]?.isCertain = true }
                 if blindness == .replies { situation.hosts[name]?.reachability = .unreachable }
@@ -89,9 +108,11 @@ struct ReschedulingRun {
                 switch directive {
                 case .wake(at: let instant): shell.wakeAt = instant
                 case .call(let step):
+                    if case .evict = step { firstActor = firstActor ?? daemon.index }
                     let reply = reachesAPI(daemon) ? reply(to: step) : nil
                     let end = now.advanced(by: reply == nil ? .seconds(5) : Self.tick)
                     shell.pending.append((end, .answered(step, step.read(reply))))
+                case .readNameServers: shell.pending.append((now, .read(NameServers([]))))
                 case .tell(let report): world.deliver(.feature(report), to: daemon)
                 case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
                 }
@@ -100,32 +121,37 @@ struct ReschedulingRun {
     }
 
     private mutating func reply(to step: Step) -> Reply {
-        func metadata(_ name: String, ownedBy kind: String) -> String {
-            #""metadata":{"namespace":"apps","name":"\#(name)","uid":"u","labels":{"app":"\#(name)"},"#
-                + #""ownerReferences":[{"apiVersion":"apps/v1","kind":"\#(kind)","name":"o","uid":"u","#
-                + #""controller":true}]}"#
+        func list(_ isListed: (Deployments.Pod) -> Bool) -> String {
+            #"{"items":[\#(deployments.pods.filter(isListed).map(\.json).joined(separator: ","))]}"#
         }
+        let conflict = Reply(status: 409, body: [], problem: "conflict", dateSeconds: nil)
         var body = "{}"
         switch step {
-        case .permission: break
+        case .permission, .images: break
         case .lease(let node):
             let time = blindness == .renewals ? 0 : renewedAt[index(of: node)].nanoseconds
             body = #"{"spec":{"renewTime":"\#(time)","leaseDurationSeconds":40}}"#
         case .taint(var node, let isSet):
-            guard world.server.nodes[node.metadata.key]?.metadata == node.metadata else {
-                return Reply(status: 409, body: [], problem: "conflict", dateSeconds: nil)
-            }
+            guard world.server.nodes[node.metadata.key]?.metadata == node.metadata else { return conflict }
             node.taints = isSet ? [.unreachable] : []
             taintCount += isSet ? 1 : 0
             world.publish(world.server.put(node))
-        case .pods(let node):
-            guard evictedAt[index(of: node)] == nil else { break }
-            body = #"{"items":[{\#(metadata(node, ownedBy: "ReplicaSet")),"spec":{}}]}"#
-        case .owner: body = #"{\#(metadata("o", ownedBy: "Deployment")),"spec":{"template":{"spec":{}}}}"#
+        case .pods(let node), .neighbours(let node, _): body = list { $0.node == node }
+        case .pendingPods: body = list { $0.state != .running }
+        case .owner(let owner, _):
+            body =
+                #"{"metadata":{"namespace":"apps","name":"o","uid":"\#(owner.uid)","#
+                + #"\#(Deployments.owner("Deployment", of: owner.name))},"spec":{"template":{"spec":{}}}}"#
         case .evict(let candidate, _):
-            let (now, isTainted) = (world.now, tainted.contains(candidate.node))
-            world.checker.require(isTainted, "an eviction from \(candidate.node), which has no taint", at: now)
-            evictedAt[index(of: candidate.node)] = now
+            let asked = JSONValue(parsing: step.call.body?.bytes ?? [])?["deleteOptions"]?["preconditions"]
+            guard let place = deployments.pods.firstIndex(where: { $0.name == candidate.pod.metadata.name }),
+                case let pod = deployments.pods[place], asked?["resourceVersion"]?.string ?? pod.version == pod.version
+            else { return conflict }
+            let (now, isTainted) = (world.now, tainted.contains(pod.node))
+            let isHarmless = isTainted || pod.state == .lacksImage
+            world.checker.require(isHarmless, "an eviction from \(pod.node), which has no taint", at: now)
+            if isTainted { evictedAt[index(of: pod.node)] = now }
+            deployments.pods[place].isTerminating = true
         }
         return Reply(status: 200, body: Array(body.utf8), problem: "", dateSeconds: nil)
     }

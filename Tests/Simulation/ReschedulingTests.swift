@@ -2,7 +2,10 @@ import TestTier
 import Testing
 import Wire
 
-/// The only pod of a lost node is evicted in time, no other fault evicts one, and no taint is left.
+@testable import Rescheduling
+
+/// The only pod of a lost node is evicted in time, no other fault evicts one, no taint is left, and no app stays down
+/// unreported.
 @Suite(.slow) struct ReschedulingTests {
     /// Faults that look like a lost node. In each, a single guard stands in the way.
     enum FalseAlarm: CaseIterable {
@@ -73,6 +76,7 @@ import Wire
             var rng = PRNG(seed: seed)
             let nodes = run.world.daemons.indices
             let index = Int.random(in: nodes, using: &rng)
+            run.deployments.isRegistryUp = seed % 2 == 0
             for round in 0..<16 {
                 if round % 8 == 0 { run.unplug([index], for: .seconds(Int.random(in: 12...35, using: &rng))) }
                 let fault = (Fault.ofDaemons + [.cutOff, .drop]).randomElement(using: &rng) ?? .stall
@@ -81,8 +85,81 @@ import Wire
             }
             run.world.makePeace()
             run.pass(.seconds(30))
-            let (evicted, left, violation) = (Set(run.evictedAt.keys), run.tainted, run.world.checker.violation)
-            #expect(evicted.isSubset(of: [index]) && left == [] && violation == nil, "seed \(seed)")
+            let (evicted, left) = (Set(run.evictedAt.keys), run.tainted)
+            let app = run.world.daemons[index].name
+            for _ in 0..<60 where run.deployments.node(of: app) == nil { run.pass(.seconds(1)) }
+            let isSettled = run.deployments.node(of: app) != nil || run.records.contains(where: \.isGivenUp)
+            let violation = run.world.checker.violation
+            #expect(evicted.isSubset(of: [index]) && left == [] && isSettled && violation == nil, "seed \(seed)")
+        }
+    }
+
+    /// The registry is down, and the scheduler chooses other nodes `misses` times after the node's return. The daemon
+    /// that has evicted the pod ends at once, and its successor in the middle of the attempts.
+    private func withoutRegistry(seed: UInt64, misses: Int, blindness: ReschedulingRun.Blindness? = nil)
+        -> (run: ReschedulingRun, app: String)
+    {
+        var run = ReschedulingRun(seed: seed, nodeCounts: 3...5)
+        let (first, count) = (run.leader, run.world.daemons.count)
+        let (index, other) = ((first + 1) % count, run.world.daemons[first].name)
+        let app = run.world.daemons[index].name
+        (run.deployments.isRegistryUp, run.deployments.preferred, run.blindness) = (false, [other], blindness)
+        run.unplug([index], for: .seconds(30))
+        for _ in 0..<300 where run.evictedAt.isEmpty { run.pass(.milliseconds(50)) }
+        run.world.freeze(first, for: .seconds(200))
+        for second in 0..<110 {
+            if run.deployments.placements[app, default: []].count > misses { run.deployments.preferred = [app] }
+            if second == 30 { run.world.end(run.leader, startsAgainWithin: .seconds(3)) }
+            run.pass(.seconds(1))
+        }
+        return (run, app)
+    }
+
+    @Test(arguments: [0, 4, 9], Seeds.batches(of: .lostNodes))
+    func aReplacementWithoutItsImageGoesBack(misses: Int, seeds: Seeds) {
+        for seed in seeds.numbers {
+            let (run, app) = withoutRegistry(seed: seed, misses: misses)
+            let (node, count) = (run.deployments.node(of: app), run.deployments.placements[app]?.count)
+            let (taints, violation) = (run.taintCount, run.world.checker.violation)
+            #expect(node == app && count == misses + 2 && taints == 1 && violation == nil, "seed \(seed)")
+        }
+    }
+
+    @Test func withoutTheStoredRecordsItWouldStayDown() {
+        let (run, app) = withoutRegistry(seed: 1, misses: 0, blindness: .records)
+        let node = run.deployments.node(of: app)
+        #expect(node == nil)
+    }
+
+    @Test(arguments: Seeds.batches(of: .lostNodes)) func afterTenEvictionsItIsReportedUntilItStarts(seeds: Seeds) {
+        for seed in seeds.numbers {
+            var (run, app) = withoutRegistry(seed: seed, misses: 99)
+            let (count, reported) = (run.deployments.placements[app]?.count, run.records.map(\.status?.knownState))
+            run.deployments.isRegistryUp = true
+            run.pass(.seconds(100))
+            let (left, later) = (run.records, run.deployments.placements[app]?.count)
+            #expect(count == 11 && later == 11 && reported == [.stuck] && left == [], "seed \(seed)")
+        }
+    }
+
+    /// The scheduler prefers the second node. If that fails only with the eviction, it does get the replacement.
+    @Test(arguments: [true, false], Seeds.batches(of: .lostNodes))
+    func aSecondFailureOnlyDelaysTheReplacement(isEarly: Bool, seeds: Seeds) {
+        for seed in seeds.numbers {
+            var run = ReschedulingRun(seed: seed, nodeCounts: 4...5)
+            let indices = [0, 1].map { (run.leader + Int(seed % 3) + $0) % run.world.daemons.count }
+            let (names, cut) = (indices.map { run.world.daemons[$0].name }, run.world.now)
+            run.deployments.preferred = [names[1]]
+            run.unplug([indices[0]], for: .seconds(100))
+            for _ in 0..<(isEarly ? 100 : 300) where run.evictedAt.isEmpty { run.pass(.milliseconds(50)) }
+            run.unplug([indices[1]], for: .seconds(100))
+            run.pass(.seconds(14))
+            let time = run.evictedAt[indices[0]].map(cut.duration) ?? .zero
+            run.pass(.seconds(6))
+            let hosts = names.compactMap(run.deployments.node).filter { !names.contains($0) }
+            let (count, violation) = (run.deployments.placements[names[0]]?.count, run.world.checker.violation)
+            #expect(hosts.count == 2 && count == (isEarly ? 1 : 2) && violation == nil, "seed \(seed)")
+            #expect(time > .seconds(isEarly ? 15 : 10), "seed \(seed)")
         }
     }
 }

@@ -14,6 +14,12 @@ enum ReschedulingCheck {
                     .warning(
                         .rescheduling, entry.sentence, advice: "If the node is up, or rescheduling is off, remove it:",
                         command: "kubectl taint node \(entry.node) \(Taint.unreachable.key)-")
+                case .failing, .stuck:
+                    .error(
+                        .rescheduling, entry.sentence, advice: "The pod's events show why the pull fails:",
+                        command: entry.pod.flatMap { ObjectKey($0) }.map {
+                            "kubectl -n \($0.namespace) describe pod \($0.name)"
+                        })
                 default:
                     .hint(.rescheduling, entry.sentence, advice: "Check the power and network of that node.")
                 }

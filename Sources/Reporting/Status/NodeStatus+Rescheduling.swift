@@ -7,6 +7,8 @@ extension NodeStatus {
             case waiting, tainted, leftover
             /// Of a pod.
             case evicted, stays
+            /// Of a replacement that cannot get its image: lbd will evict it; lbd has given up.
+            case failing, stuck
         }
 
         /// The node.
@@ -36,6 +38,7 @@ extension NodeStatus {
                 case .leftover: "\(place) still has the taint lbd.io/unreachable, so it gets no new pods"
                 case .evicted: "\(pod) was evicted from \(place), so that Kubernetes replaces it"
                 case .stays: "\(pod) stays on \(place)"
+                case .failing, .stuck: "\(pod), which replaces one that lbd evicted from \(place), does not start"
                 case nil: "\(place): \(state)"
                 }
             return reason.map { "\(text): \($0)" } ?? text

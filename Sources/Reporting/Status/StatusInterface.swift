@@ -99,7 +99,8 @@ package enum StatusInterface {
         )
 
         # What lbd does about an unreachable node after lbd enroll --reschedule. state: waiting, tainted or leftover
-        # for the node; evicted or stays for a pod. reason: why lbd does not go on.
+        # for the node; evicted or stays for a pod; failing or stuck for a replacement that cannot get its image.
+        # reason: why lbd does not go on.
         type Rescheduling (
           node: string,
           state: string,

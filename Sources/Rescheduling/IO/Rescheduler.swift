@@ -22,7 +22,7 @@ package final class Rescheduler: Feature {
     }
 
     /// How often each action has succeeded.
-    package var counts: [String: UInt64] { instance.evictor.counts }
+    package var counts: [String: UInt64] { instance.counts }
 
     /// Follows the nodes and the leader.
     package func update(_ changes: Set<ViewPart>) {
@@ -53,6 +53,10 @@ package final class Rescheduler: Feature {
             host.call(step.call) { [weak self] reply in
                 self?.worker.run({ step.read(reply) }, completion: { [weak self] in self?.handle(.answered(step, $0)) })
             }
+        case .readNameServers:
+            worker.run(
+                { NameServers { try? File.read($0, limit: NameServers.fileLimit) } },
+                completion: { [weak self] in self?.handle(.read($0)) })
         case .tell(let report): host.tell(report)
         case .log(let text, let id): host.report.notifyAndKeep(text, id)
         }

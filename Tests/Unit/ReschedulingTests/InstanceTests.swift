@@ -6,98 +6,6 @@ import Wire
 @testable import KubeWatch
 @testable import Rescheduling
 
-/// The leader `a`, the silent node `b` with the only pods of a Service, and an API server that answers at once.
-private struct Rig {
-    static let key = ObjectKey(namespace: "home", name: "app")
-
-    var instance = Instance()
-    var situation = Situation(nodeName: "a", nodes: [:], hosts: ["b": HostState(.silent, .unreachable)], leader: "a")
-    var now = Instant(nanoseconds: 1_000_000_000_000)
-    var wakeAt: Instant?
-    var calls: [APICall] = []
-    var (podCount, owner, spec, strategy, leaseSeconds) = (1, "ReplicaSet", "", "", 40)
-    /// The kind of the object that opts out.
-    var optOut = ""
-    /// Returns the status for a request, and may change the situation meanwhile.
-    var intercept: (Step, inout Situation) -> Int = { _, _ in 200 }
-
-    init() {
-        for name in ["a", "b"] {
-            let metadata = ObjectMeta(key: ObjectKey(namespace: "", name: name), resourceVersion: "7")
-            situation.nodes[name] = Node(metadata: metadata, labels: ["host": name])
-        }
-        situation.routing.services[Self.key] = Service(metadata: ObjectMeta(key: Self.key), selector: ["app": "x"])
-        situation.place(on: "b")
-    }
-
-    var evictionCount: UInt64? { instance.evictor.counts["evict"] }
-    var status: String { instance.statuses(in: situation).map(\.sentence).joined(separator: "\n") }
-
-    mutating func pass(seconds: Int) {
-        let end = now.advanced(by: .seconds(seconds))
-        handle(.changed)
-        for _ in 0..<1_000 {
-            guard let next = wakeAt, next <= end else {
-                now = end
-                return
-            }
-            (now, wakeAt) = (next, nil)
-            handle(.changed)
-        }
-        Issue.record("the timer spins")
-    }
-
-    private mutating func handle(_ first: Instance.Event) {
-        var events = [first]
-        while !events.isEmpty, calls.count < 10_000 {
-            for directive in instance.handle(events.removeFirst(), in: situation, at: now) {
-                switch directive {
-                case .wake(at: let instant): wakeAt = instant
-                case .call(let step): events.append(.answered(step, step.read(reply(to: step))))
-                case .tell(.store(let text, _)): situation.stored = text
-                case .tell, .log: break
-                }
-            }
-        }
-    }
-
-    private func metadata(_ kind: String, _ name: String, owner: String) -> String {
-        #"""
-        "metadata":{"namespace":"home","name":"\#(name)","uid":"u","labels":{"app":"x"},
-        "annotations":{"lbd.io/reschedule":"\#(kind != optOut)"},
-        "ownerReferences":[{"apiVersion":"apps/v1","kind":"\#(owner)","name":"o","uid":"u","controller":true}]}
-        """#
-    }
-
-    private mutating func reply(to step: Step) -> Reply {
-        calls.append(step.call)
-        let status = intercept(step, &situation)
-        var body = ""
-        switch step {
-        case .lease: body = #"{"spec":{"renewTime":"then","leaseDurationSeconds":\#(leaseSeconds)}}"#
-        case .taint(_, let isSet) where status == 200: situation.nodes["b"]?.taints = isSet ? [.unreachable] : []
-        case .pods:
-            let pods = (Int(evictionCount ?? 0)..<podCount).map {
-                #"{\#(metadata("Pod", "p\($0)", owner: owner)),"spec":{\#(spec)}}"#
-            }
-            body = #"{"items":[\#(pods.joined(separator: ","))]}"#
-        case .owner(let owner, _):
-            body =
-                "{\(metadata(owner.kind, "o", owner: "Deployment")),"
-                + #""spec":{"strategy":{\#(strategy)},"template":{"spec":{\#(spec)}}}}"#
-        default: break
-        }
-        return Reply(status: status, body: Array(body.utf8), problem: "refused", dateSeconds: nil)
-    }
-}
-
-extension Situation {
-    fileprivate mutating func place(on nodes: String...) {
-        routing.slices.update(
-            .init(metadata: ObjectMeta(key: Rig.key), serviceName: "app", endpoints: nodes.map { .init(nodeName: $0) }))
-    }
-}
-
 private let unreachable = #""key":"node.kubernetes.io/unreachable","operator":"Exists","effect":"NoExecute""#
 
 private func affinity(_ comparison: String) -> String {
@@ -121,10 +29,12 @@ private func affinity(_ comparison: String) -> String {
             #"{"apiVersion":"policy/v1","deleteOptions":{"preconditions":{"uid":"u"}},"kind":"Eviction","#
             + #""metadata":{"name":"p0","namespace":"home"}}"#
         #expect(writes.map { String(decoding: $0.body?.bytes ?? [], as: UTF8.self) } == [patch, eviction])
-        #expect(rig.situation.stored == #"[{"node":"b","pod":"home/p0","state":"evicted"}]"#)
+        #expect(rig.situation.stored[Ledger.leaseName] == #"[{"node":"b","pod":"home/p0","state":"evicted"}]"#)
         rig.situation.hosts["b"] = HostState(.alive, .reachable)
         rig.pass(seconds: 10)
-        #expect(rig.status == "" && rig.situation.stored == "[]" && rig.wakeAt == nil)
+        #expect(rig.status == "" && rig.situation.stored[Ledger.leaseName] == "[]")
+        rig.pass(seconds: 70)
+        #expect(rig.situation.stored[Replacements.leaseName] == "[]" && rig.wakeAt == nil)
     }
 
     @Test func nothingIsSentWhileAllIsWellAndOneQuestionIfItIsOff() {
@@ -183,7 +93,7 @@ private func affinity(_ comparison: String) -> String {
                 return 200
             }
             rig.pass(seconds: 20)
-            #expect(rig.instance.evictor.counts["taint"] == 1 && rig.evictionCount == 0)
+            #expect(rig.instance.counts["taint"] == 1 && rig.evictionCount == 0)
         }
     }
 
@@ -207,9 +117,9 @@ private func affinity(_ comparison: String) -> String {
         rig.pass(seconds: 13)
         rig.situation.nodes["b"]?.taints = []
         rig.pass(seconds: 10)
-        #expect(rig.instance.evictor.counts["taint"] == 1)
+        #expect(rig.instance.counts["taint"] == 1)
         rig.pass(seconds: 10)
-        #expect(rig.instance.evictor.counts["taint"] == 2)
+        #expect(rig.instance.counts["taint"] == 2)
     }
 
     @Test func theRateIsLimited() {
@@ -219,15 +129,5 @@ private func affinity(_ comparison: String) -> String {
         #expect(rig.evictionCount == 20 && rig.status.contains("at most 20 pods a minute"))
         rig.pass(seconds: 40)
         #expect(rig.evictionCount == 25)
-    }
-
-    private func expect(
-        _ words: String, sourceLocation: SourceLocation = #_sourceLocation, _ change: (inout Rig) -> Void
-    ) {
-        var rig = Rig()
-        change(&rig)
-        rig.pass(seconds: 20)
-        let (status, count) = (rig.status, rig.evictionCount)
-        #expect(status.contains(words) && count == (words == "was evicted" ? 1 : 0), sourceLocation: sourceLocation)
     }
 }

@@ -1,0 +1,72 @@
+import FoundationEssentials
+import KubeWatch
+import Reporting
+
+/// The evicted pods whose replacements have not started yet. Each eviction is stored in a Lease before it is requested,
+/// so another node can go on where this one has stopped.
+struct Replacements: Equatable {
+    struct Record: Codable, Equatable {
+        /// The evicted pod and its Service, as `NAMESPACE/NAME`.
+        var pod: String
+        var service: String
+        /// The node that the pod ran on, and that has its image.
+        var node: String
+        /// The UID of its ReplicaSet.
+        var owner: String
+        /// How often a replacement was evicted.
+        var evictions = 0
+        /// The replacement that was last seen without its image; nil while none is Pending.
+        var failure: Failure?
+        /// Whether a replacement has failed after the last eviction that is allowed.
+        var isGivenUp = false
+    }
+
+    struct Failure: Codable, Equatable {
+        var pod: String
+        var node: String
+        var image: String
+    }
+
+    static let leaseName = "lbd-replacements"
+    /// The most records. The oldest give way.
+    private static let limit = 200
+
+    var records: [Record]
+
+    /// The records in the Lease's `text`; none if that is malformed.
+    init(_ text: String?) {
+        records = text.flatMap { try? JSONDecoder().decode([Record].self, from: Data($0.utf8)) } ?? []
+    }
+
+    var text: String { leaseText(records) }
+
+    func has(_ candidate: Candidate) -> Bool { records.contains { $0.pod == candidate.name } }
+
+    func adding(_ candidates: some Sequence<Candidate>) -> Replacements {
+        let new = candidates.filter { !has($0) }.map {
+            Record(
+                pod: $0.name, service: $0.service.description, node: $0.node,
+                owner: $0.pod.metadata.controller?.uid ?? "")
+        }
+        var all = self
+        all.records = (records + new).suffix(Self.limit)
+        return all
+    }
+}
+
+extension Replacements.Record {
+    /// The entry for the status; nil unless a replacement lacks its image.
+    var status: NodeStatus.Rescheduling? {
+        guard let failure else { return nil }
+        let cure = failure.node == node ? "" : ", or cordon the other nodes and delete the pod"
+        let progress =
+            isGivenUp
+            ? "lbd has given up after \(evictions) evictions. Make the image available there\(cure)"
+            : evictions == 0
+                ? "lbd evicts it when node \"\(node)\" is back"
+                : "lbd has the scheduler choose again (eviction \(evictions) of \(Recovery.evictionLimit))"
+        return .init(
+            node: node, state: isGivenUp ? .stuck : .failing, pod: failure.pod,
+            reason: "node \"\(failure.node)\" cannot get the image \(failure.image); \(progress)")
+    }
+}
