@@ -47,6 +47,7 @@ let package = Package(
         .library(name: "MDNS", targets: ["MDNS"]),
         .library(name: "NetLink", targets: ["NetLink"]),
         .library(name: "PortMapping", targets: ["PortMapping"]),
+        .library(name: "Rescheduling", targets: ["Rescheduling"]),
         .library(name: "SWIM", targets: ["SWIM"]),
         .library(name: "Varlink", targets: ["Varlink"]),
     ],

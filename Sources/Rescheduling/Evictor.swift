@@ -88,29 +88,26 @@ struct Evictor {
     private mutating func nextEviction(
         _ suspects: [String: Suspect], _ situation: Situation, at now: Instant, telling directives: inout [Directive]
     ) -> Step? {
-        let lost = suspects.lost
-        let down = situation.routing.services.values.filter { situation.isDown($0.metadata.key, lost: lost) }
-            .sorted { $0.metadata.key < $1.metadata.key }
+        let (down, replacements) = (Survey.Down(situation, lost: suspects.lost), situation.replacements)
         evictionTimes.removeAll { $0.duration(to: now) > Self.rateWindow }
-        var ready: [Candidate] = []
-        for candidate in cleared {
+        var unrecorded: [Candidate] = []
+        for (index, candidate) in cleared.enumerated() {
             if let obstacle = survey.obstacle(to: candidate.pod, in: situation, down: down) {
                 directives += report(candidate, objection: obstacle)
-            } else if evictionTimes.count + ready.count >= Self.rateLimit {
+            } else if evictionTimes.count + unrecorded.count >= Self.rateLimit {
                 directives += report(candidate, objection: "lbd evicts at most \(Self.rateLimit) pods a minute")
             } else if suspects[candidate.node]?.isConfirmed(at: now) == true {
-                ready.append(candidate)
+                guard replacements.has(candidate) else {
+                    unrecorded.append(candidate)
+                    continue
+                }
+                evictionTimes.append(now)
+                return .evict(cleared.remove(at: index))
             }
         }
-        let replacements = situation.replacements
-        if let candidate = ready.first(where: replacements.has) {
-            cleared.removeAll { $0.name == candidate.name }
-            evictionTimes.append(now)
-            return .evict(candidate)
-        }
-        guard !ready.isEmpty, recordAt <= now else { return nil }
+        guard !unrecorded.isEmpty, recordAt <= now else { return nil }
         recordAt = now.advanced(by: Self.retryDelay)
-        directives.append(.tell(.store(replacements.adding(ready).text, inLease: Replacements.leaseName)))
+        directives.append(.tell(.store(replacements.adding(unrecorded).text, inLease: Replacements.leaseName)))
         return nil
     }
 

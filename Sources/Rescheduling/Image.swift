@@ -28,15 +28,19 @@ struct Image: Hashable, Sendable {
     /// Whether a pull has to look up the registry's name.
     var needsResolver: Bool { host != "localhost" && IPAddress(host) == nil }
 
-    /// Whether a pull goes to `service`: by its address, its node port, a name that the cluster gives it, or a route.
-    func isPulled(from service: Service, routes: [WebRoute]) -> Bool {
+    /// The Service that a pull goes to: by its address, its node port, a name that the cluster gives it, or a route.
+    func registry(among services: [Service], routes: [WebRoute]) -> ObjectKey? {
+        let routes = routes.filter { $0.hosts.contains(host) }
+        return services.first { isPulled(from: $0, through: routes) }?.metadata.key
+    }
+
+    private func isPulled(from service: Service, through routes: [WebRoute]) -> Bool {
         let hasPort = service.ports.contains { port == nil ? [80, 443].contains($0.number) : $0.number == port }
         if port != nil, service.proxying.ports.contains(where: { $0.nodePort == port }) { return true }
         if let address = IPAddress(host) { return hasPort && service.has(address) }
         let isRouted = routes.contains { route in
-            route.hosts.contains(host)
-                && (route.backends.contains { $0.service == service.metadata.key }
-                    || hasPort && route.addresses.compactMap { IPAddress($0) }.contains(where: service.has))
+            route.backends.contains { $0.service == service.metadata.key }
+                || hasPort && route.addresses.compactMap { IPAddress($0) }.contains(where: service.has)
         }
         let annotated = Service.hostNameAnnotations.compactMap { service.annotations[$0] }
             .flatMap { $0.lowercased().split { $0 == "," || $0.isWhitespace } }

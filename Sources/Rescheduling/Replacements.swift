@@ -13,7 +13,7 @@ struct Replacements: Equatable {
         var node: String
         /// The UID of its ReplicaSet.
         var owner: String
-        /// How often a replacement was evicted.
+        /// How many evictions of a replacement were begun.
         var evictions = 0
         /// The replacement that was last seen without its image; nil while none is Pending.
         var failure: Failure?
@@ -42,8 +42,8 @@ struct Replacements: Equatable {
 
     func has(_ candidate: Candidate) -> Bool { records.contains { $0.pod == candidate.name } }
 
-    func adding(_ candidates: some Sequence<Candidate>) -> Replacements {
-        let new = candidates.filter { !has($0) }.map {
+    func adding(_ candidates: [Candidate]) -> Replacements {
+        let new = candidates.map {
             Record(
                 pod: $0.name, service: $0.service.description, node: $0.node,
                 owner: $0.pod.metadata.controller?.uid ?? "")
@@ -61,10 +61,10 @@ extension Replacements.Record {
         let cure = failure.node == node ? "" : ", or cordon the other nodes and delete the pod"
         let progress =
             isGivenUp
-            ? "lbd has given up after \(evictions) evictions. Make the image available there\(cure)"
+            ? "lbd has given up after \(evictions) attempts. Make the image available there\(cure)"
             : evictions == 0
                 ? "lbd evicts it when node \"\(node)\" is back"
-                : "lbd has the scheduler choose again (eviction \(evictions) of \(Recovery.evictionLimit))"
+                : "lbd evicts it, so that the scheduler chooses again (attempt \(evictions) of \(Recovery.evictionLimit))"
         return .init(
             node: node, state: isGivenUp ? .stuck : .failing, pod: failure.pod,
             reason: "node \"\(failure.node)\" cannot get the image \(failure.image); \(progress)")

@@ -25,6 +25,7 @@ let package = Package(
         fuzzer("FuzzMDNS", over: "MDNS"),
         fuzzer("FuzzNetLink", over: "NetLink"),
         fuzzer("FuzzPortMapping", over: "PortMapping"),
+        fuzzer("FuzzRescheduling", over: "Rescheduling"),
         fuzzer("FuzzSWIM", over: "SWIM"),
         fuzzer("FuzzVarlink", over: "Varlink"),
     ],

@@ -83,7 +83,7 @@ extension Rig {
         rig.bringBack(forSeconds: 300)
         let sentence =
             #"pod home/new, which replaces one that lbd evicted from node "b", does not start: node "\#(node)" cannot "#
-            + "get the image app:1; lbd has given up after 10 evictions. Make the image available there\(cure)"
+            + "get the image app:1; lbd has given up after 10 attempts. Make the image available there\(cure)"
         #expect(rig.evictionCount == 11 && rig.status == sentence && rig.instance.counts["taint"] == 1)
         #expect(rig.reasons == Array(repeating: "PodEvicted", count: 11) + ["ReplacementFailed"])
         rig.pending = []
