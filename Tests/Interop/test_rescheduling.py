@@ -11,6 +11,7 @@ from lab.cluster import Cluster
 from lab.control import APIError
 from lab.fixtures import folder_of, running, use
 from lab.kube import KubeControlPlane
+from lab.lan import NODES
 from lab.node import UNPROBED
 from lab.waiting import eventually
 
@@ -51,6 +52,18 @@ class Home(Cluster):
         address = f"{host.pod_network}.{1 + next(self._numbers)}"
         self.control.api("PATCH", f"{PODS}/{made}/status", kubelet.status(pod, host, address))
         return made
+
+    def fail_replacement(self, name, node, known):
+        """Puts the app's next pod, which is none of the `known`, on a node that cannot pull its image."""
+
+        def names():
+            return {pod["metadata"]["name"] for pod in self.control.get(f"{PODS}?labelSelector=app%3D{name}")["items"]}
+
+        (pod,) = eventually("the pod", lambda: names() - known)
+        self.control.api("POST", f"{PODS}/{pod}/binding", {"metadata": {"name": pod}, "target": {"name": node}})
+        waiting = {"name": "web", "image": "nginx", "state": {"waiting": {"reason": "ImagePullBackOff"}}}
+        self.control.api("PATCH", f"{PODS}/{pod}/status", {"status": {"containerStatuses": [waiting]}})
+        return pod
 
     def is_evicted(self, pod):
         return "deletionTimestamp" in self.control.get(f"{PODS}/{pod}")["metadata"]
@@ -116,7 +129,8 @@ def test_the_rights_come_on_request_are_narrow_and_go_with_the_taints(home):
 
 
 def test_only_a_lost_node_loses_its_pods(home):
-    """The node is the leader. First its daemon stops, then its host is silent too, and last its kubelet."""
+    """The node is the leader. First its daemon stops, then its host is silent too, and last its kubelet. The
+    replacement cannot get its image."""
     home.enroll("--reschedule")
     dead = home.leader()
     others = [node for name, node in home.nodes.items() if name != dead]
@@ -150,13 +164,30 @@ def test_only_a_lost_node_loses_its_pods(home):
     assert 'lbd_reschedule_actions_total{action="taint"} 1' in actor.page("/metrics")
     assert f"{stored} stays" in actor.page()
 
+    replacement = home.fail_replacement("free", actor.name, {free})
+    eventually("the failure", lambda: "failing" in [each["state"] for each in others[0].status()["rescheduling"]])
     for node in others:
         node.restart()
+    assert not home.is_evicted(replacement)
     home.lan.rejoin(dead)
     eventually("no taint", lambda: home.taints(dead) == [OTHER])
+    eventually("the way back", lambda: home.is_evicted(replacement))
     for name, reasons in ((dead, {"TaintAdded", "TaintRemoved"}), ("free", {"PodEvicted"})):
         eventually("the Events", lambda: reasons <= {each["reason"] for each in home.control.events("default", name)})
     home.nodes[dead].start()
+
+
+def test_an_eviction_waits_for_the_taint_of_a_second_lost_node(tmp_path):
+    with running(lambda namespace: KubeControlPlane(namespace, tmp_path / "control")) as control:
+        with contextlib.closing(Home(control, tmp_path, UNPROBED)) as home:
+            home.start(names=(*NODES, "strawberry")).enroll("--reschedule")
+            first, second = sorted(home.nodes.keys() - {home.leader()})[:2]
+            pod = home.deploy("free", first)
+            home.lan.isolate(first)
+            time.sleep(5)
+            home.lan.isolate(second)
+            eventually("the eviction", lambda: home.is_evicted(pod))
+            assert home.taints(first) == home.taints(second) == [OTHER, TAINT]
 
 
 def test_the_printed_objects_do_what_an_enrollment_does(tmp_path):

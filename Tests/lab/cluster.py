@@ -276,10 +276,10 @@ class Cluster(Fleet[LbdNode]):
         """`lbd run` in the node's namespace."""
         return LbdNode(self.lan, name, self.control, self.folder, self._settings)
 
-    def start(self, has_config_map: bool = True) -> Cluster:
+    def start(self, has_config_map: bool = True, names: tuple[str, ...] = NODES) -> Cluster:
         """Brings up the network, the nodes and, last, the daemons. Without a ConfigMap, the pool is in each node's
         pools.yaml."""
-        self.bring_up()
+        self.bring_up(names)
         if has_config_map:
             self.pools(POOL)
         else:

@@ -12,7 +12,8 @@ import shutil
 import signal
 import subprocess
 import sys
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import yaml
@@ -42,6 +43,7 @@ _CONTAINERD = """version = 2
 restrict_oom_score_adj = true
 sandbox_image = "lab.invalid/pause:1"
 cni = { bin_dir = "/usr/lib/cni", conf_dir = "/var/lib/cni.d" }
+registry = { config_path = "/var/lib/registries" }
 """
 
 
@@ -121,6 +123,36 @@ class RealCluster(Scope):
         ctr = "ctr --namespace=k8s.io"
         self._run(node, f"{ctr} containers list --quiet '{labels}' | xargs -n1 {ctr} tasks kill --signal=KILL")
         eventually(f"{pod} is gone", lambda: not self.admin(f"kubectl get pod {pod} --ignore-not-found"), pause=1)
+
+    def ctr(self, node: str, arguments: str) -> str:
+        """What containerd's own client prints on a node."""
+        return self._run(node, f"ctr --namespace=k8s.io {arguments}")
+
+    def add_image(self, node: str, tag: str, program: Path, *arguments: str) -> None:
+        """Gives one node an image that runs the program."""
+        archive = self._folder / "image.tar"
+        pack(archive, tag, program, *arguments)
+        self.ctr(node, f"images import {archive}")
+
+    def allow_plain_http(self, registry: str) -> None:
+        """Lets each node pull from this host and port without TLS."""
+        for name in self.machines:
+            folder = self._folder / name / "lib/registries" / registry
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / "hosts.toml").write_text(f'server = "http://{registry}"\n[host."http://{registry}"]\n')
+
+    @contextmanager
+    def resolving_by(self, node: str, address: str) -> Iterator[None]:
+        """Makes that address the node's only resolver: its machine's, and that of its containerd."""
+        path, machine = "/etc/resolv.conf", self.machines[node]
+        change = f"touch {path}; mv {path} {path}.kept; echo nameserver {address} >{path}"
+        self._run(node, change)
+        machine.shell(change)
+        try:
+            yield
+        finally:
+            self._run(node, f"mv {path}.kept {path}")
+            machine.shell(f"mv {path}.kept {path}")
 
     def power_off(self, name: str) -> None:
         """Kills all that runs on an isolated node. Its network namespace outlasts that, so it is emptied here."""

@@ -13,6 +13,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import echo_pods
+import lone_app
 import pytest
 import single_pod
 from echo_pods import ECHO_PORT, EchoService
@@ -24,6 +25,7 @@ from lab.node import REPOSITORY
 from lab.outages import GRACE_SECONDS, Outage, matrix
 from lab.traffic import Flow
 from lab.waiting import HANG_SECONDS, eventually
+from lone_app import HOME_NODE, REGISTRY_NAME, REGISTRY_PORT, LoneApp
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
 from rig.machine import Machine
 from rig.repository import Repository
@@ -239,12 +241,7 @@ def test_a_lone_pod_is_replaced_on_request(home: Home, is_leader: bool, capsys: 
     lan, cluster, name = home.lan, home.cluster, NODES[1]
     home.add_late_node()
     cluster.admin(f"kubectl label node gooseberry {_EXCLUSION}-")
-    wanted = {"key": "kubernetes.io/hostname", "operator": "In", "values": [name]}
-    preference = {"weight": 100, "preference": {"matchExpressions": [wanted]}}
-    spec = {
-        "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [preference]}},
-        "terminationGracePeriodSeconds": 1,
-    }
+    spec = {"affinity": lone_app.preferring(name), "terminationGracePeriodSeconds": 1}
 
     def pods() -> dict[str, str]:
         found = json.loads(cluster.admin("kubectl get pods --selector='app in (lone,stored)' --output=json"))["items"]
@@ -296,6 +293,124 @@ def test_a_lone_pod_is_replaced_on_request(home: Home, is_leader: bool, capsys: 
             eventually("the old Pod ends", lambda: lone not in cluster.admin("kubectl get pods"), pause=1)
             time.sleep(10)
             assert visitor.failed(since) == []
+
+
+@pytest.fixture
+def rescheduling(home: Home) -> Iterator[ExitStack]:
+    """Rescheduling is on. The test's ends come before it is switched off."""
+    home.add_late_node()
+    home.cluster.admin(f"kubectl label node gooseberry {_EXCLUSION}-")
+    with ExitStack() as ends:
+        home.server.shell("lbd enroll --reschedule", timeout=180)
+        ends.callback(home.server.shell, "lbd enroll --no-reschedule", timeout=180)
+        echo_pods.wait_until_calm(home.cluster)
+        yield ends
+
+
+def _wait_for_words(machine: Machine, command: str, words: str, seconds: float = 25) -> None:
+    def has_words() -> bool:
+        said = " ".join(machine.shell(command, check=False).split())
+        assert words in said, said
+        return True
+
+    eventually(f"{command} says so", has_words, seconds, 1)
+
+
+@pytest.mark.parametrize("obstacle", ["never", "resolver", "anti-affinity", "spread"])
+def test_a_lone_pod_stays_for_a_known_obstacle(
+    home: Home, rescheduling: ExitStack, obstacle: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The acting node has a resolver outside the cluster, so it has to learn of the third node's."""
+    lan, cluster, ends, other = home.lan, home.cluster, rescheduling, NODES[2]
+    image = f"{REGISTRY_NAME}:{REGISTRY_PORT}/{obstacle}:1"
+    apart = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"kind": obstacle}}}
+    spec = {
+        "anti-affinity": {"affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}}},
+        "spread": {"topologySpreadConstraints": [apart | {"maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}]},
+    }.get(obstacle, {})
+    for number in range(2 if spec else 0):
+        cluster.admin(
+            f"kubectl run {obstacle}-{number} --image={WEB_IMAGE} --labels=kind={obstacle} "
+            f"--overrides={shlex.quote(json.dumps({'spec': {'nodeName': other}}))}"
+        )
+    ends.callback(cluster.admin, f"kubectl delete pods --selector=kind={obstacle} --now")
+    app = LoneApp(ends, lan, cluster, obstacle, image, "Never" if obstacle == "never" else "IfNotPresent", **spec)
+    if obstacle == "resolver":
+        ends.enter_context(lone_app.registry(lan, cluster, tmp_path))
+        for name in (HOME_NODE, other):
+            ends.enter_context(cluster.resolving_by(name, app.address))
+        cluster.ctr(HOME_NODE, f"images push --plain-http {image}")
+    _make_leader(home, NODES[0])
+
+    with lone_app.away(lan, cluster, reboots=obstacle == "resolver") as back:
+        time.sleep(20)
+        status = " ".join(home.server.shell("lbd status").split())
+    last = app.assert_recovers(back)
+    with capsys.disabled():
+        print(f"\nthe last request failed {last:.1f} s after the node's return ", end="")
+    assert app.pods() == app.first_pods
+    assert {
+        "never": f'node "{other}" lacks the image {image}, and its imagePullPolicy is Never',
+        "resolver": f'node "{other}" needs default/resolver, its only resolver, to pull the image {image}',
+        "anti-affinity": "no other node meets the required pod anti-affinity",
+        "spread": "no other node meets its topology spread constraints",
+    }[obstacle] in status
+    if obstacle == "resolver":
+        cluster.ctr(other, f"images pull --plain-http {image}")
+        _wait_for_words(cluster.machines[other], "lbd doctor", "this node resolves names only by the Service default/")
+
+
+@pytest.mark.parametrize("is_up", [True, False], ids=["registry up", "registry down"])
+def test_a_lone_pod_that_cannot_be_pulled_goes_back(
+    home: Home, rescheduling: ExitStack, is_up: bool, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """lbd cannot tell the two registries apart. The node reboots."""
+    lan, cluster, name = home.lan, home.cluster, "pulled" if is_up else "unpulled"
+    image = f"{lan.client.address}:{REGISTRY_PORT}/{name}:1"
+    registry = rescheduling.enter_context(lone_app.registry(lan, cluster, tmp_path))
+    app = LoneApp(rescheduling, lan, cluster, name, image)
+    cluster.ctr(HOME_NODE, f"images push --plain-http {image}")
+    if not is_up:
+        registry.kill()
+
+    with lone_app.away(lan, cluster, reboots=True) as back:
+        time.sleep(25)
+        replacements = app.pods()
+        assert list(replacements.values()) == [NODES[2]] and app.answers() == is_up
+    last = app.assert_recovers(back)
+    with capsys.disabled():
+        print(f"\nthe last request failed {last:.1f} s after the node's return ", end="")
+    assert app.pods() == replacements if is_up else list(app.pods().values()) == [HOME_NODE]
+
+
+def test_a_lone_pod_that_never_goes_back_is_reported(home: Home, rescheduling: ExitStack) -> None:
+    """The scheduler prefers the node without the image. The leader changes on the way, and the advice works."""
+    lan, cluster, other = home.lan, home.cluster, NODES[2]
+    image = f"{lan.client.address}:{REGISTRY_PORT}/stuck:1"
+    app = LoneApp(rescheduling, lan, cluster, "stuck", image, affinity=lone_app.preferring(other))
+    _make_leader(home, other)
+
+    def created() -> int:
+        events = json.loads(cluster.admin("kubectl get events --field-selector=reason=Scheduled --output=json"))
+        return sum(each["involvedObject"]["name"].startswith("stuck-") for each in events["items"])
+
+    with lone_app.away(lan, cluster, reboots=False):
+        time.sleep(20)
+    eventually("some attempts", lambda: created() >= 5, pause=1)
+    with _stopped(lan, cluster.machines[other]):
+        _wait_for_words(home.server, "lbd status", "lbd has given up after 10", 180)
+    _wait_for_words(home.worker, "lbd doctor", "cordon the other nodes")
+    eventually("the Event", lambda: "ReplacementFailed" in cluster.admin("kubectl describe service stuck"), pause=1)
+    time.sleep(20)
+    # The first Pod, its replacement, and ten more. The stop may have come between an attempt's record and request.
+    assert created() in (11, 12)
+    assert not cluster.admin("kubectl get nodes --output=jsonpath={..taints}").count("lbd.io")
+
+    cluster.admin(f"kubectl cordon {other}")
+    rescheduling.callback(cluster.admin, f"kubectl uncordon {other}")
+    cluster.admin("kubectl delete pods --selector=app=stuck --wait=false")
+    eventually("the app", app.answers)
+    eventually("no more complaint", lambda: "given up" not in home.server.shell("lbd status --json"), pause=1)
 
 
 def _make_leader(home: Home, name: str) -> None:
