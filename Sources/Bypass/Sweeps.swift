@@ -25,7 +25,7 @@ struct Sweeps {
         }
     }
 
-    /// A connection without data for so long is idle.
+    /// How long a connection must lack data to count as idle.
     private static let period = Duration.seconds(1)
     /// After so many sweeps in a row, the remaining connections are `Redirect.overdue`.
     private static let patientCount = 4

@@ -121,8 +121,8 @@ struct Recovery {
         return []
     }
 
-    /// Whether the scheduler may choose `node` for `pod`, and no node that is unreachable. Kubernetes taints a node that
-    /// is not Ready.
+    /// Whether the scheduler may choose `node` for `pod`, and no node that is unreachable. Kubernetes taints a node
+    /// that is not Ready.
     private static func mayGoBack(_ pod: AppPod, to node: String, _ situation: Situation) -> Bool {
         let targets = situation.nodes.values.filter(pod.spec.fits)
         return targets.contains { $0.name == node } && !targets.contains(where: situation.isUnreachable)

@@ -64,7 +64,7 @@ extension Replacements.Record {
             ? "lbd has given up after \(evictions) attempts. Make the image available there\(cure)"
             : evictions == 0
                 ? "lbd evicts it when node \"\(node)\" is back"
-                : "lbd evicts it, so that the scheduler chooses again (attempt \(evictions) of \(Recovery.evictionLimit))"
+                : "lbd evicts it to try another node (attempt \(evictions) of \(Recovery.evictionLimit))"
         return .init(
             node: node, state: isGivenUp ? .stuck : .failing, pod: failure.pod,
             reason: "node \"\(failure.node)\" cannot get the image \(failure.image); \(progress)")

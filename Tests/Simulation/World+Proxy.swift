@@ -32,7 +32,7 @@ final class Proxy {
 
 /// The proxy's requests, and what the table `lbd-redirects` and the sweeps do to its connections.
 extension World {
-    /// Every so often a request takes this long.
+    /// How long the occasional slow request takes.
     private static let slowTime = Duration.seconds(3)
 
     mutating func runProxy() {

@@ -2,7 +2,7 @@ import Reporting
 
 /// Whether the links are stable, and what happens to open connections when one is lost.
 enum LinkCheck {
-    /// So many losses within `windowSeconds` are more than a restart of the switch.
+    /// The fewest losses in `windowSeconds` that a restart of the switch cannot explain.
     private static let (flapCount, windowSeconds) = (3, 3_600)
 
     /// A warning for each of the `interfaces` that keeps losing its link, by the daemon's `history`.

@@ -5,7 +5,7 @@ import Wire
 @testable import Reporting
 @testable import Rescheduling
 
-/// What libFuzzer calls with each input: an image's name, resolv.conf, the Lease `lbd-replacements`, and a list of pods.
+/// What libFuzzer calls with each input: an image's name, resolv.conf, the Lease `lbd-replacements`, and pods.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
