@@ -62,6 +62,7 @@ def wait_until_removed(cluster, router):
 
 def wait_until_saved(cluster, count):
     for node in cluster.nodes.values():
+        eventually(f"{node.name} has a state file", node.saved.exists)
         eventually(f"{node.name} has saved them", lambda: node.saved.read_text().count(PUBLIC) == count)
 
 
