@@ -30,6 +30,12 @@ extension Diagnosis {
                 + "network (delete its pod on this node, or `sudo systemctl restart k3s` or `k3s-agent`)")
     }
 
+    /// k3s runs kube-proxy and the pod network in one process. Without it, the routes to other nodes go stale.
+    static let kubernetesStopped = Diagnosis(
+        .noRoute,
+        "kube-proxy is unhealthy on this node, and it cannot reach the pods on other nodes, so lbd prefers other "
+            + "nodes: check that Kubernetes runs here (`systemctl status k3s k3s-agent kubelet`)")
+
     static func unreachable(_ path: Targets.Path) -> Diagnosis {
         Diagnosis(
             .noRoute,

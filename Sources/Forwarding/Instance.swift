@@ -77,7 +77,8 @@ struct Instance {
         seen.formUnion(paths.failing.map(Symptom.unreachable))
 
         // Those that also hit this node's own pods come first.
-        let causes = [reading.switchedOff.map(Diagnosis.forwardingOff)] + rules.map(\.diagnosis) + [paths.diagnosis]
+        let noPath = paths.diagnosis.map { reading.isProxyHealthy ? $0 : .kubernetesStopped }
+        let causes = [reading.switchedOff.map(Diagnosis.forwardingOff)] + rules.map(\.diagnosis) + [noPath]
         var found = causes.first { $0 != nil && $0?.defect != .noRoute } ?? causes.compactMap { $0 }.first
         if mutation == .blamesTraffic, !warnings.current.isEmpty { found = found ?? .untranslated }
         if mutation == .asksNobody { found = found ?? paths.failing.min().map(Diagnosis.unreachable) }

@@ -47,7 +47,7 @@ enum Symptom: Hashable, Comparable, Sendable {
             "kube-proxy's rules on this node did not lead the clients of \(address) to a pod: \(Diagnosis.restartProxy)"
         case .unreachable(let path):
             "this node got no reply from the pod network on \"\(path.node)\", and knows of no node that does: check "
-                + "that it runs there, and \(Diagnosis.allowOverlay)"
+                + "that k3s or the pod network runs there; if it does, \(Diagnosis.allowOverlay)"
         }
     }
 }

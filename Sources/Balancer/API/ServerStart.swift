@@ -1,7 +1,7 @@
 import Wire
 
 /// Whether a refusal is likely to pass. An API server that is starting answers 401 or 403 until it has read its
-/// accounts and roles; k3s has done so for 21 s.
+/// accounts and roles; k3s on a busy machine has needed 90 s.
 enum ServerStart {
     /// The server answers, or nothing is known yet.
     case steady
@@ -14,7 +14,7 @@ enum ServerStart {
 
     /// A shorter interruption is no restart.
     private static let shortestOutage = Duration.seconds(2)
-    private static let longestStart = Duration.seconds(60)
+    private static let longestStart = Duration.seconds(180)
 
     /// When the server should have started; nil unless it is starting.
     var deadline: Instant? { if case .starting(let until) = self { until } else { nil } }

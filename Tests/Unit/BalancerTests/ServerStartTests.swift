@@ -28,7 +28,7 @@ import Wire
 
     @Test(arguments: [401, 403]) func aStartingServerGetsTime(status: Int) {
         var rig = rig(refusedWith: status)
-        rig.pass(.seconds(21))
+        rig.pass(.seconds(90))
         #expect(!advisesEnrolling(rig) && rig.node.problems.first?.hasSuffix(Remedy.patience) == true)
         #expect(rig.node.api.refuses(.configMap, at: rig.now) == (status == 403), "only the report waits")
         rig.sync()
@@ -38,7 +38,7 @@ import Wire
 
     @Test(arguments: [401, 403]) func aRefusalThatOutlastsTheStartIsReported(status: Int) {
         var rig = rig(refusedWith: status)
-        rig.pass(.seconds(60))
+        rig.pass(.seconds(180))
         #expect(advisesEnrolling(rig) && rig.records.contains(.readRefused) == (status == 403))
     }
 

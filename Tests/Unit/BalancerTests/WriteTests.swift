@@ -185,7 +185,7 @@ import Wire
         rig.clear()
         for kind in [Kind.service, .endpointSlice, .node, .lease] { rig.send(.change(.synced(kind))) }
         rig.send(.change(.forbidden(.configMap, message: "you cannot list")))
-        rig.pass(.seconds(60))
+        rig.pass(.seconds(180))
         #expect(rig.records == [.serverReachable, .readRefused])
         #expect(rig.status?.hasPrefix("cannot read ConfigMaps: you cannot list; ") == true)
     }

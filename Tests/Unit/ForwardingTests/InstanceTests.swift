@@ -224,6 +224,12 @@ private final class Rig {
         #expect(rig.read(2) == nil)
     }
 
+    @Test func aStoppedK3sIsNotBlamedOnTheFirewall() {
+        rig.traffic(passed: true)
+        (rig.witness, rig.reading.isProxyHealthy) = (.reached, false)
+        #expect(rig.read(5) == .noRoute && rig.diagnosis == .kubernetesStopped)
+    }
+
     @Test(arguments: [Message.Body.silent, .unrouted, nil])
     func aPathThatNobodyReachesIsAWarning(witness: Message.Body?) {
         rig.traffic(passed: true)
