@@ -53,9 +53,12 @@ extension WebRoute {
         let wanted = route.spec?.parentRefs?.filter { $0.kind ?? "Gateway" == "Gateway" } ?? []
         var refusals: [HTTPRoute.Condition] = []
         for reference in wanted {
-            let conditions = (route.status?.parents ?? [])
-                .filter { key($0.parentRef) == key(reference) && $0.parentRef.sectionName == reference.sectionName }
-                .flatMap { $0.conditions ?? [] }
+            // NGINX Gateway Fabric names the listener in the status although the route does not.
+            let statuses = (route.status?.parents ?? []).filter {
+                key($0.parentRef) == key(reference)
+                    && [nil, $0.parentRef.sectionName].contains(reference.sectionName)
+            }
+            let conditions = statuses.flatMap { $0.conditions ?? [] }
             refusals += conditions.filter { $0.status == "False" }
             guard conditions.contains(where: { $0.type == "Accepted" && $0.status == "True" }) else { continue }
             parents.append(Parent(gateway: key(reference), sectionName: reference.sectionName, port: reference.port))

@@ -8,6 +8,7 @@ private struct IngressRoute: Decodable {
 
     struct Route: Decodable {
         let match: String?
+        let syntax: String?
         let services: [Target]?
     }
 
@@ -48,7 +49,9 @@ extension WebRoute {
             backends += services
             guard rules.count < Self.ruleLimit else { continue }
             rules += TraefikRule.matches(of: route.match ?? "").map {
-                Rule(host: $0.host, path: $0.path ?? "/", backend: services.first)
+                Rule(
+                    host: $0.host, path: $0.path ?? "/", backend: services.first,
+                    hasOldSyntax: $0.hasOldSyntax && route.syntax != "v2")
             }
         }
         hosts = Set(rules.compactMap(\.host)).sorted()

@@ -4,18 +4,21 @@ struct TraefikRule {
     struct Match: Hashable {
         var host: String?
         var path: String?
+        /// Whether the rule has a list of values, as in ``Host(`a`, `b`)``, or a matcher that only Traefik 2 knows.
+        var hasOldSyntax = false
     }
 
     private static let (lengthLimit, depthLimit, matchLimit) = (4_096, 16, 32)
 
     private var rest: ArraySlice<UInt8>
+    private var hasOldSyntax = false
 
     /// The matches of `rule`; none if it is malformed. Conditions on anything else, and negated ones, count as met.
     static func matches(of rule: String) -> [Match] {
         guard rule.utf8.count <= lengthLimit else { return [] }
         var parser = TraefikRule(rest: ArraySlice(rule.utf8))
         guard let matches = parser.alternatives(depth: 0), parser.rest.isEmpty else { return [] }
-        return matches
+        return matches.map { Match(host: $0.host, path: $0.path, hasOldSyntax: parser.hasOldSyntax) }
     }
 
     private mutating func alternatives(depth: Int) -> [Match]? {
@@ -50,7 +53,10 @@ struct TraefikRule {
             guard take(quote) else { return nil }
         } while take(",")
         guard take(")") else { return nil }
-        return switch name.lowercased() {
+        let matcher = name.lowercased()
+        let isList = values.count > 1 && !["header", "headerregexp", "query", "queryregexp"].contains(matcher)
+        if isList || matcher == "hostheader" { hasOldSyntax = true }
+        return switch matcher {
         case "host", "hostheader": values.filter(Self.isHost).map { Match(host: $0.lowercased()) }
         case "hostregexp": []
         case "path", "pathprefix", "pathregexp": values.map { Match(path: String($0.drop { $0 == "^" })) }

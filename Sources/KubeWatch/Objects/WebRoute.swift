@@ -16,6 +16,13 @@ public struct WebRoute: Hashable, Sendable {
         public var path: String
         /// nil if the backend is no Service.
         public var backend: Backend?
+        /// Whether it has the syntax of Traefik 2, which Traefik 3 refuses by default.
+        public var hasOldSyntax = false
+
+        /// A rule with these fields.
+        public init(host: String? = nil, path: String, backend: Backend? = nil, hasOldSyntax: Bool = false) {
+            (self.host, self.path, self.backend, self.hasOldSyntax) = (host, path, backend, hasOldSyntax)
+        }
     }
 
     /// A Gateway that has accepted an HTTPRoute, and which of its listeners are meant.

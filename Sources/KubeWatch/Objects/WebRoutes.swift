@@ -79,7 +79,8 @@ extension WebRoute {
 }
 
 extension Service {
-    fileprivate var isTraefik: Bool {
+    /// Whether this is the LoadBalancer Service of Traefik.
+    public var isTraefik: Bool {
         let names: [String?] = [selector["app.kubernetes.io/name"], selector["app"], metadata.key.name]
         return isLoadBalancer && (names.contains("traefik") || names.contains("rke2-traefik"))
     }

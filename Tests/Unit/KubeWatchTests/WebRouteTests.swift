@@ -14,7 +14,9 @@ import Testing
         }
     }
 
-    private mutating func httpRoute(_ hosts: [String], section: String? = nil, accepted: String = "True") throws
+    private mutating func httpRoute(
+        _ hosts: [String], section: String? = nil, accepted: String = "True", listener: String? = nil
+    ) throws
         -> WebRoute
     {
         try add(
@@ -25,13 +27,14 @@ import Testing
             {"name":"ssh","port":22,"protocol":"TCP"}]},"status":{"addresses":[{"value":"10.0.0.1"}]}
             """#)
         let parent = #"{"name":"door","sectionName":\#(JSONValue(section).text)}"#
+        let reported = #"{"name":"door","sectionName":\#(JSONValue(listener ?? section).text)}"#
         try add(
             .httpRoute,
             #"""
             "spec":{"parentRefs":[\#(parent)],"hostnames":\#(hosts),"rules":[{"filters":[{"type":"RequestRedirect"}]},
             {"matches":[{"path":{"value":"/tv"}}],"backendRefs":[{"name":"old","port":80,"weight":0},
             {"kind":"Bucket","name":"icons"},{"namespace":"media","name":"tv","port":8096}]}]},
-            "status":{"parents":[{"parentRef":\#(parent),
+            "status":{"parents":[{"parentRef":\#(reported),
             "conditions":[{"type":"Accepted","status":"\#(accepted)","reason":"NotAllowedByListeners"}]}]}
             """#)
         return try #require(routes.resolved(among: []).first)
@@ -44,6 +47,19 @@ import Testing
         #expect(route.hosts.map(route.hasTLS) == [true, false])
         #expect(route.addresses == ["10.0.0.1"] && route.backends == [backend] && route.rejection == nil)
         #expect(try httpRoute([], section: "web").hosts == ["plain.lan"])
+    }
+
+    @Test mutating func theStatusMayNameAListenerThatTheRouteLeavesOpen() throws {
+        #expect(try httpRoute(["plain.lan"], listener: "web").addresses == ["10.0.0.1"])
+        #expect(try httpRoute(["plain.lan"], section: "web", listener: "tls").addresses.isEmpty)
+    }
+
+    @Test(arguments: [
+        ("Host(`a`, `b`)", true), ("HostHeader(`a`)", true), ("Host(`a`) && PathPrefix(`/b`, `/c`)", true),
+        ("Host(`a`) || Host(`b`)", false), ("Host(`a`) && Header(`b`, `c`)", false),
+    ])
+    func theSyntaxOfTraefik2IsNoticed(rule: String, isOld: Bool) {
+        #expect(Set(TraefikRule.matches(of: rule).map(\.hasOldSyntax)) == [isOld])
     }
 
     @Test mutating func aRejectedHTTPRouteHasNoAddress() throws {
