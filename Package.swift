@@ -46,6 +46,7 @@ let package = Package(
         .library(name: "KubeWatch", targets: ["KubeWatch"]),
         .library(name: "MDNS", targets: ["MDNS"]),
         .library(name: "NetLink", targets: ["NetLink"]),
+        .library(name: "Notifications", targets: ["Notifications"]),
         .library(name: "PortMapping", targets: ["PortMapping"]),
         .library(name: "Rescheduling", targets: ["Rescheduling"]),
         .library(name: "SWIM", targets: ["SWIM"]),
@@ -129,7 +130,14 @@ let package = Package(
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
             ]),
         .target(
-            name: "Apps", dependencies: ["Wire", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+            name: "Apps",
+            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+            swiftSettings: small),
+        .target(
+            name: "Notifications",
+            dependencies: [
+                "Wire", "System", "EventLoop", "Model", "YAMLParser", "Config", "Reporting", "FeatureAPI", "CCurl",
+            ],
             swiftSettings: small),
         .target(
             name: "Rescheduling",
@@ -162,7 +170,7 @@ let package = Package(
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
                 "Heartbeat", "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI",
                 "MDNS", "Bypass", "Web", "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping", "Apps",
-                "Rescheduling",
+                "Rescheduling", "Notifications",
             ]),
         .executableTarget(
             name: "lbd",
@@ -210,7 +218,8 @@ let package = Package(
             ]),
         unitTests(
             "ConnectionsTests", dependencies: ["Wire", "NetLink", "KubeWatch", "Model", "Reporting", "Connections"]),
-        unitTests("AppsTests", dependencies: ["Wire", "KubeWatch", "Model", "Reporting", "Apps"]),
+        unitTests("AppsTests", dependencies: ["Wire", "KubeWatch", "Model", "Reporting", "Apps", "TestStatus"]),
+        unitTests("NotificationsTests", dependencies: ["Wire", "Reporting", "Notifications"]),
         unitTests("ReschedulingTests", dependencies: ["Wire", "KubeWatch", "Model", "Reporting", "Rescheduling"]),
         unitTests("PingTests", dependencies: ["Wire", "Netfilter", "Ping"]),
         unitTests("PortMappingTests", dependencies: ["Wire", "KubeWatch", "XMLReader", "Reporting", "PortMapping"]),

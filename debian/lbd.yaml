@@ -117,3 +117,10 @@
 # none. Example; the default is port 7472 on all addresses, for clients in the node's networks and for pods only.
 #metrics:
 #  listen: 127.0.0.1:7472
+
+# Where lbd posts a message when something has been down for 30 s, and when that ends. Test it with: sudo lbd notify
+#notifications:
+# A file with the URL, such as that of an ntfy topic. Example; by default lbd sends nothing.
+#  urlFile: /etc/lbd/notification-url
+# text for ntfy, or json for a webhook.
+#  format: text

@@ -1,99 +1,169 @@
 import KubeWatch
 import Model
 import Reporting
-import Wire
 
-/// The apps of a cluster: how each is reached, and where it runs.
+/// The apps of a cluster, each with its name, its link and its fault.
 struct Inventory {
-    /// The most routes in a status, and the most backends of each.
-    private static let (routeLimit, backendLimit) = (1_000, 20)
+    /// One way to reach an app.
+    struct Entry {
+        var app: NodeStatus.App
+        var namespace: String
+        var fault: Fault?
+    }
 
-    private let routing: Routing
-    private let routes: [(route: WebRoute, controller: ObjectKey?)]
+    /// The most entries of Services and of routes, and the most routes in a status.
+    private static let limit: Int = 1_000
+    /// The most backends of a route in a status, and the most notes.
+    private static let listLimit: Int = 20
 
-    init(_ routing: Routing) { (self.routing, routes) = (routing, routing.controlledRoutes) }
+    /// By name.
+    private(set) var entries: [Entry] = []
+    /// How many Services are down with each incident, and have no entry.
+    private(set) var unlisted: [String: Int] = [:]
+    /// Whether every app has an entry.
+    private(set) var isComplete: Bool = true
+    private var links = Links()
+    private let situation: Situation
+    private let faults: Faults
 
-    /// The routes for the status, those that are down first.
-    var statuses: [NodeStatus.Route] {
-        let all = routes.map { route, _ in
+    /// Finds the apps, and writes them into `status`, with the outage of each Service and route.
+    init(_ status: inout NodeStatus, _ situation: Situation, _ faults: Faults) {
+        (self.situation, self.faults) = (situation, faults)
+        let routes = situation.routing.controlledRoutes
+        let found: [ObjectKey: Fault] = addServices(&status, controllers: Set(routes.compactMap(\.controller)))
+        addRoutes(routes, to: &status, serviceFaults: found)
+        for host in status.hostAddresses ?? [] { add(host) }
+        arrange()
+        status.apps = entries.map(\.app)
+        let notes: [String] =
+            links.notes.prefix(Self.listLimit) + (isComplete ? [] : ["lbd lists only the first \(Self.limit) apps"])
+        if !notes.isEmpty { status.notes = (status.notes ?? []) + notes }
+    }
+
+    private mutating func append(_ app: NodeStatus.App, in namespace: String, fault: Fault?) {
+        var app = app
+        (app.state, app.reason) = (fault?.state ?? .up, fault?.words)
+        if !situation.knowsApps { (app.state, app.reason) = (.unknown, "state not known") }
+        app.incident = app.state == .down ? fault?.incidents.first : nil
+        entries.append(Entry(app: app, namespace: namespace, fault: fault))
+    }
+
+    // MARK: Services
+
+    /// Returns the faults of the Services.
+    private mutating func addServices(_ status: inout NodeStatus, controllers: Set<ObjectKey>) -> [ObjectKey: Fault] {
+        var found: [ObjectKey: Fault] = [:]
+        var (failing, working): ([Int], [Int]) = ([], [])
+        for index in status.services.indices {
+            guard let fault = faults.of(status.services[index]) else {
+                working.append(index)
+                continue
+            }
+            if situation.isListed { status.services[index].outage = fault.outage }
+            found[status.services[index].key] = fault
+            failing.append(index)
+        }
+        let ranked: [Int] = failing + working
+        for index in ranked.prefix(Self.limit) {
+            let shown: Overview.Service = status.services[index]
+            add(shown, fault: found[shown.key], isController: controllers.contains(shown.key))
+        }
+        for index in failing.dropFirst(Self.limit) {
+            guard let fault = found[status.services[index].key], fault.state == .down else { continue }
+            status.moreAppsDown = (status.moreAppsDown ?? 0) + 1
+            for id in fault.incidents { unlisted[id, default: 0] += 1 }
+        }
+        isComplete = ranked.count <= Self.limit
+        // Another load balancer's Service counts only while nobody serves it.
+        for other in (status.others ?? []).lazy.filter({ $0.outage != nil }).prefix(Self.limit) {
+            let shown = Overview.Service(namespace: other.namespace, name: other.name, addresses: [], readyEndpoints: 0)
+            add(shown, fault: other.outage.map { faults.fault(of: shown.key, $0) }, isController: true)
+        }
+        return found
+    }
+
+    private mutating func add(_ shown: Overview.Service, fault: Fault?, isController: Bool) {
+        let (key, service) = (shown.key.description, situation.routing.services[shown.key])
+        let title: Title = service.map(Title.init) ?? Title(name: shown.name)
+        var app = NodeStatus.App(name: title.text, object: "Service \(key)", service: key)
+        if let service, let urls = links.urls(of: service, shown, isController: isController) {
+            (app.url, app.urlByAddress, app.mark) = (urls.0, urls.1, title.mark)
+        }
+        append(app, in: shown.namespace, fault: fault)
+    }
+
+    // MARK: Routes
+
+    private mutating func addRoutes(
+        _ routes: [(route: WebRoute, controller: ObjectKey?)], to status: inout NodeStatus,
+        serviceFaults: [ObjectKey: Fault]
+    ) {
+        let room: Int = entries.count + Self.limit
+        let found = routes.map { route, key in
+            let controller = key.map { (key: $0, fault: serviceFaults[$0] ?? faults.ofPods(of: $0)) }
+            let targets = route.targets.map {
+                (target: $0, fault: faults.of($0.rule, in: route, controller: controller))
+            }
+            let all: [Fault] = targets.compactMap(\.fault)
+            return (
+                route: route, controller: key, targets: targets, fault: all.first { $0.state == .down } ?? all.first
+            )
+        }
+        let ranked = (found.filter { $0.fault != nil } + found.filter { $0.fault == nil }).prefix(Self.limit)
+        for (route, controller, targets, _) in ranked {
+            let (key, wantsTiles) = (route.metadata.key, links.wantsTiles(route))
+            for (target, fault) in targets.prefix(max(0, room - entries.count)) {
+                var app = NodeStatus.App(
+                    name: target.title.text, object: route.title, service: target.rule.backend?.service.description)
+                if wantsTiles, target.isEntrance {
+                    let service: Service? = controller.flatMap { situation.routing.services[$0] }
+                    (app.url, app.mark) = (
+                        Links.url(of: target.rule, in: route, controller: service), target.title.mark
+                    )
+                }
+                append(app, in: key.namespace, fault: fault)
+            }
+        }
+        if entries.count >= room || routes.count > Self.limit { isComplete = false }
+        let shown: [NodeStatus.Route] = ranked.map { route, _, _, fault in
             NodeStatus.Route(
                 kind: route.kind.rawValue, name: route.metadata.key.description,
-                backends: Set(route.backends.prefix(Self.backendLimit).map { "\($0.service):\($0.port)" }).sorted(),
-                outage: outage(of: route))
+                backends: Set(route.backends.prefix(Self.listLimit).map { "\($0.service):\($0.port)" }).sorted(),
+                outage: fault?.outage)
         }
-        return Array((all.filter { $0.outage != nil } + all.filter { $0.outage == nil }).prefix(Self.routeLimit))
+        status.routes = shown.isEmpty ? nil : shown
     }
 
-    private func outage(of route: WebRoute) -> Overview.Outage? {
-        let key = route.metadata.key
-        func mistake(_ cause: String, _ advice: String) -> Overview.Outage {
-            let command = "kubectl -n \(key.namespace) describe \(route.kind.rawValue.lowercased()) \(key.name)"
-            return Overview.Outage(.badRoute, cause: cause, advice: advice, command: command)
+    // MARK: The rest
+
+    private mutating func add(_ host: Overview.HostAddress) {
+        let address: String = host.address.address
+        var fault: Fault?
+        if host.address.owner == nil {
+            let isFailing: Bool = !host.checks.isEmpty && host.checks.allSatisfy { $0.result == "fails" }
+            let outage = Overview.Outage(
+                .notAnnounced, isFailing ? .down : .pending, cause: "its health check fails on every node",
+                advice: "Check the program behind the address.")
+            fault = Fault(outage: outage, words: isFailing ? "unreachable" : "starting", incidents: ["host/\(address)"])
         }
-        if let reason = route.rejection {
-            return mistake("its Gateway rejects it (\(reason))", "The route's status has the details:")
-        }
-        // cert-manager's challenges have routes before they have pods.
-        for rule in route.rules.prefix(WebRoute.ruleLimit) where !rule.path.hasPrefix("/.well-known") {
-            guard let backend = rule.backend, let fault = routing.fault(of: backend) else { continue }
-            let service = backend.service
-            let subject = "its Service \(service.namespace == key.namespace ? service.name : service.description)"
-            return switch fault {
-            case .noService: mistake("\(subject) does not exist", "Create the Service, or correct the route:")
-            case .noPort: mistake("\(subject) has no port \(backend.port)", "Name one of its ports in the route:")
-            case .noPods:
-                Overview.Outage(
-                    .noEndpoints, cause: "\(subject) has no ready pods",
-                    advice: "Check that its pods exist and are ready:",
-                    command: "kubectl get pods -n \(service.namespace)")
-            }
-        }
-        return nil
+        append(NodeStatus.App(name: address, object: "Host address \(address)"), in: "", fault: fault)
     }
 
-    /// What the loss of each of the `nodes` would take down, besides what the `failed` ones have.
-    func risks(of nodes: [String: Node], failed: Set<String>) -> [NodeStatus.Risk] {
-        let failed = failed.union(nodes.filter(\.value.isUnreachable).keys)
-        var lone: [String: [Service]] = [:]
-        for (key, service) in routing.services {
-            let places = Set(routing.slices.endpoints(of: key).lazy.filter(\.isServing).map { $0.nodeName ?? "" })
-                .subtracting(failed)
-            if places.count == 1, let node = places.first { lone[node, default: []].append(service) }
+    /// Tells equal names in several namespaces apart, and sorts.
+    private mutating func arrange() {
+        for equal in Dictionary(grouping: entries.indices, by: { entries[$0].app.name }).values
+        where equal.contains(where: { entries[$0].namespace != entries[equal[0]].namespace }) {
+            for index in equal { entries[index].app.name += " (\(entries[index].namespace))" }
         }
-        let (backends, controllers) = (Set(routing.routes.backends.map(\.service)), Set(routes.map(\.controller)))
-        let controlPlane = controlPlane(among: nodes)
-        return Set(nodes.keys).subtracting(failed).sorted().map { node in
-            var risk = NodeStatus.Risk(node: node)
-            var behind: Set<String> = []
-            for service in lone[node] ?? [] {
-                let key = service.metadata.key
-                if key.namespace == "kube-system", key.name == "kube-dns" || service.labels["k8s-app"] == "kube-dns" {
-                    risk.onlyDNS = true
-                } else if controllers.contains(key) {
-                    risk.controllers.append(key.description)
-                    let served = routes.filter { $0.controller == key }.flatMap(\.route.backends)
-                    behind.formUnion(served.filter { routing.fault(of: $0) == nil }.map(\.service.description))
-                } else if service.isLoadBalancer || backends.contains(key) {
-                    risk.apps.append(key.description)
-                } else if key.namespace != "kube-system" {
-                    risk.internalServices.append(key.description)
-                }
-            }
-            risk.behindControllers = behind.subtracting(risk.apps).sorted()
-            for list in [\NodeStatus.Risk.apps, \.controllers, \.internalServices] { risk[keyPath: list].sort() }
-            risk.onlyControlPlane = controlPlane == [node]
-            return risk
-        }
+        let keys: [[UInt8]] = entries.map { Self.sortKey($0.app.name) }
+        entries = entries.indices.sorted { keys[$0].lexicographicallyPrecedes(keys[$1]) }.map { entries[$0] }
     }
 
-    /// The nodes with an API server: by their role, or else by the endpoints of the Service `kubernetes`.
-    private func controlPlane(among nodes: [String: Node]) -> Set<String> {
-        let labelled = nodes.filter { $0.value.labels["node-role.kubernetes.io/control-plane"] != nil }
-        guard labelled.isEmpty else { return Set(labelled.keys) }
-        let servers = routing.slices.endpoints(of: ObjectKey(namespace: "default", name: "kubernetes"))
-        return Set(
-            servers.compactMap(\.address).map { address in
-                nodes.first { $0.value.internalAddresses.contains { $0 == IPAddress(address) } }?.key ?? address
-            })
+    /// Ignores case, and puts "Camera 2" before "Camera 10".
+    private static func sortKey(_ name: String) -> [UInt8] {
+        Array(name.lowercased().utf8).split(separator: UInt8(ascii: " ")).flatMap { word -> [UInt8] in
+            let isNumber: Bool = word.allSatisfy((UInt8(ascii: "0")...UInt8(ascii: "9")).contains)
+            return Array(repeating: UInt8(ascii: "0"), count: isNumber ? max(0, 8 - word.count) : 0) + word + [0]
+        }
     }
 }

@@ -18,15 +18,12 @@ extension Instance {
     /// Whether MetalLB announces addresses without lbd knowing which node does.
     private var isMetalLBAnnouncing: Bool { pools.isHolding || leavesToSpeakers }
 
-    /// The nodes that have failed. A node whose host replies counts once its kubelet is gone too.
+    /// The other nodes whose pods get no traffic.
     var downNodes: Set<String> {
-        var failed = Set(cluster.nodes.filter(\.value.isUnreachable).keys)
-        for (name, isAlive, _) in nodes.members(of: cluster) where !nodes.gossip.hasLeft(name) {
-            let isSilent = !isAlive || nodes.gossip.verdict(on: name).isDead
-            if isSilent, nodes.hosts.states[name]?.reachability != .reachable { failed.insert(name) }
+        let states = nodes.hosts.states
+        return Set(cluster.nodes.keys).union(states.keys).subtracting([settings.nodeName]).filter {
+            NodeCondition(states[$0], cluster.nodes[$0], isCurrent: isViewCurrent).isDown
         }
-        failed.formUnion(nodes.hosts.states.filter { $1.reachability == .unreachable && $1.isCertain }.keys)
-        return failed.subtracting(nodes.live.byName.keys).subtracting([settings.nodeName])
     }
 
     // MARK: The Event
@@ -155,18 +152,6 @@ extension Instance {
         }
         var outage = Overview.Outage(.nodeDown, cause: cause, advice: advice)
         outage.nodes = nodes.sorted()
-        return outage
-    }
-
-    /// The outage of an announced Service whose ready endpoints are all on nodes that are `down`. Kubernetes takes
-    /// most of a minute to mark them as not ready.
-    func suspectedOutage(of service: Service, down: Set<String>) -> Overview.Outage? {
-        guard !down.isEmpty else { return nil }
-        let backends = cluster.backends(of: service.metadata.key)
-        guard !backends.nodes.isEmpty, backends.nodes.isSubset(of: down) else { return nil }
-        let hindrance = Hindrance.nodesDown(backends.nodes)
-        var outage = self.outage(of: service, hindrance, cause: hindrance.description)
-        outage.state = Overview.Outage.State.suspected.rawValue
         return outage
     }
 

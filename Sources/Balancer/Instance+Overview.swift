@@ -78,10 +78,8 @@ extension Instance {
         let links = host.flatMap { service.webPort?.url(at: $0) }.map { [Overview.Link(title: key.name, url: $0)] }
         let unmet = bearerProblem(of: held) ?? allocationProblem(of: one, reason)
         let unannounced = announcementOutage(of: one, at: addresses, down: down)
-        var outage = unannounced
-        if !one.standing.addresses.isEmpty {
-            if outage == nil { outage = suspectedOutage(of: service, down: down) }
-        } else if let unmet {
+        var outage = unannounced ?? defectOutage(at: addresses)
+        if one.standing.addresses.isEmpty, let unmet {
             outage = allocationOutage(of: service, reason, problem: unmet, at: now)
         }
         return Overview.Service(
@@ -175,6 +173,17 @@ extension Instance {
         return nil
     }
 
+    /// The outage of a Service whose owner may not pass its traffic on, and keeps the address for lack of another.
+    private func defectOutage(at addresses: [Overview.Address]) -> Overview.Outage? {
+        for case let owner? in addresses.lazy.map(\.owner) {
+            guard let defect = nodes.live.byName[owner]?.defect, !defect.sparesOwnPods else { continue }
+            return .init(
+                .notAnnounced, .suspected, cause: "node \"\(owner)\" announces its address, but \(defect)",
+                advice: "Run this on that node:", command: "sudo lbd doctor")
+        }
+        return nil
+    }
+
     /// The first problem with the announcement of one of these addresses. A lazy search would copy this whole value for
     /// each Service.
     private func announcementProblem(of one: Case, at addresses: [Overview.Address]) -> String? {
@@ -189,14 +198,15 @@ extension Instance {
         let held = one.standing.addresses
         guard let address = held.first(where: { $0.description == shown.address }) else { return nil }
         var problem = announcer.shares.refusals[address]?.description
-        // A node whose kube-proxy is silent is a candidate only if no other node is better off.
+        // A node whose kube-proxy is silent is a candidate only if the others' are too, or if it has all the pods.
         if let owner = shown.owner, let defect = nodes.live.byName[owner]?.defect {
             problem = "\"\(owner)\" keeps the address, since no eligible node is better off: \(defect)"
         } else if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
             candidates(for: address)?.voters.contains(where: { $0.name == owner }) == true
         {
             problem =
-                "kube-proxy is unhealthy on \"\(owner)\", which keeps the address: no eligible node has a healthy one"
+                "kube-proxy is unhealthy on \"\(owner)\", which keeps the address, since no eligible node is better "
+                + "off: check that k3s or kube-proxy runs there"
         }
         return held.count > 1 ? problem.map { "\(address): \($0)" } : problem
     }

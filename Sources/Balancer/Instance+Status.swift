@@ -11,10 +11,6 @@ extension Instance {
         if knowledge.isCurrent, announcer.serviceCount + speaker.table.serviceCount == 0 {
             line.standbyCount = max(0, line.serviceCount - announcer.unserved.count)
         }
-        // What MetalLB announces is not known here.
-        if announcer.unserved.count > 0, isViewCurrent, !pools.isHolding, !leavesToSpeakers {
-            line.unreachableCount = announcer.unserved.count
-        }
         line.interfaces = announcer.countByInterface.keys.compactMap(localNetworks.label).sorted()
         let (used, capacities) = (allocator.book.usedCounts, allocator.book.capacities)
         line.pools = allocator.pools.pools.prefix(StatusLine.poolLimit).enumerated().map { index, pool in

@@ -103,7 +103,7 @@ struct Instance {
         {
             replanAt = now
         }
-        (surroundings, report.isUpToDate) = (new, new.isUpToDate)
+        surroundings = new
         if new.isUpToDate, !old.isUpToDate { reconnectedAt = now.advanced(by: Self.reconnectionLimit) }
         staleAt = new.isRefused ? staleAt ?? now.advanced(by: Self.refusalLimit) : nil
         let before = hosts

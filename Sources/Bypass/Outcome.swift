@@ -20,8 +20,6 @@ struct Outcome: Sendable {
     /// The Service whose endpoints are the API servers.
     static let apiService = ObjectKey(namespace: "default", name: "kubernetes")
 
-    /// Whether all API servers are on failed nodes.
-    var isAPIServerDown = false
     /// By failed node, ascending by Service.
     var impacts: [String: [Impact]] = [:]
     /// The endpoints of recovering nodes that are probed.

@@ -174,7 +174,6 @@ struct Plan: Sendable {
         let isKnown = outcome.impacts[node]?.last?.service == port.service
         var impact = (isKnown ? outcome.impacts[node]?.popLast() : nil) ?? Outcome.Impact(service: port.service)
         change(&impact)
-        if impact.isDown, port.service == Outcome.apiService { outcome.isAPIServerDown = true }
         outcome.impacts[node, default: []].append(impact)
     }
 }

@@ -10,8 +10,6 @@ struct Report: Sendable {
     /// The most Events, and lines about single Services, for one failure.
     private static let eventLimit = 50
 
-    /// Whether the API server is reachable.
-    var isUpToDate = true
     private var outcome = Outcome()
     private var failures: [String: Failure] = [:]
 
@@ -72,44 +70,25 @@ struct Report: Sendable {
         if let problem = outcome.problem { (impact.isRedirected, impact.exception) = (false, problem) }
         return NodeStatus.Bypass(
             service: impact.service.description, node: node, cause: cause, state: impact.state,
-            reason: impact.isDown ? prospect(of: impact.service, cause) : impact.exception,
+            reason: impact.isDown ? reason(whyDown: impact.service, cause) : impact.exception,
             seconds: seconds)
     }
 
-    /// What brings back a Service whose only pods are on a failed node. It names no time, which depends on the volumes.
-    private func prospect(of service: ObjectKey, _ cause: Failure.Cause) -> String {
+    /// Why a Service cannot be bypassed. What that means for its app is for `Apps` to say.
+    private func reason(whyDown service: ObjectKey, _ cause: Failure.Cause) -> String {
         guard service != Outcome.apiService else { return "the only API server is there, and returns with that node" }
-        guard cause == .unreachable else { return "its only ready pods are there, and have not accepted a probe yet" }
-        guard isUpToDate, !outcome.isAPIServerDown else {
-            return "its only pods are there, and Kubernetes cannot replace them while its control plane is down"
-        }
-        return "its only pods are there; it is down until the node returns or they are replaced, which a volume or a "
-            + "StatefulSet can prevent"
+        return cause == .unreachable
+            ? "its only pods are there" : "its only ready pods are there, and have not accepted a probe yet"
     }
 
-    /// Adds the entries to `status`, and confirms the outage of each LoadBalancer Service that is down.
+    /// Adds the entries to `status`.
     func describe(_ status: inout NodeStatus, at now: Instant) {
         var entries: [NodeStatus.Bypass] = []
-        var down: [ObjectKey: [NodeStatus.Bypass]] = [:]
         for (node, failure) in failures.sorted(by: { $0.key < $1.key }) {
             let seconds = Int(failure.since.duration(to: now).components.seconds)
-            for impact in outcome.impacts[node] ?? [] {
-                let entry = entry(impact, node, failure.cause, seconds: seconds)
-                entries.append(entry)
-                if impact.isDown, failure.cause == .unreachable { down[impact.service, default: []].append(entry) }
-            }
+            entries += (outcome.impacts[node] ?? []).map { entry($0, node, failure.cause, seconds: seconds) }
         }
         status.bypasses = entries.isEmpty ? nil : entries.sorted { ($0.service, $0.node) < ($1.service, $1.node) }
         if let problem = outcome.problem { status.bypassProblem = problem }
-        for (index, service) in status.services.enumerated() where !down.isEmpty {
-            guard let entries = down[ObjectKey(namespace: service.namespace, name: service.name)],
-                let reason = entries.first?.reason, service.outage?.nodes != nil || service.outage == nil
-            else { continue }
-            let nodes = entries.map(\.node)
-            var outage = service.outage ?? Overview.Outage(nodesDown: nodes)
-            outage.state = Overview.Outage.State.down.rawValue
-            outage.advice += " \(reason.prefix(1).uppercased())\(reason.dropFirst())."
-            status.services[index].outage = outage
-        }
     }
 }

@@ -87,6 +87,14 @@ package struct Configuration: Hashable, Sendable {
         package var takesClusterSecret: Bool { isEncrypted && secretFile == nil }
     }
 
+    /// `notifications`: where incidents are posted.
+    package struct Notifications: Hashable, Sendable {
+        /// `urlFile`: the absolute path of a file with the URL.
+        package var urlFile: String
+        /// `format`: whether it is `json`, and not `text`.
+        package var isJSON: Bool = false
+    }
+
     /// `node`: this node's name in Kubernetes.
     package var node: String
     /// `kubernetes`.
@@ -130,6 +138,8 @@ package struct Configuration: Hashable, Sendable {
     package var bgpListen: SocketAddress?
     /// `metrics.listen`: where the page and the metrics are; nil for nowhere.
     package var metrics: Metrics? = Metrics()
+    /// `notifications`; nil for none.
+    package var notifications: Notifications?
 
     /// The defaults for the host `hostname`.
     package init(hostname: String) {

@@ -114,7 +114,23 @@ struct ConfigurationReader {
             if listen == "none" { configuration.metrics = nil }
             if let address = SocketAddress(listen) { configuration.metrics = .init(address: address, isOpen: true) }
         }
+        configuration.notifications = notifications(in: section)
         return configuration
+    }
+
+    private mutating func notifications(in root: Section) -> Configuration.Notifications? {
+        guard let section = subsection("notifications", of: root) else { return nil }
+        var (file, format) = ("", "text")
+        set(&format, "format", in: section, { $0 == "text" || $0 == "json" }, "text or json")
+        if let node = section["urlFile"], node.string?.split(separator: "/").first?.hasSuffix(":") == true {
+            // The usual error would quote it.
+            diagnostics.error(
+                "the URL is a secret: put it into a file, such as /etc/lbd/notification-url, and name that file here",
+                at: node.location)
+        } else {
+            setPath(&file, "urlFile", in: section)
+        }
+        return file.isEmpty ? nil : Configuration.Notifications(urlFile: file, isJSON: format == "json")
     }
 
     private mutating func top(of documents: inout YAML.Documents, _ bytes: [UInt8]) -> Section? {

@@ -39,7 +39,7 @@ extension Configuration {
     package func objections(resolving resolve: (String) -> String) -> [String] {
         let files = [
             ("kubernetes.kubeconfig", kubernetes.kubeconfig), ("pools", pools),
-            ("gossip.secretFile", gossip.secretFile),
+            ("gossip.secretFile", gossip.secretFile), ("notifications.urlFile", notifications?.urlFile),
         ]
         let folders = [("state", state, "/var/lib/lbd"), ("runtime", runtime, "/run/lbd")]
         return files.compactMap { key, path in

@@ -6,6 +6,7 @@ package enum SettingsLayout {
     static let rootKeys = [
         "node", "kubernetes", "allocate", "pools", "state", "runtime", "interfaces", "announcements", "placement",
         "addresses", "election", "hostAddresses", "gossip", "bgp", "metrics", "names", "bypass", "portForwarding",
+        "notifications",
     ]
 
     /// The keys under each top-level key.
@@ -19,6 +20,7 @@ package enum SettingsLayout {
         "gossip": ["bind", "port", "join", "encrypted", "secretFile"],
         "bgp": ["listen"],
         "metrics": ["listen"],
+        "notifications": ["urlFile", "format"],
     ]
 
     /// The error for `key` where it is not known; nil if it is no key of lbd.yaml at all.

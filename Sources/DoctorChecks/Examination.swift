@@ -95,8 +95,6 @@ package final class Examination {
             answers.answers.filter { $0.owner != configuration.node && $0.stations == [] }.map(\.address)
             + orphans.filter { inquiry.answers[$0] == [] }.map(\.address)
         let seen = ServicesCheck.Observations(
-            reachableNodes: Set(answers.nodes.values)
-                .union(peers.filter { $0.outcome == .connected || $0.outcome == .refused }.map(\.name)),
             unanswered: Set(unanswered.map(\.description)),
             lacksDHCPServer: leasing?.hasLeases == false && DHCPCheck.isSilent(offered, names: names))
         let role = K3s.role()
@@ -105,10 +103,11 @@ package final class Examination {
         let isStale = status?.isStale ?? false
         let knowsNodes = !isStale || status?.members.isEmpty == false
         var first: [Finding] = DaemonCheck.findings(daemon) + firewall(usable, isAlone: status != nil && peers.isEmpty)
+        first += AppsCheck.incidents(status)
         if hasCluster {
             first += informed.map { ServicesCheck.findings($0, seen) } ?? ServicesCheck.findings(visit.listed, seen)
             first += targetPorts.findings(refused: Set(contacts.outcomes.filter { $0.value == .refused }.keys))
-            first += AppsCheck.findings(status)
+            first += AppsCheck.findings(status, mayReschedule: visit.way.isOpen && !visit.reschedules)
         }
         let nameServers = NameServers { try? File.read($0, limit: NameServers.fileLimit) }
         let ofCluster =

@@ -21,6 +21,7 @@ package struct Finding: Codable, Hashable {
 
     /// The topics, in the order in which they are printed.
     enum Topic: String, Codable, CaseIterable {
+        case incidents
         case services
         case routes
         case risks
@@ -47,6 +48,7 @@ package struct Finding: Codable, Hashable {
         /// The heading for people.
         var title: String {
             switch self {
+            case .incidents: "Failed nodes"
             case .services: "LoadBalancer Services"
             case .routes: "Ingresses and other routes"
             case .risks: "What if I pull this plug?"

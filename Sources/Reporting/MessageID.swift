@@ -79,6 +79,14 @@ package enum MessageID: String, CaseIterable {
     case cannotReschedule = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce4"
     /// The replacement of an evicted pod cannot get its image, and lbd has given up.
     case replacementFailed = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce7"
+    /// A node has failed.
+    case incidentBegun = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce8"
+    /// An incident is over.
+    case incidentEnded = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce9"
+    /// A notification cannot be sent.
+    case cannotNotify = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4cea"
+    /// This node has sent a notification.
+    case notified = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ceb"
     /// An interface that lbd uses has lost its link.
     case linkLost = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ce6"
 }

@@ -16,6 +16,8 @@ package final class Reporter {
     private var lastRecord: Record?
     /// The URL of this node's page; nil while there is none.
     package var page: String? { didSet { show() } }
+    /// What is down, for the status line; nil if nothing is.
+    package var outage: String? { didSet { show() } }
     /// Keeps the lines that people may want to read later.
     package var history: HistoryKeeper?
 
@@ -37,6 +39,7 @@ package final class Reporter {
         case state
         case statusSocket
         case dhcp
+        case notifications
 
         package static func < (left: Problem, right: Problem) -> Bool {
             left.rawValue < right.rawValue
@@ -60,6 +63,7 @@ package final class Reporter {
             case .state: .stateNotKept
             case .statusSocket: .statusUnavailable
             case .dhcp: .serversUnasked
+            case .notifications: .cannotNotify
             }
         }
     }
@@ -150,7 +154,8 @@ package final class Reporter {
     }
 
     private func show() {
-        let text = (problemTexts + [balancerStatus] + (page.map { ["see \($0)"] } ?? [])).joined(separator: "; ")
+        let parts: [String?] = problemTexts + [outage, balancerStatus, page.map { "see \($0)" }]
+        let text = parts.compactMap { $0 }.joined(separator: "; ")
         guard text != shown else { return }
         // An error that has left the status line is solved.
         if let message = last?.message, shown.contains(message), !text.contains(message) {

@@ -170,7 +170,7 @@ struct Evictor {
             guard let service = own.map(\.metadata.key).filter({ situation.isDown($0, lost: lost) }).min() else {
                 continue
             }
-            let candidate = Candidate(node: node, pod: pod, service: service)
+            let candidate = Candidate(node: node, pod: pod, service: service, services: own.map(\.metadata.key))
             names.insert(candidate.name)
             let optOut = own.compactMap { $0.annotations.optOut(of: "its Service") }.first
             if let objection = optOut ?? pod.objection {

@@ -7,7 +7,7 @@ import Wire
 /// depends on it.
 struct Ledger: Equatable {
     static let leaseName = "lbd-reschedule"
-    private static let entryLimit = 100
+    private static let (entryLimit, serviceLimit) = (100, 5)
 
     private(set) var entries: [NodeStatus.Rescheduling]
 
@@ -20,10 +20,12 @@ struct Ledger: Equatable {
 
     /// Notes why a pod stays, or with nil that it is evicted. Returns the sentence for that, if it is news.
     mutating func note(_ candidate: Candidate, objection: String?) -> String? {
-        let entry = NodeStatus.Rescheduling(
+        var entry = NodeStatus.Rescheduling(
             node: candidate.node, state: objection == nil ? .evicted : .stays, pod: candidate.name,
             reason: objection.map { shortened($0) })
-        guard !entries.contains(entry) else { return nil }
+        guard !entries.contains(where: { $0.sentence == entry.sentence }) else { return nil }
+        entry.services = candidate.services.sorted().prefix(Self.serviceLimit).map(\.description)
+        entry.hasLocalData = candidate.pod.hasLocalData ? true : nil
         entries.removeAll { $0.pod == entry.pod }
         guard entries.count < Self.entryLimit else { return objection == nil ? entry.sentence : nil }
         entries.append(entry)

@@ -65,8 +65,10 @@ extension Replacements.Record {
             : evictions == 0
                 ? "lbd evicts it when node \"\(node)\" is back"
                 : "lbd evicts it to try another node (attempt \(evictions) of \(Recovery.evictionLimit))"
-        return .init(
+        var entry = NodeStatus.Rescheduling(
             node: node, state: isGivenUp ? .stuck : .failing, pod: failure.pod,
             reason: "node \"\(failure.node)\" cannot get the image \(failure.image); \(progress)")
+        entry.services = [service]
+        return entry
     }
 }

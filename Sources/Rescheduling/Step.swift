@@ -8,6 +8,8 @@ struct Candidate: Sendable {
     var service: ObjectKey
     /// Whether it is a replacement without its image. Otherwise its node is lost.
     var isReplacement = false
+    /// All Services that select it, for the status.
+    var services: [ObjectKey] = []
 
     /// `NAMESPACE/NAME`.
     var name: String { pod.metadata.key.description }

@@ -10,6 +10,15 @@ extension AppPod {
     /// The toleration that the API server gives every pod.
     private static let defaultTolerationSeconds = 300
 
+    /// Whether it mounts a folder of the node, other than the system's, such as /etc/localtime or a device.
+    var hasLocalData: Bool {
+        (spec.volumes ?? []).compactMap { $0["hostPath"]?["path"]?.string }.contains { path in
+            !["/dev/", "/etc/", "/lib/", "/proc/", "/run/", "/sys/", "/usr/", "/var/run/"].contains {
+                "\(path)/".hasPrefix($0)
+            }
+        }
+    }
+
     /// The objection that the pod itself shows.
     var objection: String? {
         if let objection = metadata.objection(unlessOwnedBy: "ReplicaSet") ?? metadata.annotations?.optOut(of: "it") {

@@ -10,6 +10,7 @@ import Forwarding
 import KubeWatch
 import MDNS
 import Netfilter
+import Notifications
 import Ping
 import PortMapping
 import Reporting
@@ -126,8 +127,7 @@ package final class Daemon: FeatureHost {
             if configuration.kubernetes.isEnabled, configuration.bypasses {
                 features.append(try Bypasser(host: self, inherited: tables))
             }
-            // After the bypass, whose part of the status it reads.
-            if configuration.kubernetes.isEnabled { features.append(AppReporter(host: self)) }
+            try startAccount()
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
             features.append(
@@ -141,14 +141,35 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    private func openStatus() {
-        report.problem(
-            .statusSocket, monitor.openStatus(in: configuration.runtime, loop: loop) { [unowned self] in status })
+    private func startAccount() throws(Errno) {
+        let apps = try AppReporter(host: self, hasCluster: configuration.kubernetes.isEnabled) { [unowned self] in facts
+        }
+        features.append(apps)
+        if let notifier = try Notifier(host: self, configuration.notifications) {
+            apps.onIncidents = { [weak notifier] in notifier?.follow($0, nowSeconds: $1) }
+            features.append(notifier)
+        }
     }
 
-    /// Makes the status from a copy of all that it tells of: with thousands of Services that takes too long for the
+    private var apps: AppReporter? { features.lazy.compactMap { $0 as? AppReporter }.first }
+
+    private func openStatus() {
+        let status = { [unowned self] () -> @Sendable () -> NodeStatus in { [account] in account().status } }
+        report.problem(.statusSocket, monitor.openStatus(in: configuration.runtime, loop: loop, status: status))
+    }
+
+    /// Makes the whole status, and the past of the apps and nodes.
+    private var account: @Sendable () -> (status: NodeStatus, past: Availability) {
+        { [facts, account = apps?.account] in
+            var status = facts()
+            let past = account?(&status) ?? Availability()
+            return (status, past)
+        }
+    }
+
+    /// Makes what the account is made from. It works on a copy: with thousands of Services it takes too long for the
     /// loop.
-    private var status: @Sendable () -> NodeStatus {
+    private var facts: @Sendable () -> NodeStatus {
         let (node, hasCluster) = (configuration.node, configuration.kubernetes.isEnabled)
         let (balancer, loads, now) = (balancer, network?.announcer.loads ?? [:], loop.now)
         let (problems, lastError, page) = (report.problemTexts, report.lastError, report.page)
@@ -166,7 +187,7 @@ package final class Daemon: FeatureHost {
 
     /// Makes the figures in the same way.
     private var figures: @Sendable () -> Figures {
-        let (status, balancer, counts) = (status, balancer, monitor.counts)
+        let (account, balancer, counts) = (account, balancer, monitor.counts)
         let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
         let (bgpUpdates, missedBeats) = (peers?.updates ?? [:], gossip?.missedBeats ?? 0)
         let dropped = [
@@ -176,12 +197,13 @@ package final class Daemon: FeatureHost {
         ].compactMapValues { $0 }
         let rescheduling = features.compactMap { $0 as? Rescheduler }.first?.counts ?? [:]
         return {
-            var figures = Figures(status: status())
+            let (status, past) = account()
+            var figures = Figures(status: status)
             (figures.pools, figures.shortage) = (balancer.poolStatuses, balancer.shortage)
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
             (figures.bgpUpdates, figures.missedBeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
-            (figures.routing, figures.rescheduling) = (balancer.view.routing, rescheduling)
+            (figures.availability, figures.rescheduling) = (past, rescheduling)
             return figures
         }
     }
@@ -337,7 +359,9 @@ package final class Daemon: FeatureHost {
         case .moved(let move):
             monitor.history.note(move)
             monitor.counts.note(move, at: configuration.node)
-        case .status(let text): report.status(text)
+        case .status(let text):
+            report.status(text)
+            apps?.noteChange()
         case .save(let saved): save(saved)
         case .bequeath(let handover): bequeath(handover)
         case .exit:

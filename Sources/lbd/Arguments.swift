@@ -9,8 +9,10 @@ enum Arguments: Hashable {
     case run(configuration: String?)
     /// `lbd check [--config FILE] [POOLS-FILE…]`
     case check(configuration: String?, pools: [String])
-    /// `lbd status [--history] [--json] [--config FILE]`
-    case status(configuration: String?, isJSON: Bool, isHistory: Bool = false)
+    /// `lbd status [--all] [--history] [--json] [--config FILE]`
+    case status(configuration: String?, isJSON: Bool, isHistory: Bool = false, showsAll: Bool = false)
+    /// `lbd notify [--config FILE]`
+    case notify(configuration: String?)
     /// `lbd doctor [--json] [--config FILE]`
     case doctor(configuration: String?, isJSON: Bool)
     /// `lbd enroll [OPTION…]`
@@ -52,6 +54,7 @@ enum Arguments: Hashable {
         Option(name: "reschedule", code: 264),
         Option(name: "no-reschedule", code: 265),
         Option(name: "print", code: 266),
+        Option(name: "all", code: 267),
         Option(name: "help", code: Int32(UInt8(ascii: "h"))),
         Option(name: "version", code: Int32(UInt8(ascii: "V"))),
     ]
@@ -60,7 +63,7 @@ enum Arguments: Hashable {
     static let commands: [(name: String, options: Set<String>)] = [
         ("run", ["config"]),
         ("check", ["config"]),
-        ("status", ["config", "json", "history"]),
+        ("status", ["config", "json", "history", "all"]),
         ("doctor", ["config", "json"]),
         (
             "enroll",
@@ -69,6 +72,7 @@ enum Arguments: Hashable {
                 "reschedule", "no-reschedule", "print",
             ]
         ),
+        ("notify", ["config"]),
         ("cleanup", ["config"]),
     ]
 
@@ -132,7 +136,8 @@ enum Arguments: Hashable {
             return .check(configuration: given["config"], pools: Array(operands.dropFirst()))
         case ("status", 1):
             return .status(
-                configuration: given["config"], isJSON: given["json"] != nil, isHistory: given["history"] != nil)
+                configuration: given["config"], isJSON: given["json"] != nil, isHistory: given["history"] != nil,
+                showsAll: given["all"] != nil)
         case ("doctor", 1):
             return .doctor(configuration: given["config"], isJSON: given["json"] != nil)
         case ("enroll", 1):
@@ -143,10 +148,11 @@ enum Arguments: Hashable {
                     usesDHCP: given["dhcp"] != nil, joins: given["no-join"] == nil,
                     reschedules: given["reschedule"] != nil ? true : given["no-reschedule"] != nil ? false : nil,
                     prints: given["print"] != nil))
+        case ("notify", 1): return .notify(configuration: given["config"])
         case ("cleanup", 1): return .cleanup(configuration: given["config"])
         case ("mirror", 1): return .mirror
         case ("join", 1): return .join
-        case ("run", _), ("status", _), ("doctor", _), ("enroll", _), ("cleanup", _), ("version", _):
+        case ("run", _), ("status", _), ("doctor", _), ("enroll", _), ("notify", _), ("cleanup", _), ("version", _):
             throw UsageError(message: "\(operands[0]) takes no \(quoted(operands[1]))")
         case (let unknown?, _):
             let nearest = Spelling.nearest(to: unknown, among: commands.map(\.name) + ["help", "version"])

@@ -13,9 +13,10 @@ enum Help {
         Commands:
           run                  run the daemon (systemd does this for you)
           check [POOLS-FILE…]  check lbd.yaml and the pools for errors
-          status [--history]   show Services, addresses and nodes, or recent events
+          status [--all]       show what is down, and which node announces each Service
           doctor               find problems with this node, the network and the cluster
           enroll [--dhcp]      set up the cluster for lbd; run it on a control plane node
+          notify               send a test notification
           cleanup              remove a stopped daemon's port forwards and nftables tables
 
         Options:
@@ -53,11 +54,12 @@ enum Help {
         Exit status: 0 no errors, 1 errors found.
         """,
         "status": """
-        Usage: lbd status [--history] [--json] [--config FILE]
+        Usage: lbd status [--all] [--history] [--json] [--config FILE]
 
-        Show Services, addresses and nodes as the daemon on this node sees them.
+        Show the incidents and the apps as the daemon on this node sees them.
 
         Options:
+          --all                also show nodes, pools, names, routes, the bypass and rescheduling
           --history            show recent events and their causes instead
           --json               print JSON
           \(config)
@@ -99,6 +101,16 @@ enum Help {
         Over ssh or in Ansible, 2>&1 gives the summary and no token. So does --dhcp without --no-join or --server.
 
         Exit status: 0 success, 1 failure.
+        """,
+        "notify": """
+        Usage: lbd notify [--config FILE]
+
+        Send a test message to the URL in the file that `notifications.urlFile` names in lbd.yaml. Run it as root.
+
+        Options:
+          \(config)
+
+        Exit status: 0 sent, 1 not sent, 78 invalid configuration.
         """,
         "cleanup": """
         Usage: lbd cleanup [--config FILE]

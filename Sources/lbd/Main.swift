@@ -14,8 +14,11 @@ enum Main {
             case .help(let command): Console.print(document: Help.text(of: command))
             case .version: Console.print("lbd \(version)")
             case .check(let configuration, let pools): return Check.run(configuration: configuration, pools: pools)
-            case .status(let configuration, let isJSON, let isHistory):
-                return withSettings(at: configuration) { Status.run($0, isJSON: isJSON, isHistory: isHistory) }
+            case .status(let configuration, let isJSON, let isHistory, let showsAll):
+                return withSettings(at: configuration) {
+                    Status.run($0, isJSON: isJSON, isHistory: isHistory, showsAll: showsAll)
+                }
+            case .notify(let configuration): return withSettings(at: configuration, Notify.run)
             case .doctor(let configuration, let isJSON):
                 return withSettings(at: configuration) { Doctor.run($0, isJSON: isJSON) }
             case .enroll(let command): return command.run()

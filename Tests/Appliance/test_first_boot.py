@@ -112,7 +112,7 @@ def test_any_node_tells_how_things_stand(served: Served) -> None:
     """`lbd status`, as a table and as JSON, and the same by systemd's varlinkctl; for root and the group adm alone."""
     for node in served.shelf.nodes.values():
         eventually("the name", lambda: any("names" in each for each in _varlink(node)["services"]))
-        table = node.machine.run("lbd", "status").stdout
+        table = node.machine.run("lbd", "status", "--all").stdout
         row = rf"(?m)^{served.namespace}/web +{re.escape(served.address)} +{served.owner.name} "
         assert re.search(row, table), table
         assert re.search(r"(?m)^address-pool-1 +layer2 +1 +126 ", table), table

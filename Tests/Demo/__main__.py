@@ -273,7 +273,7 @@ class Demo(Scope):
         say(f"The laptop connects every {PAUSE_SECONDS * 1000:.0f} ms. {name} loses power, and {heir} takes over.")
         print(f"  {losses([each.result() for each in sent], cut.result())}", flush=True)
         self.curl()
-        self.show(heir, "lbd status | grep -A1 BYPASS")
+        self.show(heir, "lbd status | sed -n '/unreachable/,/^$/p'")
 
     def _power_off(self, name: str) -> float:
         """Disconnects a node and its pod without a link event that could warn it, and kills its programs. Returns the

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import json
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 import yaml
@@ -14,7 +16,7 @@ from lab.browser import Browser
 from lab.cluster import Cluster
 from lab.fixtures import running
 from lab.kube import MANIFEST
-from lab.node import UNPROBED
+from lab.node import UNPROBED, LbdNode
 from lab.standin.control import StandInControlPlane
 from lab.standin.health import healthy_proxies
 from lab.waiting import eventually
@@ -23,6 +25,28 @@ _LONG_NAMES = (
     "a-release-of-the-kube-prometheus-stack-alertmanager-operated-v2", "audiobookshelf-audiobookshelf-web",
     "anapplicationwhosenamehasnohyphenandisaslongaskubernetesallows0",
 )
+
+
+def invent_week(node: LbdNode) -> None:
+    """Gives a stopped daemon a past: its real incident two days ago, another one, and a night in which it was off."""
+    path = Path(node.settings["state"]) / "history/incidents.json"
+    record = json.loads(path.read_text())
+    availability, now, day = record["availability"], int(time.time()), 86_400
+    outage = next(each for each in reversed(availability["past"]) if each.get("node") == "raspberry")
+    crash = {
+        "id": "pods/home/jellyfin", "kind": "no-endpoints", "title": "Jellyfin was down", "apps": ["Jellyfin"],
+        "effects": "Jellyfin is up again.", "details": [],
+    }
+    for incident, start, seconds in ((crash, now - 5 * day, 600), (outage, now - 2 * day, 16_000)):
+        incident |= {"start": start, "causeEnd": start + seconds, "end": start + seconds}
+    availability["past"] = [crash, outage]
+    down = {"app/Jellyfin": crash, "app/Photos": outage, "node/raspberry": outage}
+    for key in availability["tracks"]:
+        changes = [(now - 8 * day, "up"), (now - 4 * day, "unknown"), (now - 4 * day + 25_000, "up")]
+        if key in down:
+            changes += [(down[key]["start"], "down"), (down[key]["end"], "up")]
+        availability["tracks"][key] = [{"time": at, "state": state} for at, state in sorted(changes)]
+    path.write_text(json.dumps(record))
 
 
 def take(cluster: Cluster, browser: Browser, folder: Path, readme: Path) -> None:
@@ -43,10 +67,26 @@ def take(cluster: Cluster, browser: Browser, folder: Path, readme: Path) -> None
     shoot("empty", 0, "All is well")
     household.install(cluster)
     shoot("six", 6, "All is well", "grafana.local", *household.TITLES)
-    browser.picture(readme, until="#pools")
     cluster.lan.isolate("raspberry")
-    shoot("dead-node", 6, "Photos is down", "raspberry is offline")
+    shoot("dead-node", 6, "Photos is down", "raspberry is unreachable since")
     cluster.lan.rejoin("raspberry")
+    shoot("node-back", 6, "All is well", "raspberry was unreachable")
+    node.stop()
+    invent_week(node)
+    node.start()
+    shoot("week", 6, "All is well", "Jellyfin was down")
+    cluster.lan.isolate("raspberry")
+    shoot("week-and-dead-node", 6, "Photos is down", "raspberry is unreachable since")
+    browser.picture(readme, until="#nodes")
+    cluster.lan.rejoin("raspberry")
+    eventually("the return", lambda: "All is well" in browser.text())
+    cluster.lan.isolate(node.name)
+    eventually("the incident", lambda: "is cut off" in node.page())
+    (folder / "cut-off.html").write_text(node.page())
+    cluster.lan.rejoin(node.name)
+    browser.open(f"file://{(folder / 'cut-off.html').resolve()}")
+    shoot("cut-off", 6, "gooseberry is cut off")
+    browser.open(f"http://{node.host.address}:7472/")
     for number, each in enumerate(cluster.nodes.values(), 1):
         each.host.namespace.ip("address", "add", f"10.80.255.{number}/16", "dev", "eth0")
     cluster.pools(

@@ -24,6 +24,7 @@ let package = Package(
         fuzzer("FuzzJSON", over: "KubeWatch"),
         fuzzer("FuzzMDNS", over: "MDNS"),
         fuzzer("FuzzNetLink", over: "NetLink"),
+        fuzzer("FuzzNotifications", over: "Notifications"),
         fuzzer("FuzzPortMapping", over: "PortMapping"),
         fuzzer("FuzzRescheduling", over: "Rescheduling"),
         fuzzer("FuzzSWIM", over: "SWIM"),

@@ -27,7 +27,7 @@ from lab.uml import move_inside
 
 
 _LONGEST = (
-    "short_outages", "routes", "rescheduling", "return", "outage",
+    "notifications", "account", "short_outages", "routes", "rescheduling", "return", "outage",
     "names", "dhcp_device", "enroll", "gossip", "connections", "dhcp", "interfaces", "unreachable", "doctor",
     "forwarding", "host_addresses", "port_forwards", "port_exposure", "takeover", "placement", "shares", "deleted",
     "fitness", "bypass", "bypass_lifecycle", "bgp_peers", "bgp", "recipes", "ndp", "resources", "page", "other_servers",

@@ -111,7 +111,7 @@ def ends() -> Iterator[contextlib.ExitStack]:
 def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     cluster, near = home.cluster, home.near
     assert not {"bypasses", "bypassProblem"} & near.status().keys()
-    assert "FAILED NODE" not in near.command("status")
+    assert "FAILED NODE" not in near.command("status", "--all")
     held = home.connections_to("web-dead", ends)
     mark = near.process.mark()
     home.cut_power()
@@ -122,16 +122,14 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
         ("default/site", DEAD, "unreachable", "bypassed", False),
         ("default/web", DEAD, "unreachable", "bypassed", False),
     }
-    shown = near.command("status")
+    shown = near.command("status", "--all")
     assert re.search(r"SERVICE +FAILED NODE +CAUSE +BYPASS +AGE", shown), shown
     assert re.search(rf"default/web +{DEAD} +unreachable +bypassed", shown), shown
     outages = {each["name"]: each.get("outage") for each in near.status()["services"]}
     assert outages["web"] is None
     assert (outages["single"]["kind"], outages["single"]["state"]) == ("node-down", "down")
-    assert "which a volume or a StatefulSet can prevent" in outages["single"]["advice"]
     page = html.unescape(re.sub(r"<[^>]*>", "", near.page("/").partition("<main")[2].partition("Address pools")[0]))
-    assert re.search(f"Traffic avoids the pods on {DEAD}, which is unreachable[^.]*\\. [^.]*default/web", page), page
-    assert "default/single" in page and "which a volume or a StatefulSet can prevent" in page, page
+    assert f'default/web bypasses its pods on node "{DEAD}"' in page and "Single is down" in page, page
     assert f'lbd_bypass{{service="default/web",node="{DEAD}",state="bypassed"}} 1' in near.page("/metrics")
 
     near.wait_for_line(f'bypassing node "{DEAD}" .unreachable. for 2 Services: default/site, default/web', since=mark)

@@ -49,7 +49,7 @@ def test_what_another_host_uses_is_skipped_and_told(single: LbdNode) -> None:
         {"address": address, "station": squatter.mac} for address in ("192.168.2.128", "192.168.2.130")
     ]
     assert pool["free"] == 0
-    shown = single.host.namespace.run(str(single.process.argv[0]), "status", "--config", str(single.config)).stdout
+    shown = single.command("status", "--all")
     assert f"other hosts use 192.168.2.128 ({squatter.mac})" in shown
     events = [event for event in single.control.events("default") if event["reason"] == "AddressInUse"]
     assert sorted(event["involvedObject"]["kind"] for event in events) == ["Node", "Node"]

@@ -184,7 +184,7 @@ class Reader(Scope):
 
     def wait_for_members(self, status: str, node: str) -> None:
         """Waits until this command lists the other nodes as members."""
-        self._wait_for_status(status, node, [rf"(?s)\nMEMBER .*\n{name} +alive " for name in NODES if name != node])
+        self._wait_for_status(status, node, [rf"\n{name} .* alive for " for name in NODES if name != node])
 
     def _wait_for_status(self, command: str, node: str, patterns: list[str]) -> None:
         def shows_all() -> bool:

@@ -68,7 +68,7 @@ def test_a_failover_shows_while_the_page_is_open(home: Cluster, tmp_path: Path) 
         browser.picture(tmp_path / "well.png")
         home.lan.isolate(owner.name)
         eventually("the failover on the page", lambda: f"failed over from {owner.name} to " in browser.text("#past"))
-        eventually("the dead node", lambda: f"Node {owner.name} is unreachable" in browser.text())
+        eventually("the dead node", lambda: f"{owner.name} is unreachable since" in browser.text())
         browser.picture(tmp_path / "failover.png")
         assert browser.errors() == []
         assert browser.evaluate(_IS_LOST) is False
@@ -79,6 +79,33 @@ def test_a_failover_shows_while_the_page_is_open(home: Cluster, tmp_path: Path) 
         eventually("the page again", lambda: not browser.evaluate(_IS_LOST), 15)
 
 
+def test_a_strip_leads_to_its_incident_and_outlives_the_daemon(home: Cluster, tmp_path: Path) -> None:
+    node = home.nodes["gooseberry"]
+    home.lan.isolate("raspberry")
+    node.wait_for_line("^raspberry is unreachable")
+    home.lan.rejoin("raspberry")
+    node.wait_for_line("^raspberry was unreachable")
+    node.stop()
+    time.sleep(11)
+    node.start()
+    file = Path(node.settings["state"]) / "history/incidents.json"
+
+    def states() -> list[str]:
+        return [each["state"] for each in json.loads(file.read_text())["availability"]["tracks"]["node/raspberry"]]
+
+    eventually("the time without a daemon", lambda: states()[-4:] == ["down", "up", "unknown", "up"], 90)
+    with Browser(home.lan.client, tmp_path, (390, 800)) as browser:
+        browser.open(url(node))
+        assert browser.evaluate("document.documentElement.scrollWidth <= window.innerWidth") is True
+        heights = "[...document.querySelectorAll('.legend svg > *')].map((one) => getComputedStyle(one).strokeWidth)"
+        assert len(set(browser.evaluate(heights))) == 3, "the states differ in more than their colours"  # type: ignore
+        is_mark = "document.activeElement.matches('#nodes .strip a')"
+        eventually("the mark", lambda: browser.press("TAB") or browser.evaluate(is_mark), pause=0)
+        browser.press("ENTER")
+        assert browser.text(":target").startswith("raspberry was unreachable")
+        assert browser.errors() == []
+
+
 def test_a_phone_in_the_dark_without_script(home: Cluster, tmp_path: Path) -> None:
     node = home.nodes["raspberry"]
     with Browser(home.lan.client, tmp_path, (390, 800), is_dark=True, has_script=False) as browser:
@@ -86,7 +113,7 @@ def test_a_phone_in_the_dark_without_script(home: Cluster, tmp_path: Path) -> No
         text = browser.text()
         for address in owned(home):
             assert address in text
-        assert all(f"/{app}" in text for app in APPS)
+        assert all(app.replace("-", " ").title() in browser.text("#nodes") for app in APPS)
         assert browser.evaluate("document.documentElement.scrollWidth <= window.innerWidth") is True
         assert browser.evaluate("matchMedia('(prefers-color-scheme: dark)').matches") is True
         browser.picture(tmp_path / "phone.png")

@@ -152,7 +152,7 @@ def test_only_a_lost_node_loses_its_pods(home):
     assert home.taints(dead) == [OTHER] and not home.is_evicted(free)
 
     def is_explained(node):
-        said = " ".join(node.command("status").split())
+        said = " ".join(node.command("status", "--all").split())
         assert f"{free} was evicted" in said and "persistentVolumeClaim volume" in said and "disruption budget" in said
         return True
 
@@ -163,6 +163,9 @@ def test_only_a_lost_node_loses_its_pods(home):
     (actor,) = [node for node in others if any(f"{free} was evicted" in line for line in node.process.lines())]
     assert 'lbd_reschedule_actions_total{action="taint"} 1' in actor.page("/metrics")
     assert f"{stored} stays" in actor.page()
+    assert [each["services"] for each in actor.status()["rescheduling"] if stored in each.get("pod", "")] == [
+        ["default/stored"]
+    ]
 
     replacement = home.fail_replacement("free", actor.name, {free})
     eventually("the failure", lambda: "failing" in [each["state"] for each in others[0].status()["rescheduling"]])

@@ -88,7 +88,7 @@ def test_their_names_lead_to_traefik(home):
 
 def test_the_doctor_and_the_page_say_what_each_plug_would_take_down(home):
     near = home.nodes[NEAR]
-    loss = "would take down the ingress controller default/traefik, and with it default/photos, default/wiki"
+    loss = "would take down the ingress controller Traefik, and with it Photos and Wiki"
     assert {(each["level"], each["what"]) for each in near.findings("risks")} == {
         ("hint", f'losing node "{NEAR}" {loss}'),
         ("fine", f'losing node "{DEAD}" would take down no app'),
@@ -112,9 +112,9 @@ def test_the_doctor_names_each_broken_route_and_their_text_stays_text(home):
 
     def are_named():
         assert {each["what"] for each in far.findings("routes") if each["level"] == "error"} == {
-            "Ingress default/idle is down: its Service idle has no ready pods",
-            "HTTPRoute default/astray is down: its Gateway rejects it (NoMatchingParent)",
-            "IngressRoute default/odd is down: its Service <u>\x1b[2J does not exist",
+            "Idle (Ingress default/idle) is down: its Service idle has no ready pods",
+            "Astray (HTTPRoute default/astray) is down: its Gateway rejects it (NoMatchingParent)",
+            "Odd (IngressRoute default/odd) is down: its Service <u>\x1b[2J does not exist",
             f"port 80 of default/closed: its pod refuses connections at {pod.addresses[0]}:8099",
             "port 80 of default/unnamed: no pod has the port that targetPort names",
         }

@@ -128,11 +128,11 @@ def test_both_nodes_tell_the_same_story(
     assert failure == f'Failed to allocate IP for "kube-verify/wanting": {REFUSAL}'
 
     node = nodes[owner]
-    shown = lbd("status", "--config", str(node.config))
+    shown = lbd("status", "--all", "--config", str(node.config))
     assert shown.returncode == 0 and shown.stderr == ""
     assert max(map(len, shown.stdout.splitlines())) <= 100
     assert shown.stdout.splitlines()[0].endswith(f"on {owner}; leader {leader}; 2 of 2 nodes alive")
-    assert re.search(rf"^kube-verify/web +{re.escape(address)} +{owner} +eth0 +\d+ s +2$", shown.stdout, re.MULTILINE)
+    assert re.search(rf"^kube-verify/web +{re.escape(address)} +{owner} \(eth0, \d+ s\) +2$", shown.stdout, re.MULTILINE)
     assert f"\n  {REFUSAL}\n" in shown.stdout
     machine = lbd("status", "--json", "--config", str(node.config))
     assert machine.returncode == 0

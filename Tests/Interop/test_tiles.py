@@ -63,11 +63,11 @@ def test_an_ingress_is_as_well_as_its_backend(cluster):
     cluster.service(namespace, "nas", type="ExternalName", externalName="nas.example.org", selector=None)
     for name in ("photos", "nas"):
         cluster.route(namespace, name, [f"{name}.home.arpa"], cluster.address(namespace, "traefik"))
-    wait_for_tiles(cluster.lan.client, {"Photos": "Down: not running", "Nas": "http://nas.home.arpa/"})
+    wait_for_tiles(cluster.lan.client, {"Photos": "Down: not running", "Nas": "May not work"})
     text = page(cluster.lan.client)
     assert "Photos is down</h1>" in text and "its Service photos has no ready pods" in text
     cluster.pods(namespace, "photos", ["raspberry"])
-    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "http://nas.home.arpa/"})
+    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "May not work"})
 
 
 def test_a_tile_is_down_with_its_node_while_kubernetes_calls_the_pod_ready(home):
@@ -92,7 +92,7 @@ def test_ports_and_annotations(standin_cluster):
         "Films & <TV>": "http://plex.local:32400/", "Typo": "http://typo.local/",
     })
     text = page(cluster.lan.client)
-    assert "lbd.io/web-port: htpp</code> is ignored" in text and "lbd.io/tile: no</code> is ignored" in text
+    assert "lbd.io/web-port: htpp&quot; is ignored" in text and "lbd.io/tile: no&quot; is ignored" in text
 
 
 def test_visitors_in_other_networks_get_links_that_resolve(single):
@@ -134,7 +134,7 @@ def test_the_tiles_fit_the_first_screen(home, tmp_path):
             assert max(each(".pool", "one.offsetHeight")) < 100
         assert each("#open .up b", "one.textContent") == household.TITLES
         assert len(set(each("#open .up i", "getComputedStyle(one).backgroundColor"))) == len(TILES)
-        assert "kubectl get pods" in browser.text() and "`" not in browser.text()
+        assert "kubectl -n home get pods" in browser.text("#problems code")
         assert not re.search('gossip|"', browser.text("#past"))
         for addresses in each(".card", "[...one.querySelectorAll('b')].map((b) => b.textContent)"):
             assert addresses == sorted(addresses)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import signal
 import subprocess
 import time
@@ -31,19 +32,19 @@ def lbd(node: LbdNode, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 def examine(nodes: Iterable[LbdNode], status: int) -> list[list[Finding]]:
-    """The doctor's findings on each node. It must exit with `status`, and begin with the Services."""
+    """The doctor's findings on each node. It must exit with `status`, and begin with the failed nodes or the Services."""
     with ThreadPoolExecutor() as threads:
         runs = list(threads.map(lambda node: lbd(node, "doctor", "--json"), nodes))
     found = [json.loads(run.stdout)["findings"] for run in runs]
     for run, findings in zip(runs, found):
-        assert run.returncode == status and findings[0]["topic"] == "services", run.stdout
+        assert run.returncode == status and findings[0]["topic"] in ("incidents", "services"), run.stdout
     return found
 
 
 def unreachable(findings: list[Finding]) -> dict[str, str]:
     """Cause and cure of each unreachable Service, by its name."""
     errors = [each for each in findings if (each["topic"], each["level"]) == ("services", "error")]
-    return {each["what"].split()[0].split("/")[1]: f"{each['what']} {each['advice']}" for each in errors}
+    return {re.search(r"/([\w-]+)", each["what"])[1]: f"{each['what']} {each['advice']}" for each in errors}
 
 
 def wait_for_outages(nodes: Iterable[LbdNode], **kinds: str | None) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 import yaml
 
@@ -55,3 +57,12 @@ def test_appending_an_example_loses_nothing(name: str) -> None:
 def test_both_examples_install_lbd_in_the_same_way() -> None:
     plain, control_plane = (yaml.safe_load(example.read_text())["write_files"] for example in _EXAMPLES)
     assert [file for file in plain if file not in control_plane] == []
+
+
+@pytest.mark.parametrize("name", [example.name for example in _EXAMPLES])
+def test_the_optional_lines_switch_notifications_on(name: str) -> None:
+    text = re.sub(r"(?m)^( +)#(?! \S)", r"\1", (REPOSITORY / "cloud-init" / name).read_text())
+    files = {file["path"]: file for file in yaml.safe_load(text)["write_files"]}
+    secret = files[yaml.safe_load(files["/etc/lbd/lbd.yaml"]["content"])["notifications"]["urlFile"]]
+    assert secret["permissions"] == "0640" and secret["content"].startswith("https://")
+    assert f"z {secret['path']} 0640 root lbd" in (REPOSITORY / "systemd/tmpfiles.d/lbd.conf").read_text()

@@ -165,4 +165,4 @@ def test_commands_and_options_are_described_and_completed(lbd: Program) -> None:
     offered = lbd.bash(f'{completion}; COMP_WORDS=(lbd "") COMP_CWORD=1; _lbd; echo "${{COMPREPLY[@]}}"')
     assert offered == [*commands, "--help", "--version"]
     offered = lbd.bash(f'{completion}; COMP_WORDS=(lbd status --) COMP_CWORD=2; _lbd; echo "${{COMPREPLY[@]}}"')
-    assert offered == ["--config", "--history", "--json", "--help"]
+    assert offered == ["--all", "--config", "--history", "--json", "--help"]

@@ -25,8 +25,6 @@ struct StatusLine: Hashable {
     var serviceCount = 0
     /// How many Services other nodes announce, while this one announces none.
     var standbyCount = 0
-    /// How many Services have no address, or one that no node announces.
-    var unreachableCount = 0
     /// The interfaces that addresses are answered on, ascending: `eth0`, or `wlan0 (WiFi)`.
     var interfaces: [String] = []
     /// The first ones in the order of the configuration.
@@ -59,9 +57,6 @@ struct StatusLine: Hashable {
         var parts = problems.map { shortened($0) }
         let place = interfaces.isEmpty ? "" : " on \(interfaces.joined(separator: ", "))"
         if hasCluster { parts.append(services + place) }
-        if unreachableCount > 0 {
-            parts.append("\(unreachableCount) service\(unreachableCount == 1 ? "" : "s") unreachable: run `lbd doctor`")
-        }
         parts += hostAddresses.map { "\($0.address) on \($0.owner ?? "no node")" }
         if hasCluster {
             let named = pools.map { pool in

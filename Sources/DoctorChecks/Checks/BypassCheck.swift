@@ -23,7 +23,12 @@ enum BypassCheck {
                 ? [.unchecked(.bypass, "whether a Service has pods on a failed node")]
                 : [.fine(.bypass, "no Service has pods on a failed node")]
         }
-        let failing = bypasses.filter { $0.state != NodeStatus.Bypass.State.bypassed.rawValue }
+        // An incident has the Services that are down, if the daemon has any.
+        let explained = Set((status.incidents ?? []).compactMap(\.node))
+        let failing = bypasses.filter {
+            $0.state == NodeStatus.Bypass.State.down.rawValue
+                ? !explained.contains($0.node) : $0.state != NodeStatus.Bypass.State.bypassed.rawValue
+        }
         let working = bypasses.filter { $0.state == NodeStatus.Bypass.State.bypassed.rawValue }
         return (failing + working).prefix(limit).map { entry in
             let advice =

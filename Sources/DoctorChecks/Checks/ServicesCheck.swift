@@ -6,10 +6,8 @@ enum ServicesCheck {
     /// How many Services are listed for each level. The rest are counted.
     static let listLimit = 20
 
-    /// What the doctor has seen on the network itself, which confirms or corrects what the daemon reports.
+    /// What the doctor has seen on the network itself, which adds to what the daemon reports.
     struct Observations {
-        /// The nodes that answered ARP or TCP, so they are powered on.
-        var reachableNodes: Set<String> = []
         /// The addresses for which no host answered ARP or NDP, although another node should have.
         var unanswered: Set<String> = []
         /// Whether a pool needs a DHCP server, and there is no sign of one.
@@ -32,30 +30,30 @@ enum ServicesCheck {
     /// The findings according to the daemon.
     static func findings(_ status: NodeStatus, _ seen: Observations) -> [Finding] {
         var findings: [Finding] = []
-        var (announced, unrouted) = (0, 0)
-        let lacksSession = !status.peers.isEmpty && !status.peers.contains { $0.state == "Established" }
+        var announced = 0
+        let names = status.appNames
+        func title(_ namespace: String, _ name: String) -> String {
+            names["Service \(namespace)/\(name)"]?.first.map { "\($0) (\(namespace)/\(name))" }
+                ?? "\(namespace)/\(name)"
+        }
         for service in status.services {
-            let key = "\(service.namespace)/\(service.name)"
+            let key = title(service.namespace, service.name)
             let outage = status.servicesCurrent == nil ? outage(ofOlderDaemon: service) : service.outage
-            if let finding = outage.flatMap({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
+            if let finding = outage.map({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
                 findings.append(finding)
                 continue
             }
-            if lacksSession, isAnnounced(service), service.addresses.allSatisfy({ $0.owner == nil }) {
-                unrouted += 1
-            } else if isAnnounced(service) {
-                announced += 1
-            }
+            if isAnnounced(service) { announced += 1 }
             guard let problem = service.problem else { continue }
-            findings.append(hint(service.namespace, service.name, problem))
+            findings.append(hint(key, problem, describe(service.namespace, service.name)))
         }
         for other in status.others ?? [] {
-            let key = "\(other.namespace)/\(other.name)"
+            let key = title(other.namespace, other.name)
             let isUnserved = status.servicesCurrent == nil && other.addresses.isEmpty
             findings.append(
-                other.outage.flatMap { finding(key, $0, seen) }
+                other.outage.map { finding(key, $0, seen) }
                     ?? (isUnserved
-                        ? hint(other.namespace, other.name, other.reason)
+                        ? hint(key, other.reason, describe(other.namespace, other.name))
                         : .fine(.services, "\(key) is left to another load balancer: \(other.reason)")))
         }
         guard status.servicesCurrent != false else {
@@ -67,14 +65,6 @@ enum ServicesCheck {
         if announced > 0 {
             let subject = announced == 1 ? "1 Service has" : "\(announced) Services have"
             findings.insert(.fine(.services, "\(subject) an address that a node announces"), at: 0)
-        }
-        if unrouted > 0 {
-            let subject = unrouted == 1 ? "1 Service needs" : "\(unrouted) Services need"
-            findings.append(
-                .unknown(
-                    .services,
-                    "\(subject) BGP, and no session of this node is up: unreachable, unless another node has one",
-                    advice: "Check the router's BGP configuration. lbd status on each node shows its sessions."))
         }
         return findings.isEmpty ? [.fine(.services, "there is no LoadBalancer Service")] : bounded(findings)
     }
@@ -110,25 +100,18 @@ enum ServicesCheck {
         return bounded(findings) + [.unknown(.services, limited, advice: advice)]
     }
 
-    private static func finding(_ key: String, _ outage: Overview.Outage, _ seen: Observations) -> Finding? {
+    private static func finding(_ key: String, _ outage: Overview.Outage, _ seen: Observations) -> Finding {
         let (advice, command) = (outage.advice, outage.command)
         let kind = Overview.Outage.Kind(rawValue: outage.kind)
-        let reachable = outage.nodes?.first(where: seen.reachableNodes.contains)
         switch Overview.Outage.State(rawValue: outage.state) {
         case .pending where kind == .noLease && seen.lacksDHCPServer:
             return down(key, "it needs a DHCP lease, and no DHCP server answers", advice, command)
         case .pending:
             return pending(key, outage.cause)
-        case .suspected where reachable != nil:
-            return nil
-        case .suspected, .down, nil:
+        case .suspected:
+            return .unknown(.services, "\(key) may be unreachable: \(outage.cause)", advice: advice, command: command)
+        case .down, nil:
             break
-        }
-        if let reachable {
-            return down(
-                key,
-                "its endpoints are on node \"\(reachable)\", which is up, but lbd or the kubelet has stopped there",
-                "Check both on that node:", "systemctl status lbd")
         }
         // The other controller may be serving it.
         guard kind != .foreignStatus else {
@@ -168,8 +151,8 @@ enum ServicesCheck {
         .hint(.services, "\(key) is waiting for its address: \(cause)", advice: "Run lbd doctor again in 20 seconds.")
     }
 
-    private static func hint(_ namespace: String, _ name: String, _ problem: String) -> Finding {
-        .hint(.services, "\(namespace)/\(name): \(problem)", advice: seeEvents, command: describe(namespace, name))
+    private static func hint(_ key: String, _ problem: String, _ command: String) -> Finding {
+        .hint(.services, "\(key): \(problem)", advice: seeEvents, command: command)
     }
 
     private static let seeEvents = "See the Service's Events:"
@@ -183,11 +166,12 @@ enum ServicesCheck {
         [Finding.Level.error, .unknown, .hint, .fine].flatMap { level -> [Finding] in
             let all = findings.filter { $0.level == level }
             guard all.count > listLimit else { return all }
-            let (more, advice) = ("and \(all.count - listLimit) more", "lbd status lists every Service.")
+            let (more, advice) = ("and \(all.count - listLimit) more", "lbd status --all lists every Service.")
             let rest: Finding =
                 switch level {
                 case .error: .error(.services, "\(more) unreachable", advice: advice)
                 case .hint: .hint(.services, "\(more) with a hint", advice: advice)
+                case .unknown: .unknown(.services, "\(more) that may be unreachable", advice: advice)
                 default: .fine(.services, "\(more) left to other load balancers")
                 }
             return all.prefix(listLimit) + [rest]

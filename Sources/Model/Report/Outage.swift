@@ -27,7 +27,7 @@ extension Overview {
             case down
             /// The Service is new and is waiting for its address.
             case pending
-            /// The Service is unreachable if `nodes` are down. It is reachable if only lbd has stopped there.
+            /// The Service may be unreachable: this node cannot tell.
             case suspected
         }
 
@@ -60,10 +60,12 @@ extension Overview {
                 .nodeDown,
                 cause: "\(nodes.named) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its "
                     + "endpoints",
-                advice: "Check the power and network of \(nodes.named), and that lbd runs there. With a replica on a "
-                    + "second node, the Service would fail over.")
+                advice: "Check the power and network of \(nodes.named), and that Kubernetes runs there.")
             self.nodes = nodes.sorted()
         }
+
+        /// Whether clients certainly cannot reach the Service.
+        package var isDown: Bool { state != State.pending.rawValue && state != State.suspected.rawValue }
     }
 }
 

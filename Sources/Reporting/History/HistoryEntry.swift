@@ -22,9 +22,9 @@ package struct HistoryEntry: Codable, Hashable {
     /// How many times in a row it happened; nil for once.
     package var times: Int?
     /// The old owner of the addresses; nil if there was none, or it is no move.
-    var from: String?
+    package var from: String?
     /// The new owner; nil if there is none, or it is no move.
-    var to: String?
+    package var to: String?
     /// The reason of a move, as `Move.Reason` names it; nil if it is no move.
     var reason: String?
 

@@ -10,7 +10,7 @@ package final class HistoryKeeper {
 
     /// The notices that are worth a line: most of them end what an earlier warning told.
     private static let notices: Set<Record.MessageID> = [
-        .started, .stopping, .serverReachable, .nodeHeard, .memberAlive, .memberLeft, .reconnected, .contested,
+        .started, .stopping, .serverReachable, .memberLeft, .reconnected, .contested,
         .peeringUp, .checkPassed, .proxyHealthy, .poolsInForce, .networkChanged, .addressUsedElsewhere,
     ]
 
@@ -22,6 +22,7 @@ package final class HistoryKeeper {
     private var history: History
     private var timer: Timer?
     private var writtenAt: Instant?
+    private var unsavedIncidents: [UInt8]?
 
     /// What happened last, the oldest first.
     package var entries: [HistoryEntry] { history.entries }
@@ -54,6 +55,8 @@ package final class HistoryKeeper {
 
     /// Notes a line of the journal, if it belongs here. `id` is nil for a line of the Shell's.
     func note(_ priority: Record.Priority, _ text: String, _ id: Record.MessageID?) {
+        // The incident says it once. A stall is no incident.
+        if let id, id != .nodeStalled, Record.nodeWarnings.contains(id) { return }
         let kind: HistoryEntry.Kind
         switch priority {
         case .error: kind = .error
@@ -64,17 +67,33 @@ package final class HistoryKeeper {
         append(HistoryEntry(kind, text, time: WallClock.now))
     }
 
+    /// What `keep(incidents:)` has last written, in this process or an earlier one.
+    package func readIncidents() -> [UInt8]? { try? File.read(incidentsPath, limit: 8 * Self.limitBytes) }
+
+    /// Replaces the file with the incidents, at the next write.
+    package func keep(incidents contents: [UInt8]) {
+        scheduleWrite()
+        unsavedIncidents = contents
+    }
+
+    private var incidentsPath: String { "\(folder)/incidents.json" }
+    private var isUnsaved: Bool { history.isUnsaved || unsavedIncidents != nil }
+
     private func append(_ entry: HistoryEntry) {
-        let isWaiting = history.isUnsaved
+        scheduleWrite()
         history.append(entry)
-        guard !isWaiting else { return }
+    }
+
+    private func scheduleWrite() {
+        guard !isUnsaved else { return }
         let soon = loop.now.advanced(by: delay)
         timer?.arm(at: max(soon, writtenAt?.advanced(by: pause) ?? soon))
     }
 
     /// Writes what is not written yet.
     package func save() {
-        guard history.isUnsaved else { return }
+        guard isUnsaved else { return }
+        if let contents = unsavedIncidents.take() { write(incidentsPath, contents) }
         for (number, contents) in history.takeUnsaved() { write("\(folder)/\(number).json", contents) }
         writtenAt = loop.now
     }

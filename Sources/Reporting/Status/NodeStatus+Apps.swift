@@ -37,37 +37,38 @@ extension NodeStatus {
         package var onlyDNS = false
         /// Whether it is the only control plane.
         package var onlyControlPlane = false
+        /// What would help, in whole sentences; nil if nothing depends on the node, or from an older daemon.
+        package var advice: String?
 
         /// A node on which nothing depends.
         package init(node: String) { self.node = node }
 
-        /// The risk as a sentence, without a full stop.
-        package var sentence: String {
-            func list(_ names: [String]) -> String? {
-                let more = names.count > 4 ? " and \(names.count - 4) more" : ""
-                return names.isEmpty ? nil : names.prefix(4).joined(separator: ", ") + more
-            }
-            let behind = list(behindControllers).map { ", and with it \($0)" } ?? ""
-            let parts = [
-                list(apps), list(controllers).map { "the ingress controller \($0)\(behind)" },
-                onlyDNS ? "cluster DNS, and every app that looks up a name" : nil,
-                list(internalServices).map { "whatever needs \($0)" },
-                onlyControlPlane ? "the only control plane, so that no pod is replaced" : nil,
-            ].compactMap { $0 }
-            return "losing node \"\(node)\" would take down \(parts.isEmpty ? "no app" : parts.joined(separator: "; "))"
-        }
-
-        /// The cure, in whole sentences; empty if nothing depends on the node.
-        package var advice: String {
-            let hasPods = onlyDNS || !(apps.isEmpty && controllers.isEmpty && internalServices.isEmpty)
-            return [
-                hasPods ? "Run a second replica on another node." : nil,
-                hasPods && !onlyControlPlane
-                    ? "With `sudo lbd enroll --reschedule`, a lone pod without a volume is replaced sooner." : nil,
-                onlyControlPlane ? "A control plane needs three nodes to survive the loss of one." : nil,
-            ].compactMap { $0 }.joined(separator: " ")
-        }
+        /// Whether anything depends on the node.
+        package var isEmpty: Bool { self == Risk(node: node) }
     }
+
+    /// What the loss of a node would take down, such as "Jellyfin and Pi-hole; cluster DNS, and …".
+    package func losses(in risk: Risk) -> String {
+        let byService = Dictionary<String?, [App]>(grouping: apps ?? [], by: \.service)
+        func list(_ services: [String], isRouted: Bool = false) -> String? {
+            let names: [String] = services.prefix(Self.riskLimit).flatMap { service -> [String] in
+                byService[service]?.filter { !isRouted || !$0.isService }.map(\.name) ?? [service]
+            }
+            let more: Int = max(0, services.count - Self.riskLimit)
+            return names.isEmpty ? nil : Words.list(names, limit: Self.riskLimit, more: more)
+        }
+        let behind: String = list(risk.behindControllers, isRouted: true).map { ", and with it \($0)" } ?? ""
+        let parts: [String] = [
+            list(risk.apps), list(risk.controllers).map { "the ingress controller \($0)\(behind)" },
+            risk.onlyDNS ? "cluster DNS, and every app that looks up a name" : nil,
+            list(risk.internalServices).map { "whatever needs \($0)" },
+            risk.onlyControlPlane ? "the only control plane, so that no pod is replaced" : nil,
+        ].compactMap { $0 }
+        return parts.isEmpty ? "no app" : parts.joined(separator: "; ")
+    }
+
+    /// The most names in one list of `losses`.
+    private static let riskLimit: Int = 40
 
     /// What follows from `forbiddenRoutes`, without a full stop.
     package var routeRestriction: String? {

@@ -7,6 +7,12 @@ extension NodeStatus {
     package var withShortMessages: NodeStatus {
         var status = self
         status.problems.update { $0.shorten() }
+        status.incidents?.update { incident in
+            incident.effects.shorten()
+            incident.advice?.shorten()
+            incident.command?.shorten()
+            incident.details.update { $0.shorten() }
+        }
         status.notes?.update { $0.shorten() }
         status.trafficWarnings?.update { $0.shorten() }
         status.lastError?.message.shorten()

@@ -19,6 +19,10 @@ extension NodeStatus {
         package var pod: String?
         /// Why lbd does not go on.
         var reason: String?
+        /// The Services that select the pod, as `NAMESPACE/NAME`; nil from an older daemon.
+        package var services: [String]?
+        /// True if the pod keeps data in a folder of the node.
+        package var hasLocalData: Bool?
 
         /// An entry with these fields.
         package init(node: String, state: State, pod: String? = nil, reason: String? = nil) {
@@ -27,6 +31,9 @@ extension NodeStatus {
 
         /// The state; nil for one of a newer daemon.
         package var knownState: State? { State(rawValue: state) }
+
+        /// Whether it needs a person.
+        package var isFailing: Bool { [.leftover, .failing, .stuck].contains(knownState) }
 
         /// The entry as a sentence.
         package var sentence: String {

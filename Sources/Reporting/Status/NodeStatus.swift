@@ -80,6 +80,14 @@ package struct NodeStatus: Codable, Hashable {
     package var leader: String?
     /// What is wrong and what to do about it, the worst first.
     package var problems: [String]
+    /// The incidents that are not over, those of nodes first; nil if there are none, or from an older daemon.
+    package var incidents: [Incident]?
+    /// By name; nil from an older daemon. Of many Services it has those that are not up first.
+    package var apps: [App]?
+    /// How many Services are down and have no room in `apps`; nil for none.
+    package var moreAppsDown: Int?
+    /// Ascending by name; nil from an older daemon.
+    package var nodes: [NodeHealth]?
     /// What is worth knowing, and does no harm; nil if there is nothing, or from an older daemon.
     package var notes: [String]?
     /// Where clients have lately got no replies through this node, which may be intended; nil if nowhere, or from an

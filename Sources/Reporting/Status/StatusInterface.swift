@@ -76,8 +76,48 @@ package enum StatusInterface {
           reason: ?string
         )
 
-        # An Ingress, HTTPRoute or IngressRoute. name: NAMESPACE/NAME. backends: NAMESPACE/SERVICE:PORT. outage: of the
-        # kind no-endpoints or bad-route.
+        # One way to reach an app; entries with the same name belong to one app. object: the Service, route or host
+        # address that it is reached by. service: the one whose pods run it. state: up, down or unknown. reason: why it
+        # is not up, in a few words. incident: the id of the one that it is down with. url: the link of its tile.
+        type App (
+          name: string,
+          object: string,
+          service: ?string,
+          state: string,
+          reason: ?string,
+          incident: ?string,
+          url: ?string
+        )
+
+        # The state of a node: up, down or unknown. reason: what is wrong with it or its lbd.
+        type NodeHealth (
+          name: string,
+          state: string,
+          reason: ?string
+        )
+
+        # One cause, and what follows from it. id: names the cause, alike on all nodes. kind: unreachable, not-ready,
+        # silent or isolated for a node; for apps that of an Outage, or starting just after this node's boot. start,
+        # causeEnd, end: in seconds since 1970 began (UTC); a node's apps may need longer than the node. endedUnseen: it
+        # ended while lbd did not run here. effects: on the apps, and what lbd did. apps: the names of those that are down.
+        type Incident (
+          id: string,
+          kind: string,
+          node: ?string,
+          title: string,
+          start: int,
+          causeEnd: ?int,
+          end: ?int,
+          endedUnseen: ?bool,
+          effects: string,
+          apps: []string,
+          advice: ?string,
+          command: ?string,
+          details: []string
+        )
+
+        # An Ingress, HTTPRoute or IngressRoute. name: NAMESPACE/NAME. backends: NAMESPACE/SERVICE:PORT. outage: its
+        # own, a backend's or its controller's.
         type Route (
           kind: string,
           name: string,
@@ -95,17 +135,20 @@ package enum StatusInterface {
           behindControllers: []string,
           internalServices: []string,
           onlyDNS: bool,
-          onlyControlPlane: bool
+          onlyControlPlane: bool,
+          advice: ?string
         )
 
         # What lbd does about an unreachable node after lbd enroll --reschedule. state: waiting, tainted or leftover
         # for the node; evicted or stays for a pod; failing or stuck for a replacement that cannot get its image.
-        # reason: why lbd does not go on.
+        # reason: why lbd does not go on. services: those that select the pod. hasLocalData: it has a hostPath folder.
         type Rescheduling (
           node: string,
           state: string,
           pod: ?string,
-          reason: ?string
+          reason: ?string,
+          services: ?[]string,
+          hasLocalData: ?bool
         )
 
         # An address of the hosts themselves, from hostAddresses in lbd.yaml. checks: one for each node that has it there.
@@ -136,9 +179,8 @@ package enum StatusInterface {
         )
 
         # Why clients cannot reach a Service. kind: no-address, no-lease, other-class, foreign-status, no-endpoints,
-        # node-down or not-announced. state: down; pending while a new Service waits for its address; suspected if all
-        # its endpoints are on nodes where lbd has failed, though the pods may still run. advice, command: how to fix
-        # it. nodes: those that are down.
+        # node-down, not-announced or bad-route. state: down; pending while a new Service waits for its address;
+        # suspected if this node cannot tell. advice, command: how to fix it. nodes: those that are down.
         type Outage (
           kind: string,
           state: string,
@@ -263,11 +305,17 @@ package enum StatusInterface {
         # servicesCurrent: false while this node cannot reach the API server or its network.
         # trafficWarnings: where clients have lately got no replies through this node, which may be intended.
         # forbiddenRoutes: the kinds of routes that RBAC does not let lbd read.
+        # incidents: those that are not over. apps: at most 1,000 of Services and 1,000 of routes. moreAppsDown: how
+        # many Services are down besides.
         method GetStatus() -> (
           node: string,
           version: string,
           leader: ?string,
           problems: []string,
+          incidents: ?[]Incident,
+          apps: ?[]App,
+          moreAppsDown: ?int,
+          nodes: ?[]NodeHealth,
           notes: ?[]string,
           trafficWarnings: ?[]string,
           lastError: ?LastError,

@@ -1,38 +1,31 @@
 import Model
 import Wire
 
-/// What `lbd status` prints for people: plain text of at most 100 columns, where the names allow.
+/// What `lbd status --all` prints for people: plain text of at most 100 columns, where the names allow.
 package enum StatusTable {
     /// The whole text. `describing` describes the station that has an Ethernet address.
     package static func text(of status: NodeStatus, describing: (MACAddress) -> String = { $0.description }) -> String {
-        // All other lines come from `TextTable`, which makes them printable.
-        let top = head(status) + (status.page.map { ["Status page: \($0)"] } ?? [])
         let parts = [
-            top.map { printable($0) }, problems(status),
-            hostAddresses(status), services(status), bypasses(status), rescheduling(status), shares(status),
+            head(status), StatusSummary.incidents(status, limit: .max, width: 100), problems(status),
+            hostAddresses(status), services(status), placement(status), bypasses(status), rescheduling(status),
+            shares(status),
             names(status), others(status), forwards(status), pools(status, describing),
-            members(status), peers(status),
-            gossip(status), lastError(status),
+            routes(status), nodes(status), peers(status), lastError(status),
         ]
         return parts.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }
 
-    private static func head(_ status: NodeStatus) -> [String] {
-        guard status.cluster ?? true else {
-            return ["lbd \(status.version) on \(status.node); without Kubernetes"]
-        }
-        let alive = status.members.count { $0.isAlive }
-        let leader = status.leader.map { "leader \($0)" } ?? "no leader"
-        return [
-            "lbd \(status.version) on \(status.node); \(leader); "
-                + "\(alive) of \(count(status.members.count, "node")) alive" + placement(status.placement)
-        ]
+    static func head(_ status: NodeStatus) -> [String] {
+        // All other lines come from `TextTable`, which makes them printable.
+        ([title(status)] + (status.page.map { ["Status page: \($0)"] } ?? [])).map { printable($0) }
     }
 
-    private static func placement(_ placement: NodeStatus.Placement?) -> String {
-        guard let placement else { return "" }
-        let many = placement.addresses.count
-        return "; \(many) address\(many == 1 ? "" : "es") placed (\(placement.mode))"
+    private static func title(_ status: NodeStatus) -> String {
+        guard status.cluster ?? true else { return "lbd \(status.version) on \(status.node); without Kubernetes" }
+        let alive = status.members.count { $0.isAlive }
+        let leader = status.leader.map { "leader \($0)" } ?? "no leader"
+        return "lbd \(status.version) on \(status.node); \(leader); "
+            + "\(alive) of \(Words.count(status.members.count, "node")) alive"
     }
 
     private static func problems(_ status: NodeStatus) -> [String] {
@@ -40,18 +33,16 @@ package enum StatusTable {
             + (status.trafficWarnings ?? []).flatMap { TextTable.wrapped("Warning: \($0)") }
     }
 
-    private static func hostAddresses(_ status: NodeStatus) -> [String] {
+    private static func placement(_ status: NodeStatus) -> [String] {
+        status.placement.map { ["\(Words.count($0.addresses.count, "address")) placed (\($0.mode))"] } ?? []
+    }
+
+    static func hostAddresses(_ status: NodeStatus) -> [String] {
         guard let hosts = status.hostAddresses else { return [] }
-        var table = TextTable(columns: [
-            .init(title: "HOST ADDRESS"), .init(title: "OWNER"), .init(title: "INTERFACE"),
-            .init(title: "AGE", isRightAligned: true), .init(title: "CHECK"),
-        ])
+        var table = TextTable(columns: ["HOST ADDRESS", "OWNER", "CHECK"].map { .init(title: $0) })
         for host in hosts {
             let cells = [
-                [host.address.address], [owner(of: host.address)],
-                [host.address.interfaces.joined(separator: ",")],
-                [host.address.announcedSeconds.map(age) ?? ""],
-                host.checks.map { "\($0.node): \($0.result)" },
+                [host.address.address], [place(of: host.address)], host.checks.map { "\($0.node): \($0.result)" },
             ]
             let reason = host.checks.lazy.compactMap { check in check.reason.map { "\(check.node): \($0)" } }.first
             table.rows.append(.init(cells: cells, remark: reason))
@@ -59,29 +50,38 @@ package enum StatusTable {
         return table.lines
     }
 
-    private static func services(_ status: NodeStatus) -> [String] {
+    /// Why there is no table of Services; nil if there is one.
+    static func lackOfServices(_ status: NodeStatus) -> [String]? {
         guard status.cluster ?? true else { return [] }
-        guard !status.services.isEmpty else {
-            if status.others != nil { return ["lbd serves no Service: it leaves those below to other load balancers."] }
-            return [
-                status.servicesCurrent == false ? "No LoadBalancer Service is known yet." : "No LoadBalancer Services."
-            ]
-        }
+        guard status.services.isEmpty else { return nil }
+        if status.others != nil { return ["lbd serves no Service: it leaves those below to other load balancers."] }
+        return [status.servicesCurrent == false ? "No LoadBalancer Service is known yet." : "No LoadBalancer Services."]
+    }
+
+    private static func services(_ status: NodeStatus) -> [String] {
+        if let lines = lackOfServices(status) { return lines }
         var table = TextTable(columns: [
-            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"), .init(title: "INTERFACE"),
-            .init(title: "AGE", isRightAligned: true), .init(title: "ENDPOINTS", isRightAligned: true),
+            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"),
+            .init(title: "ENDPOINTS", isRightAligned: true),
         ])
         for service in status.services {
             let addresses = service.addresses
             let cells = [
-                ["\(service.namespace)/\(service.name)"],
-                addresses.isEmpty ? ["none"] : addresses.map(\.address),
-                addresses.map(owner),
-                addresses.map { $0.interfaces.joined(separator: ",") },
-                addresses.map { $0.announcedSeconds.map(age) ?? "" },
-                ["\(service.readyEndpoints)"],
+                ["\(service.namespace)/\(service.name)"], addresses.isEmpty ? ["none"] : addresses.map(\.address),
+                addresses.map(place), ["\(service.readyEndpoints)"],
             ]
-            table.rows.append(.init(cells: cells, remark: service.problem))
+            table.rows.append(.init(cells: cells, remark: service.problem ?? service.outage?.cause))
+        }
+        return table.lines
+    }
+
+    private static func routes(_ status: NodeStatus) -> [String] {
+        guard let routes = status.routes else { return [] }
+        var table = TextTable(columns: ["ROUTE", "APP", "BACKEND"].map { .init(title: $0) })
+        let names = status.appNames
+        for route in routes {
+            let cells = [[route.title], Words.distinct(names[route.title] ?? []), route.backends]
+            table.rows.append(.init(cells: cells, remark: route.outage?.cause))
         }
         return table.lines
     }
@@ -101,7 +101,7 @@ package enum StatusTable {
         (status.rescheduling ?? []).flatMap { TextTable.wrapped("Rescheduling: \($0.sentence)") }
     }
 
-    private static func forwards(_ status: NodeStatus) -> [String] {
+    static func forwards(_ status: NodeStatus) -> [String] {
         guard let forwards = status.forwards else { return [] }
         let titles = ["SERVICE", "ROUTER PORT", "STATE", "PUBLIC ADDRESS", "TARGET", "VIA"]
         var table = TextTable(columns: titles.map { .init(title: $0) })
@@ -135,7 +135,7 @@ package enum StatusTable {
         return (table.rows.isEmpty ? [] : table.lines) + notes
     }
 
-    private static func others(_ status: NodeStatus) -> [String] {
+    static func others(_ status: NodeStatus) -> [String] {
         guard let others = status.others else { return [] }
         var table = TextTable(columns: [.init(title: "NOT SERVED BY LBD"), .init(title: "ADDRESS")])
         for service in others {
@@ -149,9 +149,15 @@ package enum StatusTable {
     }
 
     /// The node that serves an address, or how many do.
-    private static func owner(of address: Overview.Address) -> String {
+    static func owner(of address: Overview.Address) -> String {
         let nodes = address.owner.map { [$0] } ?? address.advertisers
         return nodes.count > 1 ? "\(nodes.count) nodes" : nodes.first ?? "none"
+    }
+
+    /// The owner. Only this node knows on which interfaces it announces an address, and for how long.
+    private static func place(of address: Overview.Address) -> String {
+        let known = address.interfaces + (address.announcedSeconds.map { [age($0)] } ?? [])
+        return owner(of: address) + (known.isEmpty ? "" : " (\(known.joined(separator: ", ")))")
     }
 
     private static func pools(_ status: NodeStatus, _ describing: (MACAddress) -> String) -> [String] {
@@ -180,19 +186,31 @@ package enum StatusTable {
         return table.lines
     }
 
-    private static func members(_ status: NodeStatus) -> [String] {
-        guard !status.members.isEmpty else { return [] }
+    /// The nodes, and the other members of the gossip.
+    private static func nodes(_ status: NodeStatus) -> [String] {
+        let names = Set((status.nodes ?? []).map(\.name) + status.members.map(\.name) + status.gossip.map(\.name))
         // Not every cluster has kube-proxy.
         let hasKubeProxy = status.members.contains { $0.kubeProxy != nil }
-        let titles = ["NODE", "LBD"] + (hasKubeProxy ? ["KUBE-PROXY"] : []) + ["ADDRESSES"]
+        let titles = ["NODE", "STATE", "GOSSIP"] + (hasKubeProxy ? ["KUBE-PROXY"] : []) + ["ADDRESSES"]
         var table = TextTable(columns: titles.map { .init(title: $0) })
-        for member in status.members {
+        for name in names.sorted() {
+            let (member, peer) = (status.members.first { $0.name == name }, status.gossip.first { $0.name == name })
+            let state =
+                status.nodes?.first { $0.name == name }.map { $0.reason ?? $0.state.rawValue }
+                ?? member.map { $0.isAlive ? "alive" : "dead" } ?? "no node"
+            let gossip = peer.map { "\($0.status) for \(age($0.seconds))" } ?? (name == status.node ? "this node" : "-")
+            let isUnreached = status.gossipTraffic?.unreached?.contains(name) ?? false
+            let remarks = [
+                member?.problem,
+                peer?.stretch.map { "slow, or its link loses packets: its timeout is \($0) times the default" },
+                isUnreached ? "this node's multicast does not reach it: see lbd doctor" : nil,
+            ].compactMap { $0 }
             let cells: [[String]] =
-                [[member.name], [member.isAlive ? "alive" : "dead"]]
-                + (hasKubeProxy ? [[member.kubeProxy ?? ""]] : []) + [member.addresses]
-            table.rows.append(.init(cells: cells, remark: member.problem))
+                [[name], [state], [gossip]] + (hasKubeProxy ? [[member?.kubeProxy ?? "-"]] : [])
+                + [member?.addresses ?? peer.map { [$0.address] } ?? []]
+            table.rows.append(.init(cells: cells, remark: remarks.isEmpty ? nil : remarks.joined(separator: "; ")))
         }
-        return table.lines
+        return names.isEmpty ? [] : table.lines
     }
 
     private static func peers(_ status: NodeStatus) -> [String] {
@@ -214,25 +232,6 @@ package enum StatusTable {
         return table.lines
     }
 
-    private static func gossip(_ status: NodeStatus) -> [String] {
-        guard !status.gossip.isEmpty else { return [] }
-        var table = TextTable(columns: [
-            .init(title: "MEMBER"), .init(title: "GOSSIP"), .init(title: "AGE", isRightAligned: true),
-            .init(title: "ADDRESS"),
-        ])
-        for member in status.gossip {
-            let cells = [member.name, member.status, age(member.seconds), member.address]
-            let isUnreached = status.gossipTraffic?.unreached?.contains(member.name) ?? false
-            let remarks = [
-                member.stretch.map { "slow, or its link loses packets: its timeout is \($0) times the default" },
-                isUnreached ? "this node's multicast does not reach it: see lbd doctor" : nil,
-            ].compactMap { $0 }
-            let remark = remarks.isEmpty ? nil : remarks.joined(separator: "; ")
-            table.rows.append(.init(cells: cells.map { [$0] }, remark: remark))
-        }
-        return table.lines
-    }
-
     private static func lastError(_ status: NodeStatus) -> [String] {
         // An error that is still a problem is in the list above.
         let shown = status.problems + (status.trafficWarnings ?? [])
@@ -249,10 +248,6 @@ package enum StatusTable {
         case ..<172_800: "\(seconds / 3_600) h"
         default: "\(seconds / 86_400) d"
         }
-    }
-
-    private static func count(_ number: Int, _ noun: String) -> String {
-        "\(number) \(noun)\(number == 1 ? "" : "s")"
     }
 
     /// The number, unless it is too long to be read.

@@ -28,9 +28,9 @@ package struct TextTable {
     var columns: [Column]
     /// The rows, top to bottom.
     var rows: [Row] = []
-
     /// The widest table, in characters, where its cells allow.
-    private static let width = 100
+    var width = 100
+
     private static let gap = 2
 
     /// The columns' widths.
@@ -40,7 +40,7 @@ package struct TextTable {
         }
         var widths = counts.map { $0.last ?? 0 }
         // The widest column shrinks to its next longest cell, until the table fits.
-        while widths.reduce(0, +) + Self.gap * (widths.count - 1) > Self.width,
+        while widths.reduce(0, +) + Self.gap * (widths.count - 1) > width,
             let widest = widths.indices.max(by: { widths[$0] < widths[$1] }),
             let next = counts[widest].last(where: { $0 < widths[widest] && $0 >= columns[widest].title.count })
         {
@@ -58,7 +58,7 @@ package struct TextTable {
                 let lines = (0..<height).flatMap { index in
                     line(row.cells.map { $0.indices.contains(index) ? $0[index] : "" }, widths)
                 }
-                return lines + (row.remark.map { Self.wrapped($0, firstIndent: 2) } ?? [])
+                return lines + (row.remark.map { Self.wrapped($0, firstIndent: 2, width: width) } ?? [])
             }
     }
 

@@ -12,6 +12,7 @@ extension Figures {
     /// The text that `/metrics` answers with.
     var text: String {
         var metrics = MetricsText()
+        addHealth(to: &metrics)
         addPools(to: &metrics)
         addCluster(to: &metrics)
         addAddresses(to: &metrics)
@@ -21,6 +22,19 @@ extension Figures {
         addOwnership(to: &metrics)
         addProcess(to: &metrics)
         return metrics.text
+    }
+
+    private func addHealth(to metrics: inout MetricsText) {
+        func samples(_ label: String, _ all: [(name: String, state: NodeStatus.Health)]) -> [Sample] {
+            all.filter { $0.state != .unknown }.map { ([(label, $0.name)], $0.state == .up ? 1 : 0) }
+        }
+        metrics.add(
+            "lbd_app_up", .gauge, "1 if the app is up and 0 if it is down; absent while that is not known.",
+            samples("app", status.distinctApps.map { ($0.name, $0.state) }))
+        metrics.add(
+            "lbd_node_up", .gauge, "1 if the node is up and 0 if it is down; absent while that is not known.",
+            samples("node", (status.nodes ?? []).map { ($0.name, $0.state) }))
+        metrics.add("lbd_incidents", .gauge, "Incidents that are not over.", Double(status.incidents?.count ?? 0))
     }
 
     private func addPools(to metrics: inout MetricsText) {

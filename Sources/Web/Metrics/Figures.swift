@@ -36,8 +36,8 @@ package struct Figures {
     var usage = ProcessUsage()
     /// The entry of `status.problems` that counts the Services that wait for a free address.
     package var shortage: String?
-    /// The objects that the page's tiles are made of.
-    package var routing = Routing()
+    /// The last seven days, for the page.
+    package var availability = Availability()
 
     package init(status: NodeStatus) { self.status = status }
 }

@@ -1,4 +1,3 @@
-import KubeWatch
 import Reporting
 
 /// The first screen, for the household: whether all is well, and what can be opened.
@@ -10,29 +9,24 @@ struct FrontDoor {
     var tiles: [Tile]
     var problemCount: Int
 
-    private var down: [Tile] { tiles.filter(\.state.isDown) }
-
     /// The state in a few words.
     var headline: String {
-        let names = Set(down.map(\.title.text)).sorted()
-        return switch names.count {
-        case 0 where problemCount == 0: "All is well"
-        case 0 where tiles.isEmpty || isStale || tiles.contains { $0.state != .up }: "The cluster needs attention"
-        case 0: "All apps are up"
-        case 1: "\(names[0]) is down"
-        case 2: "\(names[0]) and \(names[1]) are down"
-        default: "\(names.count) apps are down"
-        }
+        if let down = status.appsDown { return down }
+        let apps: [NodeStatus.App] = status.apps ?? []
+        let isEveryAppUp: Bool = apps.allSatisfy { $0.state == .up }
+        if problemCount == 0 { return isEveryAppUp ? "All is well" : "No problem found" }
+        return isEveryAppUp && !apps.isEmpty && !isStale ? "All apps are up" : "The cluster needs attention"
     }
 
     private var isStale: Bool { status.cluster != false && status.servicesCurrent == false }
 
     /// The parts of the page.
     var sections: Markup {
-        let (style, sign) = !down.isEmpty ? ("trouble", "!") : problemCount > 0 ? ("warning", "!") : ("well", "✓")
+        let (style, sign) =
+            status.appsDown != nil ? ("trouble", "!") : problemCount > 0 ? ("warning", "!") : ("well", "✓")
         let link: Markup =
             problemCount > 0
-            ? "<a href=\"#problems\">\(Page.count(problemCount, "problem")) for the admin</a>"
+            ? "<a href=\"#problems\">\(Words.count(problemCount, "problem")) for the admin</a>"
             : "<a href=\"#admin\">Cluster details</a>"
         let doubt: Markup =
             isStale ? "<p>This node cannot reach Kubernetes, so the list may be out of date.</p>" : .none
@@ -45,8 +39,8 @@ struct FrontDoor {
     /// If some tiles are folded, those of the largest namespaces come last, so that they do not bury the others.
     private var ordered: [Tile] {
         guard tiles.count > Self.fewTiles else { return tiles }
-        let counts = Dictionary(tiles.map { ($0.key.namespace, 1) }, uniquingKeysWith: +)
-        let rank = { (tile: Tile) in max(counts[tile.key.namespace] ?? 0, Self.fewTiles) }
+        let counts = Dictionary(tiles.map { ($0.namespace, 1) }, uniquingKeysWith: +)
+        let rank = { (tile: Tile) in max(counts[tile.namespace] ?? 0, Self.fewTiles) }
         return tiles.sorted { rank($0) < rank($1) }
     }
 

@@ -1,3 +1,4 @@
+import System
 import Wire
 
 /// A piece of HTML. A text that is interpolated is shown as it is written, whatever it holds.
@@ -16,12 +17,6 @@ struct Markup: Hashable, ExpressibleByStringInterpolation {
         mutating func appendInterpolation(_ number: Int) { html += "\(number)" }
         mutating func appendInterpolation(_ markup: Markup) { html += markup.html }
         mutating func appendInterpolation(_ list: [Markup]) { for markup in list { html += markup.html } }
-
-        /// A message of lbd's: what it has in backticks is shown as code.
-        mutating func appendInterpolation(message: String) {
-            let parts = Markup.escaped(message).split(separator: "`", omittingEmptySubsequences: false)
-            for (index, part) in parts.enumerated() { html += index.isMultiple(of: 2) ? part : "<code>\(part)</code>" }
-        }
     }
 
     init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
@@ -43,10 +38,19 @@ struct Markup: Hashable, ExpressibleByStringInterpolation {
             """
     }
 
+    /// A time in this host's zone, which the script changes to the visitor's.
+    static func time(_ seconds: Int, withSeconds: Bool) -> Markup {
+        let machine = WallClock.text(seconds, format: "%FT%TZ", isUTC: true)
+        let clock = WallClock.text(seconds, format: withSeconds ? "%a %H:%M:%S" : "%a %H:%M")
+        return "<time datetime=\"\(machine)\" class=\"\(withSeconds ? "seconds" : "minutes")\">\(clock)</time>"
+    }
+
     /// Says that `count` items are not on the page, if that is above zero.
     static func omitted(_ count: Int) -> Markup { count > 0 ? "<p>… and \(count) more.</p>" : .none }
 
     private static func escaped(_ text: String) -> String {
+        let isPlain = text.utf8.allSatisfy { (0x20..<0x7f).contains($0) && !"&<>\"'".utf8.contains($0) }
+        if isPlain, text.utf8.count <= TextLimit.message { return text }
         var result = ""
         for scalar in printable(text).unicodeScalars {
             switch scalar {

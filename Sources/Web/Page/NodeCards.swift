@@ -8,31 +8,30 @@ struct NodeCards {
     private static let (fewAddresses, addressLimit) = (8, 500)
 
     var status: NodeStatus
-
-    /// The nodes, and whether they are heard. The gossip knows that before their Leases end.
-    var known: [(name: String, isAlive: Bool, problem: String?)] {
-        let failed = status.bypasses?.filter { $0.cause == NodeStatus.Bypass.Cause.unreachable.rawValue }.map(\.node)
-        let unheard = Set(status.gossip.filter { $0.status != "alive" }.map(\.name) + (failed ?? []))
-        var known = status.members.map {
-            (name: $0.name, isAlive: $0.isAlive && !unheard.contains($0.name), problem: $0.problem)
-        }
-        if known.isEmpty { known = status.gossip.map { ($0.name, $0.status == "alive", nil) } }
-        if !known.contains(where: { $0.name == status.node }) { known.insert((status.node, true, nil), at: 0) }
-        return known
-    }
+    var week: Week
 
     /// The part of the page.
     var section: Markup {
         let served = served
-        let cards = known.map { node -> Markup in
-            let state = node.isAlive ? (node.name == status.leader ? "online, leader" : "online") : "unreachable"
-            let problem: Markup = node.problem.map { "<p>Cannot announce: \(message: $0)</p>" } ?? .none
+        let cards = (status.nodes ?? []).map { node -> Markup in
+            let role = node.name == status.leader && node.state == .up ? ", leader" : ""
+            let state = node.state == .up ? "online" + role + (node.reason.map { ", \($0)" } ?? "") : node.reason ?? ""
+            let problem = status.members.first { $0.name == node.name }?.problem
             return """
-                <li class="card \(node.isAlive ? "alive" : "dead")"><h4>\(node.name) <small>\(state)</small></h4>\
-                \(problem)\(list(served[node.name] ?? [], of: node.name))</li>
+                <li class="card \(node.state.rawValue)"><h4>\(node.name) <small>\(state)</small></h4>\
+                \(week.strip(ofNode: node.name))\(problem.map { "<p>Cannot announce: \($0)</p>" } ?? Markup.none)\
+                \(list(served[node.name] ?? [], of: node.name))\(risk(of: node.name))</li>
                 """
         }
         return "<section id=\"nodes\"><h3>Nodes and their addresses</h3><ul class=\"cards\">\(cards)</ul></section>"
+    }
+
+    private func risk(of node: String) -> Markup {
+        guard let risk = status.risks?.first(where: { $0.node == node }) else { return .none }
+        return """
+            <div class="risk"><h5>What if I pull this plug?</h5><p>It would take down \(status.losses(in: risk)). \
+            \(risk.advice ?? "")</p></div>
+            """
     }
 
     /// What each node answers for: addresses and whose they are.
@@ -48,16 +47,20 @@ struct NodeCards {
             }
         }
         for host in status.hostAddresses ?? [] { add(host.address, "host address") }
+        let names = Dictionary((status.apps ?? []).filter(\.isService).map { ($0.service, $0.name) }) { $1 }
         for service in status.services {
-            for address in service.addresses { add(address, "\(service.namespace)/\(service.name)") }
+            let key = "\(service.namespace)/\(service.name)"
+            for address in service.addresses { add(address, names[key] ?? key) }
         }
         return served
     }
 
     private func list(_ served: [(address: String, owner: String)], of node: String) -> Markup {
         guard !served.isEmpty else { return "<p>Announces no addresses.</p>" }
-        let sorted = served.compactMap { line in IPAddress(line.address).map { ($0, line.owner) } }.sorted(by: <)
-        let lines = sorted.prefix(Self.addressLimit).map { "<li><b>\($0.description)</b> \($1)</li>" as Markup }
+        let shown = served.prefix(Self.addressLimit).compactMap { line in
+            IPAddress(line.address).map { ($0, line.owner) }
+        }
+        let lines = shown.sorted(by: <).map { "<li><b>\($0.description)</b> \($1)</li>" as Markup }
         let list = Markup.list(lines, few: Self.fewAddresses, id: "more-of-\(node)")
         return "\(list)\(Markup.omitted(served.count - Self.addressLimit))"
     }

@@ -18,24 +18,22 @@ struct Page {
     var now: Int
     /// The entry of `status.problems` that only sums up problems of Services, which the page lists anyway.
     var shortage: String?
-    /// The objects that the tiles are made of.
-    var routing = Routing()
+    /// The last seven days.
+    var availability = Availability()
     /// Whether the visitor can resolve names in `.local`.
     var usesNames = true
 
     /// The whole document.
     var html: String {
-        let tiles = Tiles(status, routing, usesNames: usesNames)
-        let problems = problems
-        let door = FrontDoor(status: status, tiles: tiles.all, problemCount: problems.count)
-        let notes = (status.allNotes + tiles.notes).map(Self.line)
+        let (problems, week) = (problems, Week(status, availability, nowSeconds: now))
+        let door = FrontDoor(
+            status: status, tiles: Tile.all(in: status, usesNames: usesNames), problemCount: problems.count)
         let sections = [
-            door.sections, heading, list(problems, "Problems", id: "problems"), NodeCards(status: status).section,
-            list((status.rescheduling ?? []).map { Self.line($0.sentence) }, "Rescheduling", id: "rescheduling"),
-            risks, list(bypassed, "Bypassed pods", id: "bypasses"),
+            door.sections, list(problems, "Problems", id: "problems"), week.section, heading,
+            NodeCards(status: status, week: week).section,
             list(forwards(failing: false), "Port forwards on the router", id: "forwards"),
-            PoolBars(status: status).section, routers, list(notes, "Notes", id: "notes"),
-            Timeline(history: history, now: now).section,
+            PoolBars(status: status).section, routers, list(status.allNotes.map(Self.line), "Notes", id: "notes"),
+            Timeline(history: history, now: now, nodes: Set((status.nodes ?? []).map(\.name))).section,
         ]
         let page: Markup = """
             <!DOCTYPE html>
@@ -71,53 +69,21 @@ struct Page {
             """
     }
 
-    /// What needs a person: first what people at home notice.
+    /// What needs a person: the incidents first.
     private var problems: [Markup] {
-        let dead = NodeCards(status: status).known.filter { !$0.isAlive }.map {
-            "Node \($0.name) is unreachable: it is powered off or disconnected, or its lbd has stopped"
-        }
         // The leader also counts the Services that wait for an address.
-        let others = status.problems.filter { $0 != shortage }
-        let routes = (status.routes ?? []).compactMap { route in
-            route.outage.map { "\(route.title) is down: \($0.cause); see `\($0.command ?? "lbd doctor")`" }
-        }
-        return ServiceProblems(services: status.services).lines
-            + (dead + others + routes + bypasses(working: false).map(\.sentence)).map(Self.line)
-            + forwards(failing: true)
-    }
-
-    private var risks: Markup {
-        let lines = (status.risks ?? []).map {
-            "\(Self.line($0.sentence)) <small>\(message: $0.advice)</small>" as Markup
-        }
-        return list(lines, "What if I pull this plug?", id: "risks")
+        let others = status.otherProblems.filter { $0 != shortage } + status.otherFailures
+        return (status.incidents ?? []).map(\.markup) + ServiceProblems(status: status).lines.map { "<li>\($0)</li>" }
+            + others.map(Self.line) + forwards(failing: true)
     }
 
     private func forwards(failing: Bool) -> [Markup] {
         (status.forwards ?? []).filter { $0.isFailing == failing }.map { Self.line($0.sentence) }
     }
 
-    private func bypasses(working: Bool) -> [NodeStatus.Bypass] {
-        let bypassed = NodeStatus.Bypass.State.bypassed.rawValue
-        return (status.bypasses ?? []).filter { ($0.state == bypassed) == working }
-    }
-
-    /// One line for each failed node, and one more for each limitation.
-    private var bypassed: [Markup] {
-        let groups = Dictionary(grouping: bypasses(working: true)) { bypass in
-            let cause = NodeStatus.Bypass.Cause(rawValue: bypass.cause)?.words ?? bypass.cause
-            return
-                "Traffic avoids the pods on \(bypass.node), which is \(cause)\(bypass.reason.map { ": \($0)" } ?? "")"
-        }
-        return groups.sorted { $0.key < $1.key }.map { text, group in
-            let names = group.prefix(20).map(\.service) + (group.count > 20 ? ["and \(group.count - 20) more"] : [])
-            return "\(Self.line(text)) <small>\(names.joined(separator: ", "))</small>"
-        }
-    }
-
     private func list(_ lines: [Markup], _ title: String, id: String) -> Markup {
         guard !lines.isEmpty else { return .none }
-        let items = lines.prefix(Self.lineLimit).map { "<li>\($0)</li>" as Markup }
+        let items = Array(lines.prefix(Self.lineLimit))
         return """
             <section id="\(id)"><h3>\(title)</h3>\(Markup.list(items, few: Self.fewLines, id: "more-\(id)"))\
             \(Markup.omitted(lines.count - Self.lineLimit))</section>
@@ -126,8 +92,8 @@ struct Page {
 
     private var tally: String {
         let addresses = status.services.reduce(0) { $0 + $1.addresses.count } + (status.hostAddresses?.count ?? 0)
-        let services = status.cluster ?? true ? "\(Self.count(status.services.count, "Service")), " : ""
-        return "\(services)\(Self.count(addresses, "address")) in use."
+        let services = status.cluster ?? true ? "\(Words.count(status.services.count, "Service")), " : ""
+        return "\(services)\(Words.count(addresses, "address")) in use."
     }
 
     /// The other nodes' pages, by name.
@@ -146,7 +112,7 @@ struct Page {
             return """
                 <tr class="\(isUp ? "alive" : "dead")"><th scope="row">\(peer.address)</th><td>\(isUp ? "up" : peer.state)</td>\
                 <td>\(peer.bfd ?? "not used")</td><td>\(peer.announced) of \(peer.wanted)</td>\
-                <td>\(message: isUp ? "" : peer.lastError ?? "")</td></tr>
+                <td>\(isUp ? "" : peer.lastError ?? "")</td></tr>
                 """
         }
         return """
@@ -158,7 +124,7 @@ struct Page {
 
     // MARK: Words
 
-    private static func line(_ message: String) -> Markup { "\(message: sentence(message))" }
+    private static func line(_ message: String) -> Markup { "<li>\(sentence(message))</li>" }
 
     /// `message` with a full stop, and with a capital letter unless it begins with a name.
     static func sentence(_ message: String) -> String {
@@ -166,9 +132,5 @@ struct Page {
         let isWord = first != "lbd" && first.allSatisfy(\.isLowercase)
         let text = isWord ? message.prefix(1).uppercased() + message.dropFirst() : message
         return text.hasSuffix(".") || text.hasSuffix("?") ? text : text + "."
-    }
-
-    static func count(_ number: Int, _ noun: String) -> String {
-        "\(number) \(noun)\(number == 1 ? "" : noun.hasSuffix("s") ? "es" : "s")"
     }
 }

@@ -1,5 +1,4 @@
 import Reporting
-import System
 
 /// What happened in the last day, in short sentences. Each unfolds into the journal's full text.
 struct Timeline {
@@ -11,13 +10,13 @@ struct Timeline {
         ("gossip: member ", "node "), ("gossip: ", ""), ("started on node ", "lbd started on "),
         ("stopping: ", "lbd stopped: "), ("active pools: ", "pools loaded: "),
     ]
-    /// The gossip's words for the state of a node.
-    private static let states = ["alive": "online", "dead": "offline"]
 
     /// The oldest first.
     var history: [HistoryEntry]
     /// Now, in whole seconds since 1970 began (UTC).
     var now: Int
+    /// The names of the nodes, which keep their case at the beginning of a sentence.
+    var nodes: Set<String>
 
     /// The part of the page.
     var section: Markup {
@@ -25,12 +24,10 @@ struct Timeline {
         let lately = history.filter { $0.time > now - Self.periodSeconds }.sorted { $0.time < $1.time }
         let lines = Likeness.folded(lately.reversed()).prefix(Self.lineLimit).map { entry, others -> Markup in
             let times = others > 0 ? " And \(others) more like it." : entry.times.map { " \($0) times." } ?? ""
-            let machine = WallClock.text(entry.time, format: "%FT%TZ", isUTC: true)
-            let clock = WallClock.text(entry.time, format: "%a %H:%M:%S")
             return """
-                <li class="\(entry.kind.rawValue)"><details><summary><time datetime="\(machine)">\(clock)</time> \
-                <span>\(message: Self.sentence(entry))\(times)</span></summary>\
-                <p>\(message: entry.text)</p></details></li>
+                <li class="\(entry.kind.rawValue)"><details><summary>\(Markup.time(entry.time, withSeconds: true)) \
+                <span>\(Self.sentence(entry, nodes: nodes))\(times)</span></summary>\
+                <p>\(entry.text)</p></details></li>
                 """
         }
         let list: Markup = lines.isEmpty ? "<p>Nothing.</p>" : .list(lines, few: Self.fewLines, id: "more-events")
@@ -38,7 +35,7 @@ struct Timeline {
     }
 
     /// What happened, without the cause and the cure, which follow a colon or a semicolon in lbd's messages.
-    static func sentence(_ entry: HistoryEntry) -> String {
+    static func sentence(_ entry: HistoryEntry, nodes: Set<String> = []) -> String {
         var text = entry.text
         if let (old, new) = beginnings.first(where: { text.hasPrefix($0.0) }) { text = new + text.dropFirst(old.count) }
         var (words, isInBrackets): ([String], Bool) = ([], false)
@@ -50,12 +47,10 @@ struct Timeline {
             isInBrackets = isInBrackets && !word.contains(")")
             if isLast { break }
         }
-        if words.count > 3, words[0] == "node", words[2] == "is", let state = states[words[3]] {
-            words[3...] = [state]
-        }
         // In "192.168.2.128 of home/web", the Service says more than the address.
         if entry.kind == .move, let of = words.firstIndex(of: "of"), of > 0 { words.removeSubrange(of - 1...of) }
         let short = words.joined(separator: " ")
-        return text.hasPrefix("\"") ? short + "." : Page.sentence(short)
+        guard text.hasPrefix("\"") || nodes.contains(words.first ?? "") else { return Page.sentence(short) }
+        return short.hasSuffix(".") ? short : short + "."
     }
 }

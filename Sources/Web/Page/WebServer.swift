@@ -20,14 +20,13 @@ package final class WebServer {
     private struct Contents: Sendable {
         var type: String
         var body: [UInt8]
-        /// FNV-1a of the body: it only tells one state from the next.
+        /// It only tells one state from the next.
         var tag: String
 
         init(_ type: String, _ text: String) {
             self.type = type
             body = Array(text.utf8)
-            let hash = body.reduce(0xCBF2_9CE4_8422_2325 as UInt64) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
-            tag = "\"\(String(hash, radix: 16))\""
+            tag = "\"\(String(stableHash(body), radix: 16))\""
         }
     }
 
@@ -170,7 +169,7 @@ package final class WebServer {
                 let figures = figures()
                 let page = Page(
                     status: figures.status, history: history, port: port, now: now, shortage: figures.shortage,
-                    routing: figures.routing, usesNames: verdict == .page(usesNames: true))
+                    availability: figures.availability, usesNames: verdict == .page(usesNames: true))
                 return Contents("text/html; charset=utf-8", page.html)
             }
         }

@@ -1,13 +1,14 @@
 'use strict';
 // Asks for this page again each second, and puts in what has changed.
 const byId = (id) => document.getElementById(id);
-const clock = new Intl.DateTimeFormat([], {weekday: 'short', hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23'});
+const fields = {weekday: 'short', hour: '2-digit', minute: '2-digit', hourCycle: 'h23'};
+const clocks = {minutes: new Intl.DateTimeFormat([], fields), seconds: new Intl.DateTimeFormat([], {...fields, second: '2-digit'})};
 let seen = new Date();
 // The HTML of each part as it came: what is marked here differs from it.
 const shown = new WeakMap();
 
 function setTimes(root) {
-  for (const time of root.querySelectorAll('time[datetime]')) time.textContent = clock.format(new Date(time.dateTime));
+  for (const time of root.querySelectorAll('time[datetime]')) time.textContent = clocks[time.className].format(new Date(time.dateTime));
 }
 
 function show(fresh) {
@@ -31,12 +32,12 @@ function replace(old, section) {
   for (const line of section.querySelectorAll('.card li, .move')) line.classList.toggle('fresh', !before.has(place(line)));
   for (const summary of section.querySelectorAll('summary')) summary.parentNode.open = open.has(identity(summary));
   old.replaceWith(section);
-  [...section.querySelectorAll('a, summary')].find((one) => identity(one) === focused)?.focus({preventScroll: true});
+  [...section.querySelectorAll('a, summary, [tabindex]')].find((one) => identity(one) === focused)?.focus({preventScroll: true});
 }
 
 // What identifies a link or a summary from one version of the page to the next.
 function identity(control) {
-  return control.getAttribute('href') || control.parentNode.id || control.textContent;
+  return control.id || control.getAttribute('href') || control.parentNode.id || control.textContent;
 }
 
 // A line together with the node that it stands at.
@@ -54,7 +55,7 @@ async function refresh() {
     byId('lost').hidden = true;
   } catch (error) {
     if (Date.now() - seen > 2500) {
-      byId('seen').textContent = clock.format(seen);
+      byId('seen').textContent = clocks.seconds.format(seen);
       byId('lost').hidden = false;
     }
   }

@@ -7,7 +7,7 @@ enum Status {
     private static let timeoutSeconds = 5
 
     /// Prints the present state or, if `isHistory`, what happened; as text or JSON. Returns the exit status.
-    static func run(_ configuration: Configuration, isJSON: Bool, isHistory: Bool) -> Int32 {
+    static func run(_ configuration: Configuration, isJSON: Bool, isHistory: Bool, showsAll: Bool) -> Int32 {
         do throws(StatusClient.Failure) {
             if isHistory {
                 let entries = try StatusClient.history(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
@@ -15,8 +15,10 @@ enum Status {
                 return ExitStatus.done
             }
             let status = try StatusClient.ask(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
-            Console.print(
-                document: isJSON ? Console.json(status) : StatusTable.text(of: status, describing: Vendors().describe))
+            let text = {
+                showsAll ? StatusTable.text(of: status, describing: Vendors().describe) : StatusSummary.text(of: status)
+            }
+            Console.print(document: isJSON ? Console.json(status) : text())
             return ExitStatus.done
         } catch {
             Console.error("lbd: \(error.message)")

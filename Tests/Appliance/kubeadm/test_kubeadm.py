@@ -344,7 +344,7 @@ def test_a_lone_pod_stays_for_a_known_obstacle(
 
     with lone_app.away(lan, cluster, reboots=obstacle == "resolver") as back:
         time.sleep(20)
-        status = " ".join(home.server.shell("lbd status").split())
+        status = " ".join(home.server.shell("lbd status --all").split())
     last = app.assert_recovers(back)
     with capsys.disabled():
         print(f"\nthe last request failed {last:.1f} s after the node's return ", end="")

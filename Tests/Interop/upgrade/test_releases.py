@@ -165,7 +165,8 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
             if daemon == lbd_binary():
                 eventually("its note", lambda: node.status().get("notes"))
             for client in both:
-                shown = _run(client, "status", "--config", str(node.config))
+                details = ["--all"] if client == lbd_binary() else []
+                shown = _run(client, "status", *details, "--config", str(node.config))
                 assert shown.returncode == 0 and "address-pool-1" in shown.stdout, shown.stderr
                 machine = _run(client, "status", "--json", "--config", str(node.config))
                 assert machine.returncode == 0, machine.stderr

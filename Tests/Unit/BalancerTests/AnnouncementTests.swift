@@ -217,7 +217,7 @@ import Wire
         rig.renew("pi3", addresses: "10.0.0.9/24")
         rig.renew("pi2", addresses: "10.0.0.9/24")
         let rest = "pool home 3/11 used; 3 nodes alive"
-        #expect(rig.status == "announcing 2 of 3 services on eth0; 1 service unreachable: run `lbd doctor`; " + rest)
+        #expect(rig.status == "announcing 2 of 3 services on eth0; " + rest)
         rig.putEndpoints("c", on: ["pi1"])
         #expect(rig.status == "announcing 3 of 3 services on eth0; " + rest)
     }

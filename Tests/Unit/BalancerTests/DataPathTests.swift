@@ -148,7 +148,8 @@ import Wire
         #expect(overview.members.map(\.kubeProxy) == ["silent", "healthy"])
         #expect(
             overview.services.first?.problem
-                == "kube-proxy is unhealthy on \"pi1\", which keeps the address: no eligible node has a healthy one")
+                == "kube-proxy is unhealthy on \"pi1\", which keeps the address, since no eligible node is better off: "
+                + "check that k3s or kube-proxy runs there")
     }
 
     /// While people upgrade one by one: a daemon of the first release reads words that are prefixes, and those below.

@@ -87,16 +87,23 @@ import Wire
         #expect(outage?.command?.contains(#""externalTrafficPolicy":"Cluster""#) == true)
     }
 
-    @Test(arguments: [true, false]) func aNodeThatIsDownIsNamed(isLocal: Bool) {
-        var rig = rig(on: ["pi2"], isLocal: isLocal)
+    @Test func aNodeThatIsDownIsNamed() {
+        var rig = rig(on: ["pi2"], isLocal: true)
         rig.renew("pi2")
         #expect(outage(in: rig) == nil)
         rig.pass(.seconds(45))
-        #expect(outage(in: rig)?.cause.hasPrefix("node \"pi2\" is down") == true)
-        #expect(outage(in: rig)?.state == (isLocal ? "down" : "suspected") && outage(in: rig)?.nodes == ["pi2"])
-        // Kubernetes has noticed too.
+        rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi2"), isUnreachable: true)))))
+        #expect(outage(in: rig)?.cause.hasPrefix("node \"pi2\" is down") == true && outage(in: rig)?.nodes == ["pi2"])
         rig.putEndpoints("web", on: ["pi2"], areServing: false)
         #expect(outage(in: rig)?.kind == "node-down" && outage(in: rig)?.state == "down")
+    }
+
+    @Test func anOwnerThatCannotForwardIsNotCalledFine() {
+        var rig = rig(on: ["pi1"])
+        rig.send(.feature(.diagnosis(Diagnosis(.noRules, "the rules are gone"))))
+        #expect(outage(in: rig)?.state == "suspected" && outage(in: rig)?.cause.hasSuffix("rules are missing") == true)
+        rig.send(.feature(.diagnosis(Diagnosis(.noRoute, "its own pods work"))))
+        #expect(outage(in: rig) == nil)
     }
 
     @Test func theExclusionLabelComesWithTheCommandThatRemovesIt() {

@@ -248,11 +248,9 @@ import Wire
         #expect(rig.lines.isEmpty && rig.reasons == ["EndpointsUnreachable"])
         rig.ports[0].endpoints[0].condition = .notReady
         rig.pass(.seconds(260))
-        let outage = try #require(try rig.status().services.first { $0.name == "db" }?.outage)
-        #expect(outage.state == "down" && outage.nodes == ["pi2"])
-        #expect(outage.advice.contains("Its only pods are there; it is down until the node returns"))
+        #expect(try rig.status().bypasses?.map(\.state) == ["down"])
         rig.pass(.seconds(100))
-        #expect(try rig.status().bypasses?.first?.reason?.contains("a volume or a StatefulSet can prevent") == true)
+        #expect(try rig.status().bypasses?.map(\.reason) == ["its only pods are there"])
     }
 
     @Test func theNextDaemonContinuesFromTheHandover() throws {

@@ -213,7 +213,7 @@ import Wire
         #expect(rig.instance.failures.isEmpty && rig.lines.isEmpty && !rig.directives.contains(.justBooted(true)))
     }
 
-    @Test func noReplacementIsPromisedWithoutAControlPlane() throws {
+    @Test func theOnlyAPIServerHasItsOwnReason() throws {
         var rig = Rig { rig in
             rig.ports[0].endpoints.removeAll { $0.node != "pi2" }
             rig.ports.insert(rig.ports[0], at: 0)
@@ -223,7 +223,7 @@ import Wire
         #expect(
             try rig.status().bypasses?.map(\.reason) == [
                 "the only API server is there, and returns with that node",
-                "its only pods are there, and Kubernetes cannot replace them while its control plane is down",
+                "its only pods are there",
             ])
     }
 }

@@ -129,7 +129,7 @@ import Wire
             "nodes: a\n",
             "F:1:1: error: unknown key \"nodes\" in the settings: did you mean \"node\"? known keys are "
                 + "node, kubernetes, allocate, pools, state, runtime, interfaces, announcements, placement, addresses, election, hostAddresses, gossip, bgp, metrics, names, bypass"
-                + ", portForwarding"
+                + ", portForwarding, notifications"
         ),
         (
             "node: Rasp Berry\n",
@@ -147,6 +147,11 @@ import Wire
         (
             "gossip:\n  join: [10.0.0.2, raspberry]\n",
             "F:2:20: error: a member to join must be ADDRESS or ADDRESS:PORT, not \"raspberry\": names are not resolved"
+        ),
+        (
+            "notifications:\n  urlFile: https://ntfy.sh/secret\n",
+            "F:2:12: error: the URL is a secret: put it into a file, such as /etc/lbd/notification-url, and name that "
+                + "file here"
         ),
         (
             "gossip:\n  encrypted: false\n  secretFile: /f\n",

@@ -49,24 +49,11 @@ import Testing
 
     @Test func theDoctorsOwnObservationsDecideWhatTheDaemonCannot() throws {
         let suspected = [service("web", at: Self.owned, outage("node-down", "suspected", #","nodes":["pi3"]"#))]
-        #expect(try findings(suspected).map(\.level) == [.error])
-        #expect(try findings(suspected, seen: .init(reachableNodes: ["pi3"])).map(\.level) == [.fine])
-        let local = [service("web", at: "", outage("node-down", "down", #","nodes":["pi3"]"#))]
-        #expect(try findings(local, seen: .init(reachableNodes: ["pi3"]))[0].what.contains("which is up, but lbd"))
+        #expect(try findings(suspected).map(\.level) == [.unknown])
         let new = [service("new", at: "", outage("no-lease", "pending"))]
         #expect(try findings(new, seen: .init(lacksDHCPServer: true)).map(\.level) == [.error])
         let silent = try findings([service("web", at: Self.owned)], seen: .init(unanswered: ["10.0.0.1"]))
         #expect(silent.map(\.level) == [.error])
-    }
-
-    @Test(arguments: [("Established", Finding.Level.fine), ("Active", .unknown)])
-    func aBGPServiceIsFineOnlyWithASession(state: String, level: Finding.Level) throws {
-        let json = #"""
-            {"node":"pi1","version":"1","problems":[],"pools":[],"members":[],"gossip":[],"servicesCurrent":true,
-            "services":[\#(service("bgp", at: Self.routed))],"peers":[{"address":"10.0.0.254","port":179,"asn":1,
-            "state":"\#(state)","seconds":1,"announced":0,"wanted":1,"received":0,"capabilities":[]}]}
-            """#
-        #expect(ServicesCheck.findings(try NodeStatus(json: json), .init()).map(\.level) == [level])
     }
 
     @Test func theListIsBounded() throws {

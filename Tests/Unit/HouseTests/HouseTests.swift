@@ -47,7 +47,8 @@ import Testing
         "Forwarding": [
             "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
         ],
-        "Apps": ["Wire", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+        "Apps": ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
+        "Notifications": ["Wire", "System", "EventLoop", "Model", "YAMLParser", "Config", "Reporting", "FeatureAPI"],
         "Rescheduling": ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
         "Web": ["Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting"],
         "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
@@ -59,6 +60,7 @@ import Testing
             "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
             "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass",
             "Web", "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping", "Apps", "Rescheduling",
+            "Notifications",
         ],
         "lbd": [
             "Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config", "Reporting", "ClusterSetup",
@@ -114,10 +116,12 @@ import Testing
         #expect(imports.contains("Balancer") && !imports.contains("Shell"))
     }
 
-    /// A feature can be added or removed without a change to anything but the `Daemon`, and the `Cleanup` after it.
+    /// A feature can be added or removed without a change to anything but the `Daemon`, and the commands that work without it.
     @Test func onlyTheDaemonImportsAFeature() {
         let importers = Self.allFiles.filter { !Self.features.isDisjoint(with: $0.imports) }
-        #expect(importers.map(\.path).sorted() == ["Sources/Shell/Cleanup.swift", "Sources/Shell/Daemon.swift"])
+        #expect(
+            importers.map(\.path).sorted()
+                == ["Cleanup", "Daemon", "TestNotification"].map { "Sources/Shell/\($0).swift" })
     }
 
     /// A feature's Lease and table are named in its own target.

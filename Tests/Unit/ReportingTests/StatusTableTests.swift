@@ -10,21 +10,23 @@ import Varlink
     @Test func everythingHasItsPlace() throws {
         #expect(
             StatusTable.text(of: try NodeStatus(json: NodeStatus.busyJSON)) == """
-                lbd 1.2 on gooseberry; leader blackberry; 1 of 2 nodes alive; 1 address placed (dummy)
+                lbd 1.2 on gooseberry; leader blackberry; 1 of 2 nodes alive
 
                 Problem: new pools refused: ConfigMap metallb-system/config:4:5: error: the range
                   192.168.2.128-192.168.2.255 overlaps with another one
 
-                HOST ADDRESS  OWNER       INTERFACE     AGE  CHECK
-                192.168.2.10  gooseberry  eth0       12 min  blackberry: fails
-                                                             gooseberry: passes
+                HOST ADDRESS  OWNER                      CHECK
+                192.168.2.10  gooseberry (eth0, 12 min)  blackberry: fails
+                                                         gooseberry: passes
 
-                SERVICE          ADDRESS        OWNER       INTERFACE  AGE  ENDPOINTS
-                default/db       192.168.2.129  blackberry                          1
-                default/new      none                                              12
+                SERVICE          ADDRESS        OWNER                         ENDPOINTS
+                default/db       192.168.2.129  blackberry                            1
+                default/new      none                                                12
                   no free IPv4 address in any pool with auto-assign
-                kube-verify/web  192.168.2.128  gooseberry  eth0,eth1  2 h          3
+                kube-verify/web  192.168.2.128  gooseberry (eth0, eth1, 2 h)          3
                                  fd00::128      2 nodes
+
+                1 address placed (dummy)
 
                 POOL  PROTOCOL  USED    FREE  ADDRESSES
                 home  layer2       2     125  192.168.2.128-192.168.2.255
@@ -33,10 +35,11 @@ import Varlink
                                               fd01::1-fd02::1
                   only for Services that request it
 
-                NODE        LBD    KUBE-PROXY  ADDRESSES
-                blackberry  alive  healthy     10.77.0.12/24
-                                               192.168.2.12/24
-                raspberry   dead
+                NODE        STATE  GOSSIP         KUBE-PROXY  ADDRESSES
+                blackberry  alive  alive for 2 h  healthy     10.77.0.12/24
+                                                              192.168.2.12/24
+                  slow, or its link loses packets: its timeout is 3 times the default
+                raspberry   dead   dead for 4 s   -
                   there is no Node of this name
 
                 ROUTER               AS  BGP          BFD  AGE  ROUTES
@@ -45,13 +48,31 @@ import Varlink
                 fd00::1      4200000000  Active            5 s     0/4
                   cannot connect: Connection refused
 
-                MEMBER      GOSSIP  AGE  ADDRESS
-                blackberry  alive   2 h  192.168.2.12:7946
-                  slow, or its link loses packets: its timeout is 3 times the default
-                raspberry   dead    4 s  [fd00::13]:7946
-
                 Last error, 2 min ago: node "raspberry" is dead: its Lease was not renewed for 40 s
                 """)
+    }
+
+    @Test(arguments: [5, 63]) func tenHealthyServicesFitATerminal(nameLength: Int) throws {
+        var status = try NodeStatus(json: NodeStatus.busyJSON)
+        (status.problems, status.hostAddresses, status.peers) = ([], nil, [status.peers[0]])
+        status.page = "http://192.168.2.11:7472/"
+        let names = (0..<10).map { String(repeating: "a", count: nameLength - 1) + "\($0)" }
+        status.services = names.map {
+            .init(namespace: "home", name: $0, addresses: status.services[2].addresses, readyEndpoints: 1)
+        }
+        status.apps = names.map { .init(name: $0, object: "Service home/\($0)") }
+        status.apps! += (0..<30).map { .init(name: "Route \($0)", object: "Ingress home/\($0)", service: "home/a") }
+        let lines = StatusSummary.text(of: status).split(separator: "\n", omittingEmptySubsequences: false)
+        // One more line is for the prompt.
+        #expect(lines.count <= 23 && lines.allSatisfy { $0.count <= 80 }, "\(lines.joined(separator: "\n"))")
+        #expect(lines.contains("All apps are up.") && lines.count { $0.contains("192.168.2.128") } == 10)
+    }
+
+    @Test(arguments: Record.nodeWarnings, [Record.MessageID.peerAlive, .memberAlive, .nodeHeard])
+    func aWarningAboutANodeEndsWithItsReturn(warning: Record.MessageID, notice: Record.MessageID) {
+        let lost = Record(.warning, warning, "lost", node: "pi2")
+        #expect(Record(.notice, notice, "back", node: "pi2").resolves(lost))
+        #expect(!Record(.notice, notice, "back", node: "pi3").resolves(lost))
     }
 
     /// Where the machine knows who has made a host that is in the way.
@@ -126,9 +147,11 @@ import Varlink
         let types = Described.types(in: description)
         #expect(
             types.keys.sorted() == [
-                "Address", "Bypass", "Carrier", "Check", "Conflict", "Entry", "Forward", "GetHistory", "GetStatus",
+                "Address", "App", "Bypass", "Carrier", "Check", "Conflict", "Entry", "Forward", "GetHistory",
+                "GetStatus",
                 "GossipMember", "GossipTraffic",
-                "HostAddress", "LastError", "Link", "Member", "Other", "Outage", "Peer", "Placement", "Pool",
+                "HostAddress", "Incident", "LastError", "Link", "Member", "NodeHealth", "Other", "Outage", "Peer",
+                "Placement", "Pool",
                 "Rescheduling", "Reserved", "Risk", "Route", "Service",
             ])
         var status = try NodeStatus(json: NodeStatus.busyJSON)
@@ -143,6 +166,15 @@ import Varlink
         status.routes = [.init(kind: "Ingress", name: "default/web", backends: ["default/web:80"], outage: outage)]
         (status.forbiddenRoutes, status.risks) = (["Gateway"], [.init(node: "pi1")])
         status.rescheduling = [.init(node: "pi2", state: .stays, pod: "default/db", reason: "why")]
+        (status.rescheduling![0].services, status.rescheduling![0].hasLocalData) = (["default/db"], true)
+        (status.risks![0].advice, status.moreAppsDown) = ("how", 1)
+        var app = NodeStatus.App(name: "Db", object: "Service default/db", service: "default/db")
+        (app.reason, app.incident, app.url, app.urlByAddress, app.mark) = ("why", "node/pi2", "a", "b", "Db")
+        var incident = Incident(id: "node/pi2", kind: "unreachable", title: "pi2 was unreachable", start: 1)
+        (incident.node, incident.causeEnd, incident.end, incident.endedUnseen) = ("pi2", 2, 3, true)
+        (incident.advice, incident.command) = ("how", "what")
+        (status.apps, status.incidents) = ([app], [incident])
+        status.nodes = [.init(name: "pi2", state: .down, reason: "unreachable")]
         guard
             case .success(let bytes) = StatusInterface.reply(
                 to: Call("io.lbd.GetStatus"), status: { status }, history: { [] })

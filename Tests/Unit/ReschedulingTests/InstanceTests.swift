@@ -1,3 +1,4 @@
+import FoundationEssentials
 import Model
 import Reporting
 import Testing
@@ -29,7 +30,9 @@ private func affinity(_ comparison: String) -> String {
             #"{"apiVersion":"policy/v1","deleteOptions":{"preconditions":{"uid":"u"}},"kind":"Eviction","#
             + #""metadata":{"name":"p0","namespace":"home"}}"#
         #expect(writes.map { String(decoding: $0.body?.bytes ?? [], as: UTF8.self) } == [patch, eviction])
-        #expect(rig.situation.stored[Ledger.leaseName] == #"[{"node":"b","pod":"home/p0","state":"evicted"}]"#)
+        #expect(
+            rig.situation.stored[Ledger.leaseName]
+                == #"[{"node":"b","pod":"home/p0","services":["home/app"],"state":"evicted"}]"#)
         rig.situation.hosts["b"] = HostState(.alive, .reachable)
         rig.pass(seconds: 10)
         #expect(rig.status == "" && rig.situation.stored[Ledger.leaseName] == "[]")
@@ -46,6 +49,13 @@ private func affinity(_ comparison: String) -> String {
         rig.situation.hosts["b"] = HostState(.silent, .unreachable)
         rig.pass(seconds: 50)
         #expect(rig.calls == [.rescheduling] && rig.status == "")
+    }
+
+    @Test(arguments: [("/srv/photos", true), ("/etc/localtime", false), ("/dev", false), ("/etcetera", true)])
+    func onlyAFolderOfTheUserIsLocalData(path: String, isData: Bool) throws {
+        let metadata = #"{"namespace":"a","name":"b","uid":"1","resourceVersion":"1"}"#
+        let json = #"{"metadata":\#(metadata),"spec":{"volumes":[{"hostPath":{"path":"\#(path)"}}]}}"#
+        #expect(try JSONDecoder().decode(AppPod.self, from: Data(json.utf8)).hasLocalData == isData)
     }
 
     private static let specs: [(String, String)] = [

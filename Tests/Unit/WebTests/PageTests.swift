@@ -10,6 +10,11 @@ import Testing
 @Suite struct PageTests {
     private static func page(_ change: (inout NodeStatus) -> Void = { _ in }) throws -> Page {
         var status = try NodeStatus(json: NodeStatus.busyJSON)
+        status.nodes = [
+            .init(name: "blackberry", state: .up, reason: nil), .init(name: "gooseberry", state: .up, reason: nil),
+            .init(name: "raspberry", state: .down, reason: "unreachable"),
+        ]
+        status.incidents = [Incident(id: "node/raspberry", kind: "", title: "raspberry is unreachable", start: 999_000)]
         change(&status)
         return Page(status: status, history: [], port: 7472, now: 1_000_000)
     }
@@ -18,13 +23,13 @@ import Testing
         let html = try Self.page().html
         #expect(html.contains("<title>The cluster needs attention – lbd on gooseberry</title>"))
         #expect(html.contains("3 problems for the admin"))
-        let trouble = try #require(html.range(of: "Node raspberry is unreachable"))
+        let trouble = try #require(html.range(of: "raspberry is unreachable since"))
         let nodes = try #require(html.range(of: "Nodes and their addresses"))
         #expect(trouble.lowerBound < nodes.lowerBound)
         let calm = try Self.page { status in
             status.problems = []
             status.services.removeAll { $0.problem != nil }
-            status.members.removeAll { !$0.isAlive }
+            status.incidents = nil
         }
         #expect(calm.html.contains("<title>All is well – lbd on gooseberry</title>"))
     }
@@ -59,6 +64,9 @@ import Testing
             status.pools[0].name = evil
             status.pools[0].conflicts[0].station = evil
             status.members[0].name = evil
+            status.nodes?[0].name = evil
+            (status.incidents![0].title, status.incidents![0].effects) = (evil, evil)
+            (status.incidents![0].command, status.incidents![0].details) = (evil, [evil])
             status.members[0].problem = evil
             status.gossip[0].name = evil
             status.peers[1].lastError = evil
@@ -108,22 +116,47 @@ import Testing
         #expect(!html.contains("Address pools"))
     }
 
-    @Test func aProblemSaysFirstWhatItMeansAndAlikeOnesAreOneLine() throws {
+    @Test func alikeWarningsAreOneLine() throws {
         let html = try Self.page { status in
-            let address = Overview.Address(address: "192.168.2.140", interfaces: [])
             status.services = (0..<176).map {
                 .init(
-                    namespace: "a", name: "app\($0)", addresses: [], readyEndpoints: 1,
-                    problem: "10.0.0.\($0) is in no pool")
+                    namespace: "a", name: "app\($0)", addresses: [], readyEndpoints: 1, problem: "10.0.0.\($0) is old")
             }
-            status.services.append(
-                .init(
-                    namespace: "home", name: "photos", addresses: [address], readyEndpoints: 0,
-                    problem: "it has no ready endpoint", links: [.init(title: "photos", url: "http://photos.local/")]))
+            status.apps = (0..<176).map { .init(name: "App\($0)", object: "Service a/app\($0)") }
         }.html
-        #expect(html.contains("<ul><li><b>Photos is down: it has no ready pods.</b> <small>home/photos:"))
-        #expect(html.contains("App0, App1, App2 and 173 others cannot be reached: they have no address."))
-        #expect(html.contains("see <code>kubectl get pods -n home</code>"))
+        #expect(html.ranges(of: " is old").count == 1 && html.contains("App0, App1, App2 and 173 more."))
+    }
+
+    @Test func onlyACommandIsStyledAsOne() throws {
+        let html = try Self.page { status in
+            status.problems = ["its Service x`; sudo reboot; ` does not exist"]
+            status.incidents![0].effects = status.problems[0]
+            (status.incidents![0].advice, status.incidents![0].command) = ("See:", "kubectl get pods")
+        }.html
+        #expect(html.ranges(of: "<code>").count == 1 && html.contains("<code>kubectl get pods</code>"))
+    }
+
+    @Test func aStripHasTheWorstStateOfEachTwoHours() {
+        let now = 100 * 7_200 + 600
+        func runs(_ changes: (bar: Int, seconds: Int, state: NodeStatus.Health)...) -> [String] {
+            let all = changes.map { Availability.Change(time: (17 + $0.bar) * 7_200 + $0.seconds, state: $0.state) }
+            return Strip(all, nowSeconds: now).runs.map { "\($0.bars.count) \($0.state)" }
+        }
+        #expect(runs() == ["84 unknown"])
+        #expect(runs((-5, 0, .up)) == ["84 up"])
+        #expect(runs((83, 10, .up)) == ["83 unknown", "1 up"])
+        #expect(runs((-5, 0, .down), (0, 5, .up), (9, 0, .down), (9, 0, .up)) == ["1 down", "8 up", "1 down", "74 up"])
+        #expect(
+            runs((0, 0, .up), (4, 9, .unknown), (6, 1, .down), (6, 9, .up)) == ["4 up", "2 unknown", "1 down", "77 up"])
+        #expect(runs((0, 0, .up), (83, 10, .unknown)) == ["83 up", "1 unknown"])
+    }
+
+    @Test func aMarkLinksToItsIncident() throws {
+        var page = try Self.page()
+        let anchor = try #require(page.status.incidents?.first?.anchor)
+        page.availability.record(
+            [("node/raspberry", .init(time: 999_000, state: .down, incident: anchor))], at: 999_000)
+        #expect(page.html.contains("<a href=\"#\(anchor)\"><rect") && page.html.contains("<li id=\"\(anchor)\""))
     }
 
     @Test func theCountOfWaitingServicesIsNotListedBesideThem() throws {
@@ -134,8 +167,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"gossip: member "pi3" is dead: it did not answer at 10.0.0.3:7946"#, "Node pi3 is offline."),
-        (#"gossip: member "pi3" is alive at [fd00::3]:7946"#, "Node pi3 is online."),
+        (#"gossip: member "pi3" has left"#, "Node pi3 has left."),
         (#"fd00:: of "a/b" failed over from "pi1" to "pi2": "pi1" is unreachable"#, "a/b failed over from pi1 to pi2."),
         (#""pi" announces 2 addresses (10.0.0.1, 10.0.0.2)"#, "pi announces 2 addresses."),
         (#"started on node "pi1""#, "lbd started on pi1."),
@@ -149,15 +181,15 @@ import Testing
         var page = try Self.page()
         page.history = ["a", "b"].map { HistoryEntry(.warning, "node \"\($0)\" is dead", time: 990_000) }
         page.history += (0..<300).map { HistoryEntry(.warning, "no address for \"app\($0)\"", time: 990_001 + $0) }
-        #expect(page.html.ranges(of: "is dead").count == 2 && page.html.ranges(of: "no address for").count == 1)
+        #expect(page.html.ranges(of: "is dead.").count == 2 && page.html.ranges(of: "no address for").count == 1)
         #expect(page.html.contains("And 299 more like it."))
     }
 
-    @Test(arguments: [(2, "is online. 2 times."), (5, "is online. And 4 more like it.")])
-    func aNodeThatComesOnlineTwiceCountsOnce(nodes: Int, expected: String) throws {
+    @Test(arguments: [(2, "has left. 2 times."), (5, "has left. And 4 more like it.")])
+    func aNodeThatLeavesTwiceCountsOnce(nodes: Int, expected: String) throws {
         var page = try Self.page()
         page.history = (0..<2 * nodes).map {
-            HistoryEntry(.notice, "gossip: member \"pi\($0 % nodes)\" is alive at 10.0.0.1:7946", time: 990_000 + $0)
+            HistoryEntry(.notice, "gossip: member \"pi\($0 % nodes)\" has left", time: 990_000 + $0)
         }
         #expect(page.html.contains(expected))
     }

@@ -1,6 +1,6 @@
 import KubeWatch
 
-/// What a `Tile` is called.
+/// What an app is called.
 struct Title: Hashable {
     /// The most Unicode scalars of an annotation that are shown.
     private static let lengthLimit = 80

@@ -1,0 +1,42 @@
+import Reporting
+import Wire
+
+/// One account that the daemon keeps, and what is to be done about it.
+struct Review: Sendable {
+    /// The most lines for the journal, and the most nodes in the status line.
+    private static let (lineLimit, nodeLimit): (Int, Int) = (10, 3)
+
+    var chronicle: Chronicle
+    /// Whether it differs from the last one.
+    var hasNews: Bool
+    /// Whether there is no incident, and every app is up.
+    var isCalm: Bool
+    /// The file, if it is to be written.
+    var bytes: [UInt8]?
+    /// The incidents for the journal. An app's brief outage, as in a rollout, is left out.
+    var begun: [Incident]
+    var ended: [Incident]
+    /// What is down, for the status line.
+    var line: String?
+
+    init(
+        after old: Chronicle, of facts: NodeStatus, in situation: Situation, at moment: Chronicle.Moment,
+        isSaveDue: Bool
+    ) {
+        var status = facts
+        chronicle = old
+        let over: [Incident] = chronicle.update(&status, in: situation, at: moment)
+        hasNews = chronicle.open != old.open || chronicle.availability != old.availability
+        isCalm = status.incidents == nil && (status.apps ?? []).allSatisfy { $0.state == .up }
+        bytes = hasNews || isSaveDue ? chronicle.bytes(seenAt: moment.seconds) : nil
+        let failed: [Incident] = (status.incidents ?? []).filter { $0.node != nil && $0.causeEnd == nil }
+        let known = Set<String>(old.open.map(\.incident.title))
+        begun = Array(failed.filter { !known.contains($0.title) }.prefix(Self.lineLimit))
+        let notable: [Incident] = over.filter { $0.node != nil || moment.seconds - $0.start >= Incident.notableSeconds }
+        ended = Array(notable.prefix(Self.lineLimit))
+        // The Balancer's part of the line says that this node is isolated.
+        let titles: [String] = failed.filter { $0.kind != Incident.isolated }.prefix(Self.nodeLimit).map(\.title)
+        let parts: [String] = titles + [status.appsDown].compactMap { $0 }
+        line = parts.isEmpty ? nil : shortened(parts.joined(separator: "; ") + ": run `lbd status`")
+    }
+}

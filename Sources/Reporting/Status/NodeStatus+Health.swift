@@ -1,0 +1,100 @@
+extension NodeStatus {
+    /// The state of an app or a node.
+    package enum Health: String, Codable, Hashable, Sendable {
+        case up, down, unknown
+
+        /// A state of a newer daemon is read as `unknown`.
+        package init(from decoder: any Decoder) throws {
+            self = Health(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .unknown
+        }
+    }
+
+    /// One way to reach an app: a LoadBalancer Service, a host and backend of a route, or a host address. Entries with
+    /// the same name belong to the same app.
+    package struct App: Codable, Hashable, Sendable {
+        /// What every outlet calls it.
+        package var name: String
+        /// The kind and name of what it is reached by, such as `Ingress home/immich`.
+        package var object: String
+        /// The Service whose pods run it, as `NAMESPACE/NAME`.
+        package var service: String?
+        /// Whether clients reach it.
+        package var state: Health = .up
+        /// Why it is not up, in a few words.
+        package var reason: String?
+        /// The `id` of the incident that it is down with.
+        package var incident: String?
+        /// The link of its tile; nil if it has no tile, and empty while it has no address.
+        package var url: String?
+        /// For the page alone: the link for visitors who cannot resolve names in `.local`, if that is another.
+        package var urlByAddress: String?
+        /// For the page alone: an emoji, or its initials.
+        package var mark: String = ""
+
+        private enum CodingKeys: String, CodingKey { case name, object, service, state, reason, incident, url }
+
+        /// An app that is up, and has no tile.
+        package init(name: String, object: String, service: String? = nil) {
+            (self.name, self.object, self.service) = (name, object, service)
+        }
+
+        /// Whether it is reached by a Service of its own.
+        package var isService: Bool { object.hasPrefix("Service ") }
+    }
+
+    /// The state of a node.
+    package struct NodeHealth: Codable, Hashable, Sendable {
+        /// Its name.
+        package var name: String
+        /// Whether its pods can serve.
+        package var state: Health
+        /// What is wrong with it or its lbd, in a few words.
+        package var reason: String?
+
+        /// An entry with these fields.
+        package init(name: String, state: Health, reason: String?) {
+            (self.name, self.state, self.reason) = (name, state, reason)
+        }
+    }
+
+    /// Each app once, in the order of `apps`, with the entry that has its worst state.
+    package var distinctApps: [App] {
+        var (distinct, places): ([App], [String: Int]) = ([], [:])
+        for app in apps ?? [] {
+            if let place = places[app.name] {
+                if app.state != .up, distinct[place].state != .down { distinct[place] = app }
+            } else {
+                places[app.name] = distinct.count
+                distinct.append(app)
+            }
+        }
+        return distinct
+    }
+
+    /// Which apps are down, such as "Jellyfin and Pi-hole are down"; nil if none is.
+    package var appsDown: String? {
+        let names: [String] = distinctApps.filter { $0.state == .down }.map(\.name)
+        let count: Int = names.count + (moreAppsDown ?? 0)
+        guard count > 0 else { return nil }
+        return count > 3 ? "\(count) apps are down" : "\(Words.list(names)) \(count == 1 ? "is" : "are") down"
+    }
+
+    /// The names of the apps by the object that they are reached by.
+    package var appNames: [String: [String]] {
+        Dictionary(grouping: apps ?? [], by: \.object).mapValues { $0.map(\.name) }
+    }
+
+    /// The `problems` that no incident explains.
+    package var otherProblems: [String] {
+        let explained = Set<String>((incidents ?? []).flatMap(\.details))
+        return problems.filter { !explained.contains($0) }
+    }
+
+    /// What goes wrong with the bypass or with rescheduling, for the nodes without an incident.
+    package var otherFailures: [String] {
+        let nodes = Set<String>((incidents ?? []).compactMap(\.node))
+        let skipped = bypasses?.filter { $0.state == Bypass.State.skipped.rawValue && !nodes.contains($0.node) }
+        let stuck = rescheduling?.filter { $0.isFailing && !nodes.contains($0.node) }
+        return (skipped ?? []).map(\.sentence) + (stuck ?? []).map(\.sentence)
+    }
+}

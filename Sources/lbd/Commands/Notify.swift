@@ -1,0 +1,24 @@
+import Config
+import Reporting
+import Shell
+import System
+
+/// `lbd notify`: sends a test message, and says what keeps the daemon from sending its own.
+enum Notify {
+    /// Returns the exit status.
+    static func run(_ configuration: Configuration) -> Int32 {
+        guard let settings = configuration.notifications else {
+            Console.error("lbd: notifications are off: set notifications.urlFile in lbd.yaml (see man lbd.yaml)")
+            return ExitStatus.failed
+        }
+        if let failure = TestNotification.send(settings, from: configuration.node) {
+            Console.error("lbd: cannot send the test message: \(failure)")
+            return ExitStatus.failed
+        }
+        Console.print("The server has accepted the test message.")
+        for objection in configuration.objections(resolving: File.resolved) where objection.hasPrefix("notifications") {
+            Console.error("lbd: warning: \(objection)")
+        }
+        return ExitStatus.done
+    }
+}

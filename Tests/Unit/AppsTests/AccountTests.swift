@@ -1,0 +1,215 @@
+import Testing
+
+@testable import Apps
+@testable import KubeWatch
+@testable import Model
+@testable import Reporting
+
+@Suite struct AccountTests {
+    private var home = Home()
+
+    /// Three apps, each with its only pod on b.
+    init() {
+        home.add("jellyfin", on: "b")
+        home.add("immich", on: "b")
+        home.add("pihole", on: "b", at: "10.0.0.2")
+        home.route("jellyfin", host: "jellyfin.lan", ["/": "jellyfin:80"])
+        home.route("immich", host: "photos.lan", ["/": "immich:80"])
+        home.look(after: 0)
+    }
+
+    private func pod(_ service: String, _ state: NodeStatus.Rescheduling.State, hasData: Bool = false)
+        -> NodeStatus.Rescheduling
+    {
+        var entry = NodeStatus.Rescheduling(node: "b", state: state, pod: "home/\(service)-x")
+        (entry.services, entry.hasLocalData) = (["home/\(service)"], hasData)
+        return entry
+    }
+
+    @Test mutating func aDeadNodeIsOneIncidentUntilItsAppsAreBack() {
+        home.unplug("b")
+        let status = home.look(after: 10)
+        #expect(status.routes?.map(\.outage?.kind) == ["node-down", "node-down"])
+        #expect(
+            status.services.map(\.outage?.state) == [nil, "down"] && status.nodes?.map(\.state) == [.up, .down, .up])
+        #expect(
+            home.incidents() == [
+                "b is unreachable since 10. Jellyfin, Photos and Pihole are down, because no other node can serve them."
+            ])
+        home.facts.rescheduling = [
+            pod("jellyfin", .stays, hasData: true), pod("pihole", .stays, hasData: true), pod("immich", .evicted),
+        ]
+        home.place("immich", on: [])
+        #expect(
+            home.incidents().first?.hasSuffix("Photos is down until Kubernetes has started it on another node.") == true
+        )
+        home.place("immich", on: ["c"])
+        #expect(
+            home.incidents() == [
+                "b is unreachable since 10. Jellyfin and Pihole are down until it returns, because their data is on it. "
+                    + "Photos has moved to c."
+            ])
+        home.place("jellyfin", on: ["b"], areServing: false)
+        home.plug("b")
+        home.facts.rescheduling = nil
+        #expect(
+            home.incidents(after: 87) == [
+                "b was unreachable from 10 to 100. Jellyfin is down until its pods are ready. Pihole is up again. "
+                    + "Photos has moved to c."
+            ])
+        home.place("jellyfin", on: ["b"])
+        #expect(home.incidents(after: 20) == [])
+        #expect(
+            home.past == ["b was unreachable from 10 to 100. Jellyfin and Pihole are up again. Photos has moved to c."])
+        #expect(home.track("app/Photos") == ["0 up", "10 down", "13 up"])
+        #expect(home.track("node/b") == ["0 up", "10 down", "100 up"] && home.track("app/Traefik") == ["0 up"])
+    }
+
+    @Test mutating func anAppThatDoesNotReturnWithItsNodeGetsItsOwnIncident() {
+        home.unplug("b")
+        home.look()
+        home.place("immich", on: ["b"], areServing: false)
+        home.plug("b")
+        home.look()
+        #expect(
+            home.incidents(after: Account.recoverySeconds) == [
+                "Photos is down since 302. Ingress home/immich: its Service immich has no ready pods."
+            ])
+        #expect(home.past.first?.contains("Photos is still down.") == true)
+    }
+
+    @Test mutating func theAppsBehindAControllerAreInItsIncident() {
+        home.place("traefik", on: [])
+        home.facts.services[0].outage = .init(.noEndpoints, cause: "it has no ready endpoint", advice: "")
+        #expect(
+            home.incidents() == [
+                "Traefik is down since 1. Service home/traefik: it has no ready endpoint. Jellyfin and Photos are down, "
+                    + "because they need Traefik."
+            ])
+        home.facts.services[0].outage = nil
+        home.place("traefik", on: ["c"])
+        home.unplug("c")
+        #expect(home.incidents().map { $0.hasSuffix("because they need Traefik.") && $0.hasPrefix("c is") } == [true])
+    }
+
+    @Test mutating func podsGetTimeAfterThisNodesBoot() {
+        home.situation.hasJustBooted = true
+        home.place("immich", on: ["a"], areServing: false)
+        #expect(home.look().incidents?.map(\.kind) == ["starting"] && home.look().appsDown == "Photos is down")
+        home.situation.hasJustBooted = false
+        #expect(home.look().incidents?.map { "\($0.kind) \($0.start)" } == ["no-endpoints 1000001"])
+    }
+
+    @Test mutating func servicesWithOneCauseShareAnIncident() {
+        for index in 0...1 {
+            home.facts.services[index].outage = .init(.noAddress, cause: "the pool is full", advice: "")
+        }
+        #expect(home.look().incidents?.map(\.title) == ["Pihole and Traefik are down"])
+    }
+
+    @Test mutating func theOnlyControlPlaneExplainsTheAPIServer() {
+        home.situation.nodes["c"]?.labels = ["node-role.kubernetes.io/control-plane": "true"]
+        home.add("postgres", on: "c")
+        home.unplug("c")
+        (home.situation.isCurrent, home.facts.problems) = (false, ["the API server is unreachable: why", "another"])
+        #expect(home.look().otherProblems == ["another"])
+        #expect(
+            home.incidents() == [
+                "c is unreachable since 1. Apps that need home/postgres may fail too. c is the only control plane, so no "
+                    + "pod is replaced."
+            ])
+    }
+
+    @Test(arguments: [
+        (HostState(.stalled, .reachable), false, nil), (HostState(.left, .reachable), false, nil),
+        (HostState(.blocked, .reachable), false, nil), (HostState(.absent, .reachable), false, nil),
+        (HostState(.silent, .unreachable, isCertain: false), false, nil),
+        (HostState(.silent, .reachable), false, "lbd on c is not responding"),
+        (HostState(.alive, .reachable), true, "Kubernetes on c is not responding"),
+        (HostState(.left, .unreachable), false, "c is unreachable"),
+        (HostState(.absent, .unknown), true, "c is unreachable"),
+    ])
+    mutating func eachVerdictHasItsCause(host: HostState, isKubeletSilent: Bool, title: String?) {
+        home.situation.hosts["c"] = host
+        home.situation.nodes["c"]?.isUnreachable = isKubeletSilent
+        #expect(home.look().incidents?.first?.title == title)
+    }
+
+    @Test mutating func aNodeThatIsCutOffBlamesNobodyElse() {
+        home.unplug("b")
+        home.unplug("c")
+        home.situation.isCutOff = true
+        let status = home.look()
+        #expect(status.incidents?.map(\.title) == ["a is cut off from the network"] && status.appsDown == nil)
+        #expect(status.nodes?.map(\.state) == [.down, .unknown, .unknown])
+    }
+
+    @Test mutating func aRestartKeepsAnIncidentAndLeavesNoGap() {
+        home.unplug("b")
+        home.look(after: 10)
+        home.restart(after: 1)
+        let known = home.situation
+        (home.situation.isListed, home.situation.nodes, home.situation.hosts) = (false, [:], [:])
+        home.look()
+        home.situation = known
+        home.situation.hosts["b"] = HostState(.absent, .unknown)
+        home.look()
+        home.unplug("b")
+        #expect(home.look().incidents?.map(\.start) == [1_000_010] && home.past == [])
+        #expect(home.track("app/Photos") == ["0 up", "10 down"])
+    }
+
+    @Test mutating func theTimeWithoutADaemonIsNotKnown() {
+        home.unplug("b")
+        home.look(after: 10)
+        home.look(after: 40)
+        home.restart(after: 3_600)
+        home.plug("b")
+        home.look()
+        #expect(home.track("app/Photos") == ["0 up", "10 down", "50 unknown", "3651 up"])
+        #expect(home.past.first?.hasPrefix("b was unreachable from 10 until at least 50.") == true)
+    }
+
+    /// A Pi boots with the time of its last save, or with none.
+    @Test(arguments: [0, -600, -999_000]) mutating func theTimeWithAWrongClockIsNotKnown(behind: Int) {
+        home.look(after: 100)
+        home.restart(after: behind)
+        home.look()
+        home.unplug("b")
+        home.look(after: 20)
+        (home.moment.seconds, home.moment.isSynchronized) = (1_090_000, true)
+        #expect(home.look(after: 5).incidents?.map(\.start) == [1_090_000])
+        #expect(home.track("app/Traefik") == ["0 up", "100 unknown", "90005 up"])
+    }
+
+    @Test mutating func aClockThatWasAheadDoesNotBlockTheRecord() {
+        home.look(after: 900_000_000)
+        home.restart(after: -899_999_000)
+        home.moment.isSynchronized = true
+        home.look()
+        #expect(home.track("app/Traefik").last?.hasSuffix(" up") == true)
+    }
+
+    @Test mutating func theRecordIsBounded() {
+        home.unplug("c")
+        home.look()
+        home.plug("c")
+        home.look(after: 60)
+        for _ in 0..<150 {
+            home.unplug("b")
+            home.look()
+            home.plug("b")
+            home.look()
+        }
+        #expect(home.track("node/b").count == 100 && home.past.count == 100 && home.past[0].hasPrefix("c was"))
+        home.look(after: Availability.periodSeconds + 1)
+        #expect(home.track("node/b").count == 1 && home.past == [])
+    }
+
+    @Test(arguments: ["", "{}", "[", #"{"seen":9223372036854775807,"open":[],"availability":{"past":[],"tracks":{}}}"#])
+    mutating func aDamagedFileIsIgnored(text: String) {
+        home.chronicle = Chronicle(Array(text.utf8))
+        home.look()
+        #expect(home.track("node/a") == ["1 up"])
+    }
+}
