@@ -16,7 +16,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from Bench import allocation, arp, bgp, bypass, coldstart, cost, names, pages, shares, startup, usage
+from Bench import allocation, arp, bgp, bypass, coldstart, cost, names, outlets, pages, shares, startup, usage
 from Bench.bed import Bed
 from Bench.comparison import Comparison, released_name, released_program
 from Bench.progress import say
@@ -98,6 +98,7 @@ def _measure_most(results: Comparison, bed: Bed, services: int, one_more: list[d
         bed.start_daemons()
         found = results.keep(allocation.one_more_of_many(bed, services, few=one_more.pop(0)))
         found.append(usage.judging(bed, services))
+        found += outlets.rows(bed, services)
         return found + usage.rows(usage.idle(bed, services), services, {"anonymous_mb": "40 MB", "core_percent": "–"})
 
     say(f"creating {services} Services")
@@ -114,6 +115,21 @@ def measure_bypass(results: Comparison, services: int) -> None:
         bed.start_daemons()
         say(f"creating {services} Services")
         results.add("bypass", bypass.rows(bed, services))
+
+
+def measure_outlets(results: Comparison, services: int) -> None:
+    """Only the rows of the status, the page and the metrics."""
+
+    def rows() -> list[Row]:
+        bed.start_daemons()
+        return outlets.rows(bed, services)
+
+    with Bed() as bed:
+        bed.imitate_kube_proxy()
+        bed.start_daemons()
+        say(f"creating {services} Services")
+        bed.services.ensure(services)
+        results.run("many Services", bed, rows)
 
 
 def measure_names(results: Comparison) -> None:
@@ -146,7 +162,9 @@ def main() -> int:
     parser.add_argument("--docs", type=Path, metavar="FOLDER", help="write bench.md here, after a whole run")
     parser.add_argument("--bypass", action="store_true", help="only the bypass, with BENCH_SERVICES Services")
     parser.add_argument("--names", action="store_true", help="only the idle cost of names in .local")
+    parser.add_argument("--outlets", action="store_true", help="only the status and the page, with as many Services")
     options = parser.parse_args()
+    is_part = options.bypass or options.names or options.outlets
     services = int(os.environ.get("BENCH_SERVICES", "10000"))
     if not FEW <= services <= MOST:
         parser.error(f"BENCH_SERVICES is {services}; it must be from {FEW} to {MOST}")
@@ -155,12 +173,14 @@ def main() -> int:
     if not lbd_binary().exists():
         parser.error(f"{lbd_binary()} is missing: build it first, or set LBD_BINARY")
     package = Path(os.environ.get("LBD_PACKAGE", ""))
-    if not (options.bypass or options.names or package.is_file()):
+    if not (is_part or package.is_file()):
         parser.error("LBD_PACKAGE is to name the Debian package: make bench builds it")
     results = Comparison()
     try:
         if options.names:
             measure_names(results)
+        elif options.outlets:
+            measure_outlets(results, services)
         elif options.bypass:
             measure_bypass(results, services)
         else:
@@ -174,7 +194,7 @@ def main() -> int:
         print("\n\n".join(f"{name}:\n{text}" for name, text in tables.items()))
     if options.json is not None:
         options.json.write_text(json.dumps(_record(results), indent=1) + "\n")
-    if options.docs is not None and services == MOST and not (options.names or options.bypass):
+    if options.docs is not None and services == MOST and not is_part:
         rows = [row for name, rows in results.tables.items() for row in rows if _is_documented(name, row)]
         plain = [Row(row.what, row.unit, row.lbd, row.floor) for row in rows]
         pages.renew(options.docs, {"speed": table(plain, released_name())}, "bench", pages.hardware())
