@@ -53,7 +53,7 @@ struct Account {
     private func health(of name: String, _ condition: NodeCondition) -> NodeStatus.NodeHealth {
         let (state, reason): (NodeStatus.Health, String?) =
             switch condition {
-            case _ where name == situation.nodeName && situation.isCutOff: (.down, "cut off")
+            case _ where name == situation.nodeName && situation.isIsolated: (.down, "cut off")
             case .up: (.up, nil)
             case .unreachable: (.down, "unreachable")
             case .notReady: (.down, "Kubernetes not responding")
@@ -66,7 +66,7 @@ struct Account {
 
     private mutating func follow(node name: String, _ before: OpenIncident?, _ status: NodeStatus) {
         let id: String = Fault.incident(ofNode: name)
-        let isIsolated: Bool = name == situation.nodeName && situation.isCutOff
+        let isIsolated: Bool = name == situation.nodeName && situation.isIsolated
         let condition: NodeCondition = conditions[name] ?? .unknown
         guard isIsolated || condition != .unknown else {
             // Without a Node object, nothing else would end the incident of a host that is gone for good.
@@ -75,13 +75,15 @@ struct Account {
             return
         }
         var cause: Incident? = isIsolated ? .isolation(of: name, at: now) : .failure(of: name, condition, at: now)
-        // After a boot the host replies before its lbd and its kubelet do.
-        let isBooting: Bool = cause != nil && before?.incident.kind == NodeCondition.unreachable.rawValue
-        let isWaiting: Bool = isBooting && condition != .unreachable
+        // A host is back before its lbd and its kubelet are.
+        let wasAway: Bool = [NodeCondition.unreachable.rawValue, Incident.isolated].contains(before?.incident.kind)
+        let isWaiting: Bool = wasAway && !isIsolated && (condition == .notReady || condition == .silent)
         if isWaiting { cause = nil }
         guard var next = before ?? cause.map({ OpenIncident(incident: $0) }) else { return }
         if var cause {
-            cause.start = next.incident.start
+            let isNews: Bool = cause.kind != next.incident.kind && now - next.incident.start >= Incident.notableSeconds
+            // A node that fails further, long after its first fault, has a new incident.
+            if isNews { end(next) } else { cause.start = next.incident.start }
             (next.incident, next.lastSeen) = (cause, nil)
         } else {
             next.endCause(at: now)

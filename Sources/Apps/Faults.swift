@@ -47,8 +47,10 @@ struct Faults {
         guard !isCalm else { return nil }
         let places: Set<String> = places(of: key)
         guard !places.isEmpty else {
-            let listed = routing.slices.endpoints(of: key).compactMap(\.nodeName)
-            let nodes = Set<String>(listed.filter { conditions[$0]?.isDown == true }).union(stranded[key] ?? [])
+            // If a pod on a living node is not ready, that is the cause.
+            let listed = Set<String>(routing.slices.endpoints(of: key).map { $0.nodeName ?? "" })
+            let nodes: Set<String> =
+                (listed.allSatisfy { conditions[$0]?.isDown == true } ? listed : []).union(stranded[key] ?? [])
             return nodes.isEmpty ? nil : fault(of: key, on: nodes)
         }
         if places.allSatisfy({ conditions[$0] == .unreachable }) { return fault(of: key, on: places) }

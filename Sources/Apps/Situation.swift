@@ -12,6 +12,8 @@ struct Situation: Sendable {
     var isCurrent: Bool = true
     /// Whether this node may be cut off, so that its verdicts say nothing about the others.
     var isCutOff: Bool = false
+    /// Whether this node has lost its cable, and is still on the network by another link.
+    var isUnplugged: Bool = false
     /// Whether this host has booted so recently that pods may still be starting.
     var hasJustBooted: Bool = false
     var routing = Routing()
@@ -19,6 +21,11 @@ struct Situation: Sendable {
     var hosts: [String: HostState] = [:]
     /// When an address of each node last failed over, in seconds since 1970 began.
     var failovers: [String: Int] = [:]
+
+    /// Whether this node is certainly cut off. While it hears another, only the router and a third node may be off.
+    var isIsolated: Bool {
+        isCutOff && !hosts.values.contains { $0.daemon == .alive && $0.reachability != .unreachable }
+    }
 
     /// Whether this node can tell the state of the apps.
     var knowsApps: Bool { !isCutOff && (isListed || !hasCluster) }
@@ -42,6 +49,8 @@ struct Situation: Sendable {
         for name in others + members {
             let host: HostState? = hosts[name]
             var condition = NodeCondition(host, nodes[name], isCurrent: isCurrent)
+            // Its lbd is heard by Wi-Fi, but its pods need the cable.
+            if host?.reachability == .unreachable, host?.daemon == .alive, !isUnplugged { condition = .unreachable }
             // The gossip forgets a dead member, and a new daemon has never heard of it. That is no recovery.
             if condition == .up, let kind = kinds[name], host?.daemon ?? .absent == .absent {
                 let replies: Bool = host?.reachability == .reachable
@@ -59,7 +68,8 @@ extension Situation {
     init(_ view: any ClusterView, hasCluster: Bool) {
         self.init(
             nodeName: view.nodeName, hasCluster: hasCluster, isListed: view.phase == .current && view.routes != nil,
-            isCurrent: view.isUpToDate, isCutOff: view.isCutOff, routing: view.routing, nodes: view.nodeObjects,
+            isCurrent: view.isUpToDate, isCutOff: view.isCutOff, isUnplugged: view.isUnplugged, routing: view.routing,
+            nodes: view.nodeObjects,
             hosts: view.hosts)
     }
 }

@@ -71,8 +71,15 @@ struct Ledger: Hashable, Sendable {
         // The other nodes know more about a node that was cut off.
         let isOwn: Bool = last.kind == Incident.isolated
         if let record, record.isOpen {
-            let covered: [Incident] = occurrences.filter { $0.end ?? .max >= record.start - Self.skewSeconds }
-            guard let end = last.end, !covered.isEmpty, !isOwn else { return nil }
+            let covered: [Incident] = occurrences.filter {
+                $0.start >= record.start - Self.skewSeconds || $0.end ?? .max > record.start + Self.skewSeconds
+            }
+            guard let told = covered.first, !isOwn else { return nil }
+            guard let end = last.end else {
+                let isNews: Bool =
+                    last.start > record.toldAt && last.kind != told.kind && last.node != nil && !isFlapping
+                return isNews ? (Notice(incident: last), last.start + Incident.notableSeconds) : nil
+            }
             let long: [Incident] = covered.filter(notable.contains)
             var notice = Notice(incident: long.last ?? last, count: max(1, long.count))
             notice.incident.start = min(record.start, (long.first ?? last).start)

@@ -172,6 +172,21 @@ def kubelet_stops(cluster):
         yield from patched(f"/api/v1/nodes/{WORKER}/status", *changes)(cluster)
 
 
+def cable_beside_wifi(cluster):
+    node = cluster.nodes[WORKER]
+    node.write_settings(interfaces={"wireless": ["^wlan0$"]})
+    node.reload()
+    with cluster.radio(WORKER):
+        eventually("the radio", lambda: len({
+            address for each in cluster.nodes[WATCHER].status()["members"] if each["name"] == WORKER
+            for address in each["addresses"] if address.startswith("192.168.2.")
+        }) == 2)
+        cluster.lan.set_cable(WORKER, False)
+        yield
+        cluster.lan.set_cable(WORKER, True)
+        cluster.lan.wait_for_carrier(WORKER)
+
+
 def daemon_crashes(cluster):
     cluster.nodes[WORKER].kill()
     yield
@@ -209,6 +224,7 @@ BEHIND = {"Traefik", "Photos", "Wiki"}
 FAULTS = {
     "node": (power_cut(WORKER), ON_WORKER, f"{WORKER} is unreachable"),
     "node of the controller": (power_cut(EDGE), BEHIND, f"{EDGE} is unreachable"),
+    "cable beside Wi-Fi": (cable_beside_wifi, ON_WORKER, f"{WORKER} is unreachable"),
     "kubelet": (kubelet_stops, ON_WORKER, f"Kubernetes on {WORKER} is not responding"),
     "daemon": (daemon_crashes, {"Local"}, f"lbd on {WORKER} is not responding"),
     "endpoint": (unready("pihole"), {"Pi-hole"}, "Pi-hole is down"),
@@ -239,7 +255,7 @@ def test_all_outlets_agree_with_curl(home, kind):
 
 
 def test_one_dead_node_is_one_line_of_the_history_and_leaves_no_error(home):
-    node = home.nodes[WATCHER]
+    node, marks = home.nodes[WATCHER], home.marks()
     count = len(json.loads(node.command("status", "--history", "--json")))
     with lasting(power_cut(WORKER), home):
         node.wait_for_death(home.nodes[WORKER])
@@ -247,14 +263,14 @@ def test_one_dead_node_is_one_line_of_the_history_and_leaves_no_error(home):
         (incident,) = node.status()["incidents"]
         assert incident["effects"].endswith(f"lbd sends the traffic of Web to other nodes. The addresses of {WORKER} have failed over.")
     wait_until_all_is_well(home)
-    node.wait_for_line(f"^{WORKER} was unreachable .* are up again")
+    node.wait_for_line(f"^{WORKER} was unreachable .* are up again", since=marks[WATCHER])
     texts = [each["text"] for each in json.loads(node.command("status", "--history", "--json"))[count:]]
     assert [text for text in texts if re.match(rf'(gossip: member |node )?"?{WORKER}"? is', text)] == [f"{WORKER} is unreachable"]
     eventually("no error", lambda: WORKER not in node.status().get("lastError", {}).get("message", ""))
     lines = node.command("status").splitlines()
     assert "All apps are up." in lines and len(lines) < 24 and max(map(len, lines)) <= 80, lines
-    own = home.nodes[WORKER].command("status", "--history")
-    assert f"{WORKER} was cut off from the network" in own and f"{WATCHER} is unreachable" not in own
+    home.nodes[WORKER].wait_for_line(f"^{WORKER} was cut off from the network", since=marks[WORKER])
+    assert f"{WATCHER} is unreachable" not in home.nodes[WORKER].process.lines(marks[WORKER])
 
 
 @pytest.mark.parametrize("change", [

@@ -125,6 +125,7 @@ def test_an_outage_is_reported(home: Home, ends: contextlib.ExitStack) -> None:
     shown = near.command("status", "--all")
     assert re.search(r"SERVICE +FAILED NODE +CAUSE +BYPASS +AGE", shown), shown
     assert re.search(rf"default/web +{DEAD} +unreachable +bypassed", shown), shown
+    eventually("the incident", lambda: near.status().get("incidents"))
     outages = {each["name"]: each.get("outage") for each in near.status()["services"]}
     assert outages["web"] is None
     assert (outages["single"]["kind"], outages["single"]["state"]) == ("node-down", "down")
@@ -255,11 +256,14 @@ def test_two_nodes_die_at_once(home: Home) -> None:
 
 
 def test_a_redirected_connection_is_reset_when_its_new_pod_dies(home: Home, ends: contextlib.ExitStack) -> None:
-    """An ingress controller keeps such a connection open long after the first outage."""
+    """A long request keeps such a connection open after the first outage. An idle one would be reset then."""
     home.cut_power()
     held = ends.enter_context(Flow(home.web[0].namespace, home.site[0].addresses[0], 8080).connect())
-    home.restore()
     assert ask(held).pod == "site-far"
+    held.sendall(b"GET /wait/120 HTTP/1.1\r\n\r\n")
+    home.restore()
+    time.sleep(2)
+    assert not is_reset(held)
     home.cluster.power_off(FAR)
     eventually("the reset", lambda: is_reset(held))
 

@@ -396,7 +396,7 @@ def test_the_oldest_kubernetes_that_readme_names(tmp_path: Path) -> None:
         control.api("PATCH", f"{objects.SERVICES}/web", {"spec": {"selector": {"app": "none"}}})
         doctor = (str(lbd_binary()), "doctor", "--config", str(lone.node.config))
         said = lone.node.host.namespace.run(*doctor, check=False).stdout
-        assert "Web (default/web) is unreachable: it has no ready endpoint" in said and "lbd has all " in said, said
+        assert "default/web is unreachable: it has no ready endpoint" in said and "lbd has all " in said, said
 
         head = {"apiVersion": "metallb.io/v1beta1", "metadata": {"name": "home", "namespace": "metallb-system"}}
         group = "/apis/metallb.io/v1beta1/namespaces/metallb-system"

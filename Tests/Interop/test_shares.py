@@ -155,7 +155,7 @@ def test_each_pod_serves_the_clients_of_its_node_and_they_outlive_the_owner(clus
             ask = ("curl", "-s", "http://127.0.0.1:7472/", "http://127.0.0.1:7472/metrics")
             shown = node.host.namespace.run(*ask).stdout
             assert f'lbd_carried_clients{{ip="{address}"}} {loads[node.name]}\n' in shown
-            assert f"/web, {loads[node.name]} client" in shown
+            assert f" Web, {loads[node.name]} client" in shown
         owner = cluster.nodes[node.status()["services"][0]["addresses"][0]["owner"]]
         cluster.lan.set_cable(owner.name, False)
         for client in clients:

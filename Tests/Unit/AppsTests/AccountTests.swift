@@ -124,6 +124,7 @@ import Testing
         (HostState(.stalled, .reachable), false, nil), (HostState(.left, .reachable), false, nil),
         (HostState(.blocked, .reachable), false, nil), (HostState(.absent, .reachable), false, nil),
         (HostState(.silent, .unreachable, isCertain: false), false, nil),
+        (HostState(.alive, .unreachable, isCertain: false), false, "c is unreachable"),
         (HostState(.silent, .reachable), false, "lbd on c is not responding"),
         (HostState(.alive, .reachable), true, "Kubernetes on c is not responding"),
         (HostState(.left, .unreachable), false, "c is unreachable"),
@@ -135,6 +136,22 @@ import Testing
         #expect(home.look().incidents?.first?.title == title)
     }
 
+    @Test mutating func aNodeThatFailsFurtherHasANewIncident() {
+        home.situation.hosts["c"] = HostState(.silent, .reachable)
+        home.look()
+        home.unplug("c")
+        #expect(home.incidents(after: 99) == ["c is unreachable since 100. No app is down."])
+        #expect(home.past == ["lbd on c was not responding from 1 to 100. No app was down."])
+    }
+
+    @Test mutating func theCrashOfTheLastReplicaIsNotTheDeadNodesFault() {
+        home.place("immich", on: ["b", "c"])
+        home.unplug("c")
+        home.look()
+        home.place("immich", on: ["b", "c"], areServing: false)
+        #expect(home.look().incidents?.map(\.title) == ["c is unreachable", "Photos is down"])
+    }
+
     @Test mutating func aNodeThatIsCutOffBlamesNobodyElse() {
         home.unplug("b")
         home.unplug("c")
@@ -142,6 +159,9 @@ import Testing
         let status = home.look()
         #expect(status.incidents?.map(\.title) == ["a is cut off from the network"] && status.appsDown == nil)
         #expect(status.nodes?.map(\.state) == [.down, .unknown, .unknown])
+        // The router is off, or the uplink of a and c.
+        home.plug("c")
+        #expect(home.incidents() == [] && home.look().apps?.allSatisfy { $0.state == .unknown } == true)
     }
 
     @Test mutating func aRestartKeepsAnIncidentAndLeavesNoGap() {

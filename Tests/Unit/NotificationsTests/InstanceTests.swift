@@ -29,8 +29,9 @@ private struct Shelf {
         handle(.incidents(incidents, nowSeconds: Self.epoch + seconds), on: name)
     }
 
-    mutating func begin(_ id: String = "x") {
-        incidents.append(Incident(id: id, kind: "unreachable", title: "\(id) is down", start: Self.epoch + seconds))
+    mutating func begin(_ id: String = "x", kind: String = "unreachable") {
+        incidents.append(Incident(id: id, kind: kind, title: "\(id) is down", start: Self.epoch + seconds))
+        incidents[incidents.count - 1].node = id
         show()
     }
 
@@ -113,14 +114,19 @@ private struct Shelf {
     }
 
     @Test mutating func podsThatStartAfterABootSendNothing() {
-        shelf.begin()
-        shelf.incidents[0].kind = Incident.starting
-        shelf.start("a")
-        (shelf.nodes["b"], shelf.nodes["c"]) = (nil, nil)
+        shelf.begin(kind: Incident.starting)
         shelf.pass(100)
         shelf.end()
         shelf.pass(100)
         #expect(shelf.phone == [])
+    }
+
+    @Test mutating func aWorseFaultOfTheSameNodeIsNews() {
+        shelf.begin(kind: "silent")
+        shelf.pass(100)
+        shelf.end()
+        shelf.outage(seconds: 100)
+        #expect(shelf.phone == [both[0], "x is down since 100.", "Resolved: x was down from 100 to 200."])
     }
 
     @Test mutating func restartsRepeatNothing() {
