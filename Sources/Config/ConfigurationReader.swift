@@ -119,17 +119,19 @@ struct ConfigurationReader {
     }
 
     private mutating func notifications(in root: Section) -> Configuration.Notifications? {
+        // The usual errors would quote a URL that stands here by mistake.
+        guard let top = root["notifications"] else { return nil }
+        let isPath: Bool = top["urlFile"]?.string.map { $0.isEmpty || $0.hasPrefix("/") } ?? true
+        guard isPath, top.isBlank || top.string == nil else {
+            diagnostics.error(
+                "notifications.urlFile must name a file with the URL, such as /etc/lbd/notification-url",
+                at: (top["urlFile"] ?? top).location)
+            return nil
+        }
         guard let section = subsection("notifications", of: root) else { return nil }
         var (file, format) = ("", "text")
         set(&format, "format", in: section, { $0 == "text" || $0 == "json" }, "text or json")
-        if let node = section["urlFile"], node.string?.split(separator: "/").first?.hasSuffix(":") == true {
-            // The usual error would quote it.
-            diagnostics.error(
-                "the URL is a secret: put it into a file, such as /etc/lbd/notification-url, and name that file here",
-                at: node.location)
-        } else {
-            setPath(&file, "urlFile", in: section)
-        }
+        setPath(&file, "urlFile", in: section)
         return file.isEmpty ? nil : Configuration.Notifications(urlFile: file, isJSON: format == "json")
     }
 

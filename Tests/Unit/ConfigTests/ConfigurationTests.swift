@@ -150,8 +150,11 @@ import Wire
         ),
         (
             "notifications:\n  urlFile: https://ntfy.sh/secret\n",
-            "F:2:12: error: the URL is a secret: put it into a file, such as /etc/lbd/notification-url, and name that "
-                + "file here"
+            "F:2:12: error: notifications.urlFile must name a file with the URL, such as /etc/lbd/notification-url"
+        ),
+        (
+            "notifications: https://ntfy.sh/secret\n",
+            "F:1:16: error: notifications.urlFile must name a file with the URL, such as /etc/lbd/notification-url"
         ),
         (
             "gossip:\n  encrypted: false\n  secretFile: /f\n",
