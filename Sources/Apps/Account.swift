@@ -92,13 +92,13 @@ struct Account {
                 return end(next)
             }
         }
+        next.incident.details = Array(details(about: name, status).prefix(Self.detailLimit))
         guard situation.knowsApps else {
             next.incident.effects = "This node cannot tell which apps are down."
             return open.append(next)
         }
         note(down[id] ?? [], in: &next)
         followServices(of: &next, on: name)
-        next.incident.details = Array(details(about: name, status).prefix(Self.detailLimit))
         next.incident.effects = Effects(next, down: down[id] ?? [], status, situation, apps: inventory).ofNode(name)
         open.append(next)
     }

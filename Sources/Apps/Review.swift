@@ -32,7 +32,7 @@ struct Review: Sendable {
         let failed: [Incident] = (status.incidents ?? []).filter { $0.node != nil && $0.causeEnd == nil }
         let known = Set<String>(old.open.map(\.incident.title))
         begun = Array(failed.filter { !known.contains($0.title) }.prefix(Self.lineLimit))
-        let notable: [Incident] = over.filter { $0.node != nil || moment.seconds - $0.start >= Incident.notableSeconds }
+        let notable: [Incident] = over.filter { $0.node != nil || !$0.isBrief }
         ended = Array(notable.prefix(Self.lineLimit))
         // The Balancer's part of the line says that this node is isolated.
         let titles: [String] = failed.filter { $0.kind != Incident.isolated }.prefix(Self.nodeLimit).map(\.title)

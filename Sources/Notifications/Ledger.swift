@@ -63,9 +63,7 @@ struct Ledger: Hashable, Sendable {
     private func pending(of occurrences: [Incident]) -> (notice: Notice, dueAt: Int)? {
         guard let last = occurrences.last else { return nil }
         let record: Record? = records[last.key]
-        let notable: [Incident] = occurrences.filter {
-            $0.end ?? .max >= $0.start + Incident.notableSeconds && $0.kind != Incident.starting
-        }
+        let notable: [Incident] = occurrences.filter { !$0.isBrief && $0.kind != Incident.starting }
         let latestStart: Int = notable.last?.start ?? 0
         let isFlapping: Bool = notable.count { $0.start >= latestStart - 3_600 } >= Self.flapCount
         // The other nodes know more about a node that was cut off.

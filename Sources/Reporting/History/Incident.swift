@@ -42,6 +42,9 @@ package struct Incident: Codable, Hashable, Sendable {
         (self.id, self.kind, self.title, self.start) = (id, kind, title, start)
     }
 
+    /// Whether it was over within `notableSeconds`.
+    package var isBrief: Bool { end.map { $0 - start < Self.notableSeconds } ?? false }
+
     /// Tells this occurrence from all others.
     package var anchor: String { "incident-\(String(stableHash(Array(id.utf8)), radix: 36))-\(start)" }
 

@@ -92,6 +92,16 @@ import Testing
         #expect(home.incidents().map { $0.hasSuffix("because they need Traefik.") && $0.hasPrefix("c is") } == [true])
     }
 
+    @Test(arguments: [5, 60]) mutating func theFirstStartOfAnAppIsNoOutageUnlessItIsSlow(seconds: Int) {
+        home.add("wiki")
+        home.route("wiki", host: "wiki.lan", ["/": "wiki:80"])
+        home.look()
+        home.place("wiki", on: ["a"])
+        home.look(after: seconds)
+        #expect(home.track("app/Wiki") == (seconds == 5 ? ["6 up"] : ["1 down", "61 up"]))
+        #expect(home.past.count == (seconds == 5 ? 0 : 1))
+    }
+
     @Test mutating func podsGetTimeAfterThisNodesBoot() {
         home.situation.hasJustBooted = true
         home.place("immich", on: ["a"], areServing: false)
@@ -155,8 +165,9 @@ import Testing
     @Test mutating func aNodeThatIsCutOffBlamesNobodyElse() {
         home.unplug("b")
         home.unplug("c")
-        home.situation.isCutOff = true
+        (home.situation.isCutOff, home.facts.problems) = (true, ["isolated: why"])
         let status = home.look()
+        #expect(status.otherProblems == [])
         #expect(status.incidents?.map(\.title) == ["a is cut off from the network"] && status.appsDown == nil)
         #expect(status.nodes?.map(\.state) == [.down, .unknown, .unknown])
         // The router is off, or the uplink of a and c.

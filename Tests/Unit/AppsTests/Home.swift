@@ -1,4 +1,3 @@
-import TestStatus
 import Wire
 
 @testable import Apps
@@ -10,13 +9,16 @@ func meta(_ name: String) -> ObjectMeta { ObjectMeta(key: ObjectKey(name) ?? Obj
 
 /// The nodes a, b and c, as a sees them. The ingress controller is on a, and has the address 10.0.0.1.
 struct Home {
-    var facts = try! NodeStatus(json: NodeStatus.busyJSON)
+    var facts = NodeStatus(
+        node: "a",
+        overview: Overview(
+            hostAddresses: [], services: [], others: [], pools: [], members: [], gossip: [], problems: []),
+        shellProblems: [], lastError: nil, placement: nil, gossipTraffic: nil, peers: [])
     var situation = Situation(nodeName: "a")
     var chronicle = Chronicle()
     var moment = Chronicle.Moment(seconds: 1_000_000, steadySeconds: 0)
 
     init() {
-        (facts.services, facts.members, facts.peers, facts.problems, facts.hostAddresses) = ([], [], [], [], nil)
         for name in ["a", "b", "c"] { situation.nodes[name] = Node(metadata: meta(name)) }
         situation.hosts = ["b": HostState(.alive, .reachable), "c": HostState(.alive, .reachable)]
         add("traefik", on: "a", at: "10.0.0.1")

@@ -19,7 +19,7 @@ import Wire
     ) -> [NodeStatus.App] {
         var home = home
         home.route("door", host: host, paths, change)
-        return home.look().apps!.filter { !$0.isService }
+        return (home.look().apps ?? []).filter { !$0.isService }
     }
 
     @Test(arguments: [

@@ -36,7 +36,7 @@ private struct Shelf {
     }
 
     mutating func end(_ id: String = "x") {
-        let index = incidents.lastIndex { $0.id == id }!
+        guard let index = incidents.lastIndex(where: { $0.id == id }) else { return }
         (incidents[index].causeEnd, incidents[index].end) = (Self.epoch + seconds, Self.epoch + seconds)
         incidents[index].title = "\(id) was down"
         show()
@@ -81,7 +81,7 @@ private struct Shelf {
             case .post(let message, to: let node):
                 for other in node.map({ [$0] }) ?? nodes.keys.sorted()
                 where other != name && deaf.isDisjoint(with: [name, other]) {
-                    handle(.received(try! Message(message.bytes)), on: other)
+                    handle(.received(message), on: other)
                 }
             case .save(let table): tables[name] = table
             case .wake(at: let instant): wakes[name] = instant
