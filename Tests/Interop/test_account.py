@@ -20,6 +20,7 @@ SERVICES = {"Pi-hole": "pihole", "Local": "local", "Web": "web", "Traefik": "tra
 HOSTS = {"Photos": "photos.local", "Wiki": "wiki.local"}
 WIKI = "/apis/traefik.io/v1alpha1/namespaces/default/ingressroutes/wiki"
 PHOTOS = f"/apis/{traefik.GATEWAY_API}/v1/namespaces/default/httproutes/photos"
+TOPICS = ("services", "routes")
 HTTP = [{"name": "web", "port": 80, "targetPort": 8080}]
 
 
@@ -201,7 +202,8 @@ def excluded(cluster):
 
 def wiki_route(rule="Host(`wiki.local`)", **backend):
     def spec(rule, **backend):
-        return {"spec": {"routes": [{"kind": "Rule", "match": rule, "services": [{"name": "wiki", "port": 80} | backend]}]}}
+        services = [{"name": "wiki", "port": 80} | backend]
+        return {"spec": {"routes": [{"kind": "Rule", "match": rule, "services": services}]}}
     return patched(WIKI, spec(rule, **backend), spec("Host(`wiki.local`)"))
 
 
@@ -244,14 +246,14 @@ def test_all_outlets_agree_with_curl(home, kind):
     with lasting(fault, home):
         wait_for_agreement(home, down, [title])
         findings = doctor(home)
-        errors = [each["what"] for each in findings if each["level"] == "error" and each["topic"] in ("services", "routes")]
+        errors = [each["what"] for each in findings if each["level"] == "error" and each["topic"] in TOPICS]
         assert {what.partition(" (")[0] for what in errors} == down
         assert ("Check that its pods exist" in json.dumps(findings)) == kind.startswith("endpoint")
         page = home.nodes[WATCHER].page()
         assert "sudo reboot" not in "".join(re.findall("<code>.*?</code>", page))
         assert "1 problem for the admin" in page
     wait_until_all_is_well(home)
-    assert [each for each in doctor(home) if each["topic"] in ("incidents", "services", "routes") and each["level"] != "fine"] == []
+    assert {each["level"] for each in doctor(home) if each["topic"] in ("incidents", *TOPICS)} == {"fine"}
 
 
 def test_one_dead_node_is_one_line_of_the_history_and_leaves_no_error(home):
@@ -261,11 +263,13 @@ def test_one_dead_node_is_one_line_of_the_history_and_leaves_no_error(home):
         node.wait_for_death(home.nodes[WORKER])
         wait_for_agreement(home, ON_WORKER, [f"{WORKER} is unreachable"])
         (incident,) = node.status()["incidents"]
-        assert incident["effects"].endswith(f"lbd sends the traffic of Web to other nodes. The addresses of {WORKER} have failed over.")
+        actions = f"lbd sends the traffic of Web to other nodes. The addresses of {WORKER} have failed over."
+        assert incident["effects"].endswith(actions)
     wait_until_all_is_well(home)
     node.wait_for_line(f"^{WORKER} was unreachable .* are up again", since=marks[WATCHER])
     texts = [each["text"] for each in json.loads(node.command("status", "--history", "--json"))[count:]]
-    assert [text for text in texts if re.match(rf'(gossip: member |node )?"?{WORKER}"? is', text)] == [f"{WORKER} is unreachable"]
+    states = [text for text in texts if re.match(rf'(gossip: member |node )?"?{WORKER}"? is', text)]
+    assert states == [f"{WORKER} is unreachable"]
     eventually("no error", lambda: WORKER not in node.status().get("lastError", {}).get("message", ""))
     lines = node.command("status").splitlines()
     assert "All apps are up." in lines and len(lines) < 24 and max(map(len, lines)) <= 80, lines

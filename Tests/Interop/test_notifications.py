@@ -38,14 +38,16 @@ def notifying(cluster, url, folder, **settings):
 
 
 def wait_for(server, count, timeout=90):
-    return eventually(f"{count} messages", lambda: len(server.messages()) >= count and server.messages(), timeout, pause=0.5)
+    eventually(f"{count} messages", lambda: len(server.messages()) >= count, timeout, pause=0.5)
+    return server.messages()
 
 
 def assert_secret(nodes, *more):
     for node in nodes:
         said = [
             node.process.log.read_text(), node.page(), node.page("/status.json"), node.page("/metrics"),
-            node.saved.read_text(), *(node.command(*words.split()) for words in ("status --all", "status --history", "doctor")),
+            node.saved.read_text(),
+            *(node.command(*words.split()) for words in ("status --all", "status --history", "doctor")),
         ]
         assert [text for text in [*said, *more] if NAME in text or TOPIC in text] == []
 
@@ -183,4 +185,5 @@ def test_ntfy_hears_of_a_power_cut(request, folder, victim):
             assert [(each["title"], each["tags"]) for each in ntfy.published()] == [
                 ("lbd", ["warning"]), ("lbd", ["white_check_mark"]),
             ], ntfy.messages()
-            assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\. Jellyfin is up again\.", ntfy.messages()[1])
+            last = ntfy.messages()[1]
+            assert re.fullmatch(rf"Resolved: {dead} was unreachable {SPAN}\. Jellyfin is up again\.", last)

@@ -32,7 +32,7 @@ def lbd(node: LbdNode, *words: str) -> subprocess.CompletedProcess[str]:
 
 
 def examine(nodes: Iterable[LbdNode], status: int) -> list[list[Finding]]:
-    """The doctor's findings on each node. It must exit with `status`, and begin with the failed nodes or the Services."""
+    """The doctor's findings on each node. It must exit with `status`, and begin with what is down."""
     with ThreadPoolExecutor() as threads:
         runs = list(threads.map(lambda node: lbd(node, "doctor", "--json"), nodes))
     found = [json.loads(run.stdout)["findings"] for run in runs]

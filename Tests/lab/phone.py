@@ -96,7 +96,8 @@ class Ntfy(Scope):
         eventually("ntfy", lambda: self._get("v1/health"))
 
     def _get(self, path: str) -> str:
-        return self.host.namespace.run("curl", "-s", f"http://{self.host.address}:{self.PORT}/{path}", check=False).stdout
+        url = f"http://{self.host.address}:{self.PORT}/{path}"
+        return self.host.namespace.run("curl", "-s", url, check=False).stdout
 
     def published(self) -> list[dict[str, object]]:
         """What a phone that subscribes to the topic gets."""
