@@ -27,8 +27,7 @@ struct Account {
     /// Adds the apps, the nodes and the incidents to `status`. `before` are the open incidents of the last account.
     init(_ status: inout NodeStatus, in situation: Situation, after before: [OpenIncident], nowSeconds now: Int) {
         (self.situation, self.now) = (situation, now)
-        let members: [String] = status.members.filter(\.isAlive).map(\.name)
-        conditions = situation.conditions(members: members, open: before.map(\.incident))
+        conditions = situation.conditions(members: status.members, open: before.map(\.incident))
         let isOverdue = { (each: OpenIncident) in
             each.incident.causeEnd.map { now - $0 >= Self.recoverySeconds } ?? false
         }

@@ -41,12 +41,12 @@ struct Situation: Sendable {
             })
     }
 
-    /// The condition of each node. `members` have a live lbd, and `open` are the incidents until now.
-    func conditions(members: [String], open: [Incident]) -> [String: NodeCondition] {
+    /// The condition of each node. `members` have a Lease of lbd, and `open` are the incidents until now.
+    func conditions(members: [Overview.Member], open: [Incident]) -> [String: NodeCondition] {
         let kinds = Dictionary<String, String>(open.compactMap { each in each.node.map { ($0, each.kind) } }) { $1 }
         let others: [String] = hasCluster && isListed ? Array(nodes.keys) : Array(hosts.keys) + kinds.keys
         var conditions: [String: NodeCondition] = [:]
-        for name in others + members {
+        for name in others + members.filter(\.isAlive).map(\.name) {
             let host: HostState? = hosts[name]
             var condition = NodeCondition(host, nodes[name], isCurrent: isCurrent)
             // Its lbd is heard by Wi-Fi, but its pods need the cable.
@@ -56,6 +56,10 @@ struct Situation: Sendable {
                 let replies: Bool = host?.reachability == .reachable
                 if kind == NodeCondition.silent.rawValue { condition = replies ? .silent : .unknown }
                 if !replies, host != nil || nodes[name] == nil { condition = .unknown }
+            }
+            // A daemon that is stopped deletes its Lease, also if its last gossip is lost.
+            if condition == .silent, hasCluster, isCurrent, !members.contains(where: { $0.name == name }) {
+                condition = .stopped
             }
             conditions[name] = isCutOff ? .unknown : condition
         }

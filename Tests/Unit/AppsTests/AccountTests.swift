@@ -146,6 +146,13 @@ import Testing
         #expect(home.look().incidents?.first?.title == title)
     }
 
+    @Test mutating func aSilentDaemonWithoutALeaseWasStopped() {
+        home.situation.hosts["c"] = HostState(.silent, .reachable)
+        #expect(home.incidents().count == 1)
+        home.facts.members.removeLast()
+        #expect(home.incidents() == [] && home.look().nodes?.last?.reason == "lbd stopped")
+    }
+
     @Test mutating func aNodeThatFailsFurtherHasANewIncident() {
         home.situation.hosts["c"] = HostState(.silent, .reachable)
         home.look()

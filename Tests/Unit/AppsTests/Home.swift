@@ -20,6 +20,7 @@ struct Home {
 
     init() {
         for name in ["a", "b", "c"] { situation.nodes[name] = Node(metadata: meta(name)) }
+        facts.members = ["b", "c"].map { .init(name: $0, isAlive: false, addresses: []) }
         situation.hosts = ["b": HostState(.alive, .reachable), "c": HostState(.alive, .reachable)]
         add("traefik", on: "a", at: "10.0.0.1")
     }
