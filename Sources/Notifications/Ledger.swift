@@ -26,7 +26,7 @@ struct Ledger: Hashable, Sendable {
     /// How long an incident must be over. For one that is flapping, it is `flapHoldSeconds`.
     static let settleSeconds: Int = 3
     static let flapHoldSeconds: Int = 1_800
-    /// So many incidents of one cause within an hour are flapping.
+    /// A cause with this many incidents within an hour is flapping.
     static let flapCount: Int = 3
     /// How far two nodes may differ about the start of an incident.
     private static let skewSeconds: Int = 15

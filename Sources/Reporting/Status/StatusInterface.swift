@@ -99,7 +99,7 @@ package enum StatusInterface {
         # One cause, and what follows from it. id: names the cause, alike on all nodes. kind: unreachable, not-ready,
         # silent or isolated for a node; for apps that of an Outage, or starting just after this node's boot. start,
         # causeEnd, end: in seconds since 1970 began (UTC); a node's apps may need longer than the node. endedUnseen: it
-        # ended while lbd did not run here. effects: on the apps, and what lbd did. apps: the names of those that are down.
+        # ended while lbd did not run here. effects: on the apps, and what lbd did. apps: those that are down.
         type Incident (
           id: string,
           kind: string,

@@ -83,9 +83,12 @@ struct Strip {
 
     private static func shape(_ state: NodeStatus.Health, _ bars: Range<Int>, title: String?) -> Markup {
         let label: Markup = "<title>\(title ?? words(state))</title>"
+        let (start, count) = (bars.lowerBound, bars.count)
+        guard state == .down else {
+            let middle: String = state == .up ? "8.5" : "11"
+            return "<path class=\"\(state.rawValue)\" d=\"M\(start) \(middle)h\(count)\">\(label)</path>"
+        }
         // A line has no height of its own, so it could not show the keyboard's focus.
-        return state == .down
-            ? "<rect class=\"down\" x=\"\(bars.lowerBound)\" width=\"\(bars.count - 1).75\" height=\"12\">\(label)</rect>"
-            : "<path class=\"\(state.rawValue)\" d=\"M\(bars.lowerBound) \(state == .up ? "8.5" : "11")h\(bars.count)\">\(label)</path>"
+        return "<rect class=\"down\" x=\"\(start)\" width=\"\(count - 1).75\" height=\"12\">\(label)</rect>"
     }
 }

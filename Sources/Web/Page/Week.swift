@@ -32,10 +32,8 @@ struct Week {
                 """
         }
         let past: [Markup] = availability.past.reversed().map(\.markup)
-        let incidents: Markup =
-            past.isEmpty
-            ? .none
-            : "<div class=\"incidents\"><h3>Past incidents</h3>\(Markup.list(past, few: Self.fewIncidents, id: "more-past"))</div>"
+        let list: Markup = .list(past, few: Self.fewIncidents, id: "more-past")
+        let incidents: Markup = past.isEmpty ? .none : "<div class=\"incidents\"><h3>Past incidents</h3>\(list)</div>"
         return """
             <section id="week"><h2>The last 7 days</h2>\(Strip.legend)\
             <div class="strips">\(Markup.list(rows, few: Self.fewStrips, id: "more-strips"))</div>\(incidents)</section>
