@@ -14,7 +14,7 @@ extension Entry {
 
     /// What is shown once it is to be removed. `lease` has the entry.
     func closingStatus(in lease: Lease?) -> NodeStatus.Forward {
-        let end = lifetime.map { "it expires within \(Self.minutes($0)) minutes" } ?? Self.release(in: lease)
+        let end = lifetime.map { "it expires within \(Self.minutes($0)) minutes" } ?? release(in: lease)
         return status(.closing, "the router has not confirmed its removal; \(end)")
     }
 
@@ -34,12 +34,15 @@ extension Entry {
                 entry.lifetime.map {
                     "wait until it is removed or has expired, at most \(minutes($0)) minutes, or "
                         + "request another address"
-                } ?? release(in: lease)
+                } ?? entry.release(in: lease)
             return port
         }
     }
 
-    private static func release(in lease: Lease?) -> String {
+    /// The cure for a permanent forward.
+    private func release(in lease: Lease?) -> String {
+        // Until a removal has failed, `Ledger` would restore the entry after the command.
+        guard isClosing == true else { return "it does not expire, so wait while lbd asks the router to remove it" }
         let namespace = lease.map { " -n \($0.metadata.key.namespace)" } ?? ""
         return "it does not expire, so if the router stays silent, delete the forward in its settings, and then run: "
             + "kubectl\(namespace) delete lease \(Ledger.leaseName)"

@@ -56,14 +56,15 @@ struct IGDConnection: Client {
     }
 
     func remove(_ forward: Forward) throws(Refusal) {
-        // Another host may have the port by now, and not every router protects it.
-        if case .done(let existing) = try lookUp(forward), let target = Self.target(of: existing),
-            target != forward.target || unconfirmed.contains(forward) && !Self.hasLabel(existing)
-        {
-            return
+        var isListed: Bool = false
+        if case .done(let existing) = try lookUp(forward), let target = Self.target(of: existing) {
+            // Another host may have the port by now, and not every router protects it.
+            if target != forward.target || unconfirmed.contains(forward) && !Self.hasLabel(existing) { return }
+            isListed = true
         }
         let reply = try service.call("DeletePortMapping", Self.key(forward))
-        if reply != .fault(Self.noSuchEntry) { try reply.results() }
+        // miniupnpd also replies NoSuchEntryInArray if it fails to delete the entry.
+        if isListed || reply != .fault(Self.noSuchEntry) { try reply.results() }
     }
 
     private func request(_ forward: Forward, leaseSeconds: UInt32) throws(Refusal) -> SOAPService.Reply {

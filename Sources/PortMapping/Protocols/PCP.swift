@@ -49,9 +49,21 @@ struct PCP: Client {
 
     func remove(_ forward: Forward) throws(Refusal) {
         let code = try map(forward, lifetimeSeconds: 0).code
-        // miniupnpd says NO_RESOURCES if it does not have the forward.
-        if [.success, .noResources].contains(Code(rawValue: code)) { return }
-        throw Code(rawValue: code) == .notAuthorized ? .forbidden : .other("PCP result \(code)")
+        switch Code(rawValue: code) {
+        case .success: return
+        case .notAuthorized: throw .forbidden
+        case .noResources: if try isAbsent(forward) { return }
+        default: break
+        }
+        throw .other("PCP result \(code)")
+    }
+
+    /// miniupnpd replies NO_RESOURCES to a removal both if it lacks the forward and if it fails to delete it. A removal
+    /// with a wrong nonce tells them apart: it is NOT_AUTHORIZED while the forward exists.
+    private func isAbsent(_ forward: Forward) throws(Refusal) -> Bool {
+        var stranger: Forward = forward
+        stranger.uid = "not \(forward.uid)"
+        return [.success, .noResources].contains(Code(rawValue: try map(stranger, lifetimeSeconds: 0).code))
     }
 
     private func map(_ forward: Forward, lifetimeSeconds: UInt32, options: [UInt8] = []) throws(Refusal) -> Reply {

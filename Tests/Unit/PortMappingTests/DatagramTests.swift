@@ -29,6 +29,17 @@ import Wire
         #expect(link.sent == requests.map(hex))
     }
 
+    /// The second removal has a wrong nonce. miniupnpd replies NOT_AUTHORIZED to it while it has the forward.
+    @Test(arguments: [("02", false), ("08", true), ("00", true), ("07", false)])
+    func noResourcesAloneConfirmsNoRemoval(code: String, isRemoved: Bool) {
+        let other = "1c4dcaf66cee052fead253e0"
+        let link = Script(announcement, reply("08"), reply(code).replacing(nonce, with: other))
+        let result = link.run(previous: [Entry(forward: forward(), node: "a", method: .pcp)])
+        #expect(result.removed.isEmpty != isRemoved && result.isComplete == isRemoved)
+        #expect(
+            link.sent.last == hex("02010000 00000000 \(mapped) c0a80280 \(other) 06000000 01bb0000 \(mapped) 00000000"))
+    }
+
     @Test func pcpAddsAndRemovesAPinhole() throws {
         let (address, zeros) = ("20010db8 00000000 00000000 00000080", "00000000 00000000 00000000 00000000")
         let granted = "02810000 00000258 \(zeros) \(nonce) 11000000 01bb01bb \(address)"

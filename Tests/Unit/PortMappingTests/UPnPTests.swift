@@ -103,6 +103,13 @@ import XMLReader
         #expect(link.actions.contains("DeletePortMapping") == isDeleted)
     }
 
+    @Test func noSuchEntryConfirmsNoRemovalOfAListedForward() {
+        let granted = [Entry(forward: forward(), node: "a", method: .upnp)]
+        #expect(
+            router(mapping(to: "192.168.2.128", "lbd default/web"), fault(714)).run(previous: granted).removed == [])
+        #expect(router(fault(714), fault(714)).run(previous: granted).removed == [forward()])
+    }
+
     @Test func aRouterThatDoesNotRenewGetsTheForwardAnew() {
         let own = mapping(to: "192.168.2.128", "lbd default/web")
         #expect(
