@@ -1,3 +1,4 @@
+import KubeWatch
 import Model
 import System
 import YAMLParser
@@ -10,6 +11,8 @@ struct KeptFile {
     private static let chartKeys = ["controller", "speaker", "crds", "frrk8s", "loadBalancerClass", "metallb"]
     /// Pools have several of these, so that one typo does not hide them.
     private static let poolMarks = ["address-pools:", "protocol: layer2", "peer-address"]
+    /// How much of a file that is too large to parse is searched for pools.
+    private static let searchLimitBytes: Int = 64 << 20
 
     let path: String
     let text: [UInt8]
@@ -18,14 +21,36 @@ struct KeptFile {
     private var documents: [YAML.Node] = []
     private let isBroken: Bool
 
-    init(_ path: String) throws(ConfigurationError) {
+    /// Why a file cannot be checked, and whether it seems to have pools.
+    struct Unreadable: Error {
+        var path: String
+        var error: ConfigurationError
+        var mayHavePools: Bool
+        /// Why it is skipped, if it is.
+        var reason: String
+
+        /// Without the text, only the name tells.
+        init(_ error: ConfigurationError, path: String, text: [UInt8] = []) {
+            (self.path, self.error) = (path, error)
+            reason = text.isEmpty ? error.diagnostics[0].message : "too large or complex, and no sign of pools"
+            // A vendored CRD has the kind too, but indented.
+            let marks: [String] = KeptFile.poolMarks + ["\nkind: IPAddressPool"]
+            mayHavePools =
+                text.isEmpty
+                ? path.split(separator: "/").last?.contains("pool") == true
+                : marks.contains { ([UInt8(ascii: "\n")] + text).firstRange(of: $0.utf8) != nil }
+        }
+    }
+
+    /// Only a file that `isNamed` by the user may be a pipe: one in a folder may have no writer.
+    init(_ path: String, isNamed: Bool) throws(Unreadable) {
         do {
-            text = YAML.legible(try File.read(path, limit: YAML.maximumLength + 1, acceptsPipes: true))
+            text = YAML.legible(try File.read(path, limit: Self.searchLimitBytes, acceptsPipes: isNamed))
         } catch {
-            throw ConfigurationError(file: path, message: "\(error)")
+            throw Unreadable(ConfigurationError(file: path, message: "\(error)"), path: path)
         }
         if let (message, location) = YAML.excess(in: text) {
-            throw ConfigurationError(file: path, message: message, at: location)
+            throw Unreadable(ConfigurationError(file: path, message: message, at: location), path: path, text: text)
         }
         self.path = path
         name = path.split(separator: "/").last ?? ""
@@ -42,7 +67,28 @@ struct KeptFile {
 
     var isTemplate: Bool { isBroken && source.contains() || Self.templateEndings.contains { name.hasSuffix($0) } }
 
+    /// Whether anything in it, outside comments, is meant for lbd.
+    var hasConfiguration: Bool { !resources.isEmpty || source.contains(PoolsReader.rootKeys) }
+
     var mentionsPools: Bool { source.contains(Self.poolMarks + ["IPAddressPool"]) }
+
+    /// Its LoadBalancer Services without a class, with the fields that request addresses.
+    var services: [PlacedService] {
+        documents.filter { $0.objectKind == "Service" }.compactMap { object in
+            guard let spec = object["spec"], spec["type"]?.string == "LoadBalancer", spec["loadBalancerClass"] == nil
+            else { return nil }
+            let given: YAML.Node? = object["metadata"]?["annotations"]
+            let annotations: [(String, String)] = (given?.keys ?? []).map { ($0, given?[$0]?.string ?? "") }
+            let families: [String] = spec["ipFamilies"]?.elements.compactMap(\.string) ?? []
+            let key = ObjectKey(namespace: "", name: object.objectName ?? "")
+            let service = Service(
+                metadata: ObjectMeta(key: key), annotations: Dictionary(annotations) { $1 },
+                loadBalancerIP: spec["loadBalancerIP"]?.string,
+                // The cluster chooses the families that the file leaves open.
+                ipFamilies: families.isEmpty ? ["IPv4", "IPv6"] : families)
+            return PlacedService(service: service, file: path, location: object.location)
+        }
+    }
 
     /// The resolved paths of the patches that it lists as a kustomization.
     var patches: [String] {
@@ -56,7 +102,7 @@ struct KeptFile {
         guard resources.isEmpty else { return nil }
         let isMeant = isNamed || name.contains("pool") || source.contains(Self.poolMarks + ["metallb.io/v"])
         guard !isBroken else { return isMeant || mentionsPools ? nil : "not valid YAML, and no sign of pools" }
-        guard let root = documents.first else { return name.contains("values") ? "empty Helm values" : nil }
+        guard let root = documents.first(where: { !$0.isNull }) else { return "only comments or blank lines" }
         if name.hasPrefix("kustomization.") {
             return "a kustomization: check its result with kubectl kustomize DIRECTORY | lbd check -"
         }

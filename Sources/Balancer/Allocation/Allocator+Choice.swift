@@ -158,13 +158,7 @@ extension Allocator {
     /// Whether the Service `key` may have `address`, which it asks for.
     func check(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
         if let hosts = pools.formerHosts(of: address) { throw .otherNetwork(address, hosts) }
-        guard let pool = pools.pool(holding: address) else {
-            if let pool = pools.pools.first(where: { $0.ranges.contains { $0.contains(address) } }) {
-                throw .barred(address, .buggy(pool: pool.name))
-            }
-            throw .inNoPool(address, isLeasing: address.family == .ipv4 && pools.pools.contains(where: \.isLeased))
-        }
-        if let name = request.pool, !pool.isCalled(name) { throw .notInPool(address, name) }
+        let pool: Pool = try request.pool(for: address, in: pools)
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
         if let obstacle = book.obstacles[address] { throw .barred(address, obstacle) }
         if let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)

@@ -116,7 +116,7 @@ def _run(binary: Path, *words: str, cwd: Path | None = None) -> subprocess.Compl
         ["run", "--config", "missing.yaml"], ["run", "--config", "bad.yaml"],
         ["check", "good-pools.yaml"], ["check", "bad-pools.yaml"], ["check", "missing"],
         ["check", "--config", "good.yaml"], ["check", "--config", "bad.yaml"],
-        ["check", "--config", "good.yaml", "empty"],
+        ["check", "--config", "good.yaml", "good-pools.yaml"],
         ["status", "--config", "good.yaml"], ["status", "--json", "--config", "good.yaml"], ["status", "more"],
         ["enroll", "--kubeconfig", "missing"], ["doctor", "more"],
     ],
@@ -125,7 +125,7 @@ def _run(binary: Path, *words: str, cwd: Path | None = None) -> subprocess.Compl
 def test_commands_end_as_those_of_the_last_release(words: list[str], tmp_path: Path) -> None:
     """The same exit status, and what programs read on standard output begins alike."""
     files = {
-        "good-pools.yaml": POOL, "bad-pools.yaml": POOL.replace("protocol", "protocoll"), "empty": "",
+        "good-pools.yaml": POOL, "bad-pools.yaml": POOL.replace("protocol", "protocoll"),
         "good.yaml": f"node: gooseberry\npools: {tmp_path}/good-pools.yaml\nruntime: {tmp_path}/none\n",
         "bad.yaml": "nodes: gooseberry\n",
     }

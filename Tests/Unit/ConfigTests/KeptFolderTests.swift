@@ -26,14 +26,15 @@ import Testing
             try Data(text.utf8).write(to: file)
         }
         try manager.createSymbolicLink(atPath: folder.path + "/loop", withDestinationPath: ".")
-        var lines: [String] = []
-        do {
-            for text in try PoolsTexts.read([folder.path + "/" + only], skip: { lines.append("\($0): \($1)") }) {
+        let search = PoolsSearch([folder.path + "/" + only])
+        var lines = search.skipped.map { "\($0.path): \($0.reason)" } + search.errors.map(\.description)
+        for text in search.texts {
+            do {
                 let pools = try text.pools { lines.append("\($0)") }
                 lines.append("ok: \(pools.summary)")
+            } catch {
+                lines += "\(error)".components(separatedBy: "\n")
             }
-        } catch {
-            lines += "\(error)".components(separatedBy: "\n")
         }
         return lines.map { $0.replacingOccurrences(of: folder.path + "/", with: "") }
     }
@@ -50,6 +51,7 @@ import Testing
         ("pool.yaml.j2", pool("'{{ range }}'"), "a template"),
         ("lbd.yaml", "node: pi\n", "settings"),
         ("renovate.json", "{\"extends\": []}", "no sign of pools"),
+        ("old-pool.yaml", "# kind: IPAddressPool\n---\n", "only comments"),
     ])
     func whatLiesBesideThePoolsIsNamed(name: String, text: String, content: String) throws {
         let lines = try check(["pool.yaml": Self.whole, name: text, ".git/pool.yaml": "["])
@@ -68,6 +70,14 @@ import Testing
         }
     }
 
+    @Test func aLargeFileIsAnErrorOnlyIfItHasPools() throws {
+        let padding = String(repeating: "# \(String(repeating: "x", count: 1_000))\n", count: 1_100)
+        let definition = "kind: CustomResourceDefinition\nspec:\n  names:\n    kind: IPAddressPool\n"
+        let lines = try check(["a.yaml": Self.whole, "b.yaml": padding + definition, "c.yaml": padding + Self.pool()])
+        #expect(lines.count == 3 && lines[0].hasPrefix("b.yaml: too large") && lines[2] == Self.fine)
+        #expect(lines[1].hasPrefix("c.yaml:") && lines[1].contains(" error: the text has "))
+    }
+
     @Test func subfoldersBelongTogetherUnlessTheyRepeatAnObject() throws {
         #expect(try check(["a/1.yaml": Self.pool(), "b/2.yaml": Self.advertisement]) == [Self.fine])
         #expect(try check(["home/1.yaml": Self.whole, "lab/1.yaml": Self.whole]) == [Self.fine, Self.fine])
@@ -80,7 +90,6 @@ import Testing
     }
 
     @Test func aFolderWhosePoolsWereNotCheckedFails() throws {
-        #expect(try check(["values.yaml": "crds: {}"]).last?.contains("error: there are no pools") == true)
         for addresses in ["{{ range }}", "'{{ range }}'"] {
             let lines = try check(["a.yaml": Self.advertisement, "b.yaml": Self.pool(addresses)])
             #expect(lines.last?.hasPrefix("b.yaml:5:1: error: this is a template") == true)

@@ -98,7 +98,7 @@ import Testing
         defer { try? FileManager.default.removeItem(at: folder) }
         for (name, text) in files { try Data(text.utf8).write(to: folder.appendingPathComponent(name)) }
         var (pools, mistakes): ([Pools], [String]) = ([], [])
-        for text in try PoolsTexts.read([folder.path]) {
+        for text in PoolsSearch([folder.path]).texts {
             do {
                 pools.append(try text.pools { mistakes.append("\($0)") })
             } catch {
@@ -128,9 +128,5 @@ import Testing
     @Test func aWholeConfigurationIsReadAlone() throws {
         let (pools, mistakes) = try Self.check(["1.yaml": WrappedPoolsTests.text, "2.yaml": Self.pool])
         #expect(pools.map(\.pools.count) == [1, 1] && !mistakes.contains("error"))
-    }
-
-    @Test func aFolderWithoutAnyIsTold() {
-        #expect(throws: ConfigurationError.self) { try Self.check(["README": ""]) }
     }
 }

@@ -1,0 +1,8 @@
+import Balancer
+import Config
+import Model
+
+extension PlacedService {
+    /// The Balancer's objections, for `lbd check`: only the Shell may import it.
+    package func objections(to pools: Pools) -> [String] { service.objections(to: pools) }
+}
