@@ -20,10 +20,17 @@ package enum Cleanup {
         // Root must create no file there: the daemon could not open it.
         let state = File.exists("\(configuration.state)/instance") ? try StateFolder(configuration.state) : nil
         var isDone = true
+        var isSilent: Bool = true
+        func tell(_ line: String) {
+            isSilent = false
+            Console.print(line)
+        }
         // The kernel removes the other tables with the daemon's process.
         for name in [PingResponder.tableName, ForwardingWatch.tableName] {
             do throws(Errno) {
-                try KernelTable(name, isOwned: false).replace { _ in nil }
+                if try KernelTable(name, isOwned: false).deleteInherited() {
+                    tell("deleted the nftables table \(name)")
+                }
             } catch {
                 Console.error("lbd: \(error): cannot delete the nftables table \(name)")
                 isDone = false
@@ -32,14 +39,23 @@ package enum Cleanup {
         do throws(Errno) {
             let loop = try Loop()
             let placement = try PlacementTransport(.none, loop: loop)
+            placement.onDone = { request in
+                if case .drop(let placed) = request { tell("removed the address \(placed.address)") }
+                if case .removeDevice = request { tell("deleted the interface \(Message.deviceName)") }
+            }
             placement.start()
             placement.end()
-            guard let state else { return isDone }
-            let networks = LocalNetworks(configuration.interfaces.look(at: try interfaces(on: loop)))
-            return withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks) } && isDone
+            if let state {
+                let networks = LocalNetworks(configuration.interfaces.look(at: try interfaces(on: loop)))
+                isDone =
+                    withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks, tell: tell) }
+                    && isDone
+            }
         } catch {
             throw .system(error)
         }
+        if isDone, isSilent { tell("nothing to clean up: lbd has left no nftables table, address or port forward") }
+        return isDone
     }
 
     private static func interfaces(on loop: Loop) throws(Errno) -> [Interface] {

@@ -53,6 +53,7 @@ package final class Daemon: FeatureHost {
     ///
     /// - Throws: `DaemonError` if it cannot start at all.
     package init(_ configuration: Configuration) throws(DaemonError) {
+        guard Capabilities.mayUseNetwork else { throw .unprivileged }
         self.configuration = configuration
         state = try StateFolder(configuration.state)
         do throws(Errno) {

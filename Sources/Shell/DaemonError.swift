@@ -7,12 +7,15 @@ package enum DaemonError: Error, CustomStringConvertible {
     case system(Errno)
     /// Another daemon holds the state folder at `path`.
     case alreadyRunning(path: String)
+    /// The process has neither of the capabilities that the daemon needs.
+    case unprivileged
 
     /// The closest error number of the kernel (errno(3)).
     package var code: Int32 {
         switch self {
         case .system(let error): error.code
         case .alreadyRunning: EBUSY
+        case .unprivileged: EPERM
         }
     }
 
@@ -24,6 +27,8 @@ package enum DaemonError: Error, CustomStringConvertible {
         case .alreadyRunning(let path):
             "another lbd uses the state directory \(path); stop it first, or set `state` in lbd.yaml to "
                 + "another directory"
+        case .unprivileged:
+            "the daemon needs CAP_NET_RAW and CAP_NET_ADMIN: start it with `sudo systemctl start lbd`, or as root"
         }
     }
 }

@@ -17,6 +17,7 @@ import pytest
 from lab import objects
 from lab.control import ControlPlane
 from lab.fixtures import nodes_alone
+from lab.forwards import run_lbd
 from lab.lan import Host, Lan
 from lab.namespace import Namespace
 from lab.neighbours import address6, stations
@@ -269,6 +270,17 @@ def test_what_a_killed_daemon_left_goes_by_itself(hosts: Hosts, mode: str) -> No
         assert answering(hosts.client, address) == {heir.host.mac}
         assert ping(hosts.client, address)
     hosts.assert_peaceful()
+
+
+def test_cleanup_says_what_it_removes(hosts: Hosts) -> None:
+    hosts.start("interface")
+    owner = hosts.serve(FOUR, 60)
+    eventually("the ping table", lambda: "lbd-ping" in owner.host.namespace.run("nft", "list", "tables").stdout)
+    owner.kill()
+    said = run_lbd(owner, "cleanup").stdout.splitlines()
+    assert {"deleted the nftables table lbd-ping", f"removed the address {FOUR}"} <= set(said), said
+    assert not bearer(owner.host.namespace, FOUR)
+    assert run_lbd(owner, "cleanup").stdout.startswith("nothing to clean up: ")
 
 
 def test_with_arp_ignore_a_dead_hosts_kernel_is_silent(hosts: Hosts) -> None:

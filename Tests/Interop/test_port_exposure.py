@@ -561,7 +561,7 @@ def test_cleanup_removes_the_forward_with_the_last_node(house, method, family):
         assert first.stop() == 0
         visitor.wait_for("public")
         done = run_lbd(first, "cleanup")
-        assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+        assert (done.returncode, done.stderr) == (0, "") and done.stdout.startswith("kept the port forwards to "), done
         visitor.wait_for("public")
 
         assert [node.stop() for node in others] == [0, 0]

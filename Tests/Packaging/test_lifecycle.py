@@ -68,7 +68,7 @@ def test_an_upgrade_leaves_everything_in_place(booted: Booted, package: Package,
     booted.run(*_INSTALL, _put(package, tmp_path))
     before = booted.property("MainPID")
     newer = package.as_version("99", tmp_path)
-    booted.run(*_INSTALL, f"/mnt/{newer.path.name}")
+    assert "static unit" not in booted.run(*_INSTALL, f"/mnt/{newer.path.name}")
     assert booted.property("ActiveState") == "active"
     assert booted.property("MainPID") != before
     assert "handing over" not in booted.run("journalctl", "--unit=lbd")
@@ -97,8 +97,11 @@ def test_a_disabled_service_stays_so(booted: Booted, package: Package, tmp_path:
 
 def test_removing_hands_over_and_purging_leaves_nothing(booted: Booted, package: Package, tmp_path: Path) -> None:
     deb = _put(package, tmp_path)
-    booted.run(*_INSTALL, deb)
-    booted.run("dpkg", "--remove", "lbd")
+    assert "static unit" not in booted.run(*_INSTALL, deb)
+    sockets = ("systemctl", "is-active", "lbd-join.socket", "lbd-mirror.socket")
+    assert booted.run(*sockets).split() == ["active"] * 2
+    assert "nothing to clean up" in booted.run("dpkg", "--remove", "lbd")
+    assert booted.run(*sockets, check=False).split() == ["inactive"] * 2
     assert "handing over" in booted.run("journalctl", "--unit=lbd")
     assert booted.property("ActiveState") == "inactive"
     assert booted.run("ls", "/etc/lbd", "/var/lib/lbd").split() == [

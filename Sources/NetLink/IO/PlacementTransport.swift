@@ -9,6 +9,8 @@ public final class PlacementTransport {
     /// Called with the reason, in words, why addresses are not on their interfaces, whenever it changes; nil if all
     /// are.
     public var onProblem: (String?) -> Void = { _ in }
+    /// Called with each request that the kernel has carried out.
+    public var onDone: (Placement.Request) -> Void = { _ in }
 
     /// The most bytes that the kernel may queue for this socket: room for a part of a list, or an answer.
     private static let receiveBufferBytes: Int32 = 1 << 16
@@ -108,6 +110,7 @@ public final class PlacementTransport {
         if code == 0, case .hold(let holding, _, isNew: true) = request, case .v6(let address) = holding.address {
             unsettled = address
         }
+        if code == 0 { onDone(request) }
         return code
     }
 

@@ -56,6 +56,16 @@ package final class KernelTable: Sendable {
         }
     }
 
+    /// Deletes the table that an earlier daemon has left. Returns whether there was one.
+    package func deleteInherited() throws(Errno) -> Bool {
+        var isFound: Bool = false
+        for family in Self.families where !isFound {
+            isFound = try state.withLock { state throws(Errno) in try state.open().has(table: name, family) }
+        }
+        if isFound { try replace { _ in nil } }
+        return isFound
+    }
+
     /// Has the kernel check these contents and discard them. This also loads the modules that they need.
     package func check(_ contents: Contents) throws(Errno) {
         let batch = try batch(replacingBy: Self.families.compactMap(contents))

@@ -30,6 +30,20 @@ extension NFTables {
         return nftnl_chain_get_u32(chain, UInt16(NFTNL_CHAIN_USE.rawValue)) > 0
     }
 
+    /// Whether there is a table of this name.
+    func has(table name: String, _ family: AddressFamily) throws(Errno) -> Bool {
+        guard let table = nftnl_table_alloc() else { throw Errno(ENOMEM, "read nftables rules") }
+        defer { nftnl_table_free(table) }
+        nftnl_table_set_str(table, UInt16(NFTNL_TABLE_NAME.rawValue), name)
+        var isFound: Bool = false
+        try ask(NFT_MSG_GETTABLE, family) {
+            nftnl_table_nlmsg_build_payload($0, table)
+        } read: { _ in
+            isFound = true
+        }
+        return isFound
+    }
+
     /// The elements of a set of addresses; none if it does not exist.
     package func addresses(inSet name: String, table: String, _ family: AddressFamily) throws(Errno) -> [IPAddress] {
         guard let set = nftnl_set_alloc() else { throw Errno(ENOMEM, "read nftables rules") }
