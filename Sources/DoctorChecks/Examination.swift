@@ -28,6 +28,7 @@ package final class Examination {
     private let vendors = Vendors()
     private var interfaces: [Interface]?
     private var offers: SurveyTransport.Result?
+    private var serverVersion: String?
     private var alarm: EventLoop.Timer?
 
     /// An examination of the node that `configuration` describes.
@@ -69,6 +70,7 @@ package final class Examination {
         let visit = ClusterVisit(
             configuration, loop: loop, deadline: begun.advanced(by: Self.clusterLimit), listsServices: informed == nil,
             isStarting: status?.problems.contains { $0.contains(Remedy.patience) } ?? false)
+        serverVersion = visit.serverVersion
         let targetPorts = TargetPortCheck(visit.routing, routes: status?.routes ?? [], node: configuration.node)
         // Only a refusal counts, and that comes at once.
         contacts.start(targetPorts.addresses, timeout: .milliseconds(500))
@@ -141,6 +143,19 @@ package final class Examination {
                     areStale: isStale && !(knowsNodes && visit.way.isOpen))
                 + ClockCheck.findings(
                     isSynchronized: WallClock.isSynchronized, differenceSeconds: visit.clockDifferenceSeconds))
+    }
+
+    /// The `diagnosis` from `run`, with all else that a maintainer needs. `path` is that of the settings.
+    package func report(_ diagnosis: Diagnosis, settingsAt path: String) -> String {
+        let (folder, limit): (String, Int) = (configuration.runtime, Self.daemonLimitSeconds)
+        let read: (String) -> [UInt8]? = { try? File.read($0, limit: YAML.maximumLength) }
+        let links: [String] = configuration.interfaces.look(at: interfaces ?? []).filter(\.isUsable)
+            .map(\.interface.name)
+        return BugReport(
+            diagnosis: diagnosis, system: SystemFacts(interfaces: links, serverVersion: serverVersion, read: read),
+            settings: read(path) ?? [], status: try? StatusClient.ask(folder: folder, timeoutSeconds: limit),
+            history: (try? StatusClient.history(folder: folder, timeoutSeconds: limit)) ?? []
+        ).text
     }
 
     /// Checks the firewall alone. That needs no daemon and sends nothing.

@@ -13,8 +13,8 @@ enum Arguments: Hashable {
     case status(configuration: String?, isJSON: Bool, isHistory: Bool = false, showsAll: Bool = false)
     /// `lbd notify [--config FILE]`
     case notify(configuration: String?)
-    /// `lbd doctor [--json] [--config FILE]`
-    case doctor(configuration: String?, isJSON: Bool)
+    /// `lbd doctor [--json | --report] [--config FILE]`
+    case doctor(configuration: String?, isJSON: Bool, isReport: Bool = false)
     /// `lbd enroll [OPTION…]`
     case enroll(Enroll)
     /// `lbd cleanup [--config FILE]`
@@ -55,6 +55,7 @@ enum Arguments: Hashable {
         Option(name: "no-reschedule", code: 265),
         Option(name: "print", code: 266),
         Option(name: "all", code: 267),
+        Option(name: "report", code: 268),
         Option(name: "help", code: Int32(UInt8(ascii: "h"))),
         Option(name: "version", code: Int32(UInt8(ascii: "V"))),
     ]
@@ -64,7 +65,7 @@ enum Arguments: Hashable {
         ("run", ["config"]),
         ("check", ["config"]),
         ("status", ["config", "json", "history", "all"]),
-        ("doctor", ["config", "json"]),
+        ("doctor", ["config", "json", "report"]),
         (
             "enroll",
             [
@@ -77,8 +78,8 @@ enum Arguments: Hashable {
     ]
 
     private static let conflicts =
-        [("reschedule", "no-reschedule")]
-        + ["kubeconfig", "server", "remove-metallb-webhook", "keep-metallb"].map { ("print", $0) }
+        [("reschedule", "no-reschedule"), ("json", "report")]
+        + ["server", "remove-metallb-webhook", "keep-metallb"].map { ("print", $0) }
 
     /// getopt accepts any unique prefix. These were unique in 0.4.
     private static let abbreviations = [
@@ -139,7 +140,8 @@ enum Arguments: Hashable {
                 configuration: given["config"], isJSON: given["json"] != nil, isHistory: given["history"] != nil,
                 showsAll: given["all"] != nil)
         case ("doctor", 1):
-            return .doctor(configuration: given["config"], isJSON: given["json"] != nil)
+            return .doctor(
+                configuration: given["config"], isJSON: given["json"] != nil, isReport: given["report"] != nil)
         case ("enroll", 1):
             return .enroll(
                 Enroll(

@@ -46,12 +46,12 @@ enum Help {
 
         Check the settings, the pools and the kubeconfig for errors, without contacting the cluster.
         With POOLS-FILE, check the pools in those files or directories; - is standard input.
-        Helm values, kustomizations, patches and templates in a directory are named and skipped.
+        Other files in a directory are named and skipped. A Service that no pool can serve gets a warning.
 
         Options:
           \(config)
 
-        Exit status: 0 no errors, 1 errors found.
+        Exit status: 0 no errors, 1 errors found or nothing to check.
         """,
         "status": """
         Usage: lbd status [--all] [--history] [--json] [--config FILE]
@@ -67,13 +67,15 @@ enum Help {
         Exit status: 0 success, 69 no daemon, 78 invalid configuration.
         """,
         "doctor": """
-        Usage: lbd doctor [--json] [--config FILE]
+        Usage: lbd doctor [--json | --report] [--config FILE]
 
         Find problems with the Services, this node, the network and the cluster, and say how to fix each.
         Run it as root. It changes nothing.
 
         Options:
           --json               print JSON
+          --report             add the system, settings, status and recent events for a bug report,
+                               without secrets or public IP addresses
           \(config)
 
         Exit status: 0 no problems, 1 an error or a warning, 78 invalid configuration.

@@ -19,8 +19,10 @@ enum Main {
                     Status.run($0, isJSON: isJSON, isHistory: isHistory, showsAll: showsAll)
                 }
             case .notify(let configuration): return withSettings(at: configuration, Notify.run)
-            case .doctor(let configuration, let isJSON):
-                return withSettings(at: configuration) { Doctor.run($0, isJSON: isJSON) }
+            case .doctor(let configuration, let isJSON, let isReport):
+                return withSettings(at: configuration) {
+                    Doctor.run($0, at: configuration, isJSON: isJSON, isReport: isReport)
+                }
             case .enroll(let command): return command.run()
             case .cleanup(let configuration): return CleanupCommand.run(configuration: configuration)
             case .mirror: return MirrorService.run()

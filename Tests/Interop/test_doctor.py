@@ -103,6 +103,26 @@ def test_all_is_well(single: LbdNode) -> None:
     assert not [line for line in shown.stdout.splitlines() if line.startswith("!")]
 
 
+def test_the_report_has_what_a_maintainer_needs_and_no_secret(single: LbdNode) -> None:
+    url, secret = single.folder / "etc/url", single.folder / "etc/gossip"
+    url.write_text("http://127.0.0.1:1/hunter2-topic\n")
+    secret.write_text("hunter2-gossip" * 4)
+    kubeconfig = yaml.safe_load(Path(single.settings["kubernetes"]["kubeconfig"]).read_text())
+    kubeconfig["users"][0]["user"] = {"token": "hunter2-token"}
+    own = single.folder / "etc/kubeconfig"
+    own.write_text(yaml.safe_dump(kubeconfig))
+    start(single, kubernetes={"kubeconfig": str(own)}, notifications={"urlFile": str(url)}, gossip={"secretFile": str(secret)})
+    peer = "peers:\n- {peer-address: 203.0.113.9, peer-asn: 64501, my-asn: 64500, password: hunter2-bgp}\n"
+    single.pools.write_text(POOL + peer)
+    single.reload()
+    eventually("the peer", lambda: single.status()["peers"])
+    said = doctor(single, "--report").stdout
+    for part in ("\nkernel: ", "\neth0: ", "\nKubernetes: v1.", "\ngossip.secretFile: ", " is running", "public-ip-1"):
+        assert part in said, said
+    assert "Nothing has happened yet" not in said and "does not answer." not in said
+    assert "hunter2" not in said and "203.0.113.9" not in said
+
+
 def test_a_dhcp_range_inside_the_pool(single: LbdNode) -> None:
     """Each address that it would hand out is named, with the server, the pool and what to do."""
     start(single)

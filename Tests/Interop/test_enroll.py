@@ -21,6 +21,7 @@ from lab.lan import CONTROL_ADDRESS
 from lab.lone import Lone
 from lab.node import REPOSITORY, lbd_binary
 from lab.pools import POOL
+from lab.process import Process
 from lab.standin import StandIn
 from lab.standin.trial import DIALECTS, serving
 from lab.waiting import eventually
@@ -72,7 +73,9 @@ def test_another_run_changes_nothing_and_prints_the_same(lone: Lone) -> None:
     assert first is not None
 
     def versions() -> list[str]:
-        return [lone.control.api("GET", path_of(obj))["metadata"]["resourceVersion"] for obj in OBJECTS]
+        # The server renews a Namespace's version when it is applied, although it has no field to change.
+        kept = [obj for obj in OBJECTS if obj["kind"] != "Namespace"]
+        return [lone.control.api("GET", path_of(obj))["metadata"]["resourceVersion"] for obj in kept]
 
     before = versions()
     for arguments in (
@@ -180,11 +183,39 @@ def test_what_somebody_changed_is_put_back(lone: Lone) -> None:
     role = next(obj for obj in OBJECTS if obj["kind"] == "ClusterRole")
     label = {"metadata": {"labels": {"team": "home"}}}
     lone.control.api("PATCH", path_of(role), {**label, "rules": []})
-    lone.control.enroll("--kubeconfig", str(lone.control.kubeconfig_for("admin")))
+    said = lone.control.enroll("--kubeconfig", str(lone.control.kubeconfig_for("admin"))).stderr
+    assert [line for line in said.splitlines() if line.endswith(": updated")] == ["ClusterRole lbd: updated"]
     there = lone.control.api("GET", path_of(role))
     assert there["rules"] == role["rules"]
     assert there["metadata"]["labels"] == {"team": "home"}
     lone.control.api("PATCH", path_of(role), {"metadata": {"labels": None}})
+
+
+def test_enroll_waits_for_a_server_that_starts(tmp_path: Path) -> None:
+    with running(lambda namespace: KubeControlPlane(namespace, tmp_path)) as control:
+        admin = str(control.kubeconfig_for("admin"))
+        control.stop()
+        argv = [str(lbd_binary()), "enroll", "--no-join", "--kubeconfig", admin]
+        enrollment = Process("enroll", control.namespace, argv, tmp_path / "enroll.log")
+        enrollment.start()
+        try:
+            eventually("it waits", lambda: "waiting up to 180 s for the API server" in enrollment.tail())
+            control.start()
+            assert enrollment.wait(120) == 0, enrollment.tail()
+        finally:
+            enrollment.kill()
+
+
+def test_enroll_does_not_wait_for_a_dead_node(tmp_path: Path) -> None:
+    with running(lambda namespace: KubeControlPlane(namespace, tmp_path)) as control:
+        admin = ("--kubeconfig", str(control.kubeconfig_for("admin")))
+        control.api("POST", "/api/v1/nodes", {"metadata": {"name": "blackberry"}})
+        said = control.enroll("--no-reschedule", *admin).stderr
+        assert "0 of 1 nodes have joined" in said and "waiting" not in said
+        lost = {"status": {"conditions": [{"type": "Ready", "status": "Unknown"}]}}
+        control.api("PATCH", "/api/v1/nodes/blackberry/status", lost)
+        said = control.enroll("--dhcp", *admin).stderr
+        assert "0 of 1 nodes have joined; Kubernetes cannot reach blackberry\n" in said and "waiting" not in said
 
 
 def test_the_admin_s_kubeconfig_is_found(lone: Lone, tmp_path: Path) -> None:
@@ -229,7 +260,7 @@ def test_what_goes_wrong_is_told(lone: Lone, tmp_path: Path) -> None:
     told = f"lbd: the API server at {lone.control.url} does not accept the credentials in {stranger}: Unauthorized"
     assert fails("--kubeconfig", str(stranger)) == told
     elsewhere = lone.control.kubeconfig_for("admin", "https://127.0.0.1:1")
-    told = fails("--kubeconfig", str(elsewhere))
+    told = fails("--print", "--kubeconfig", str(elsewhere))
     assert told.startswith("lbd: the API server at https://127.0.0.1:1 cannot be reached: Failed to connect to ")
     plugin = tmp_path / "plugin"
     plugin.write_text(proxy.read_text().replace("token: token-of-kube-proxy", "exec: {command: aws}"))

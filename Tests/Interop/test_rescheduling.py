@@ -212,6 +212,13 @@ def test_the_printed_objects_do_what_an_enrollment_does(tmp_path):
         control.api("POST", "/apis/apps/v1/namespaces/metallb-system/deployments", chart)
         secret = {"metadata": {"name": "metallb-memberlist"}}
         control.api("POST", "/api/v1/namespaces/metallb-system/secrets", secret)
+        assert "warning: cannot read the cluster" in control.enroll("--print").stderr
+        # As on a laptop. The annotation tells the nodes the name.
+        printed = control.enroll("--print", KUBECONFIG=str(control.kubeconfig_for("admin"))).stdout
+        assert '["metallb-memberlist"]' in printed and '"metallb-system/metallb-memberlist"' in printed
+        control.kubectl("apply", "--server-side", "--field-manager=git", "--force-conflicts", "-f", "-", stdin=printed)
+        noted = control.get("/api/v1/namespaces/lbd-system/secrets/lbd-token")["metadata"]["annotations"]
+        assert "metallb-system/metallb-memberlist" in noted.values()
         kubeconfig, settings = tmp_path / "node.kubeconfig", tmp_path / "lbd.yaml"
         kubeconfig.write_text(control.enroll("--kubeconfig", str(control.kubeconfig_for("admin"))).stdout)
         settings.write_text(yaml.safe_dump({"kubernetes": {"kubeconfig": str(kubeconfig)}}))

@@ -19,9 +19,14 @@ extension Enrollment {
     package func note(_ place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
         let secret = try send(.get, AccountSecret.path, to: "read the Secret \(AccountSecret.key)")
         guard AccountSecret(secret.body)?.metalLB != place else { return }
-        let text = place.map { "\($0.namespace)/\($0.secret)" }
+        let text = place?.annotation
         let change: JSONValue = ["metadata": ["annotations": [AccountSecret.metalLBAnnotation: JSONValue(text)]]]
         let body = Request.Body(contentType: "application/merge-patch+json", bytes: change.bytes)
         _ = try send(.patch, AccountSecret.path, body: body, to: "write the Secret \(AccountSecret.key)")
     }
+}
+
+extension Credentials.MetalLBPlace {
+    /// The value of `AccountSecret.metalLBAnnotation`.
+    var annotation: String { "\(namespace)/\(secret)" }
 }

@@ -9,14 +9,15 @@ extension Enrollment {
     private static let joiningLimit = RootServices.joinPeriod + .seconds(10)
 
     /// Tells what was done, which nodes have joined, which pools there are, and what comes next. If the nodes do not
-    /// join by themselves, says how they do. `programs` are those of MetalLB that run.
+    /// join by themselves, says how they do. `programs` are those of MetalLB that run. Unless it `waits`, it tells
+    /// the present state.
     package func summarize(
-        _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool
+        _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool, waits: Bool
     ) throws(EnrollmentError) {
         try token()
         tell("lbd's service account and RBAC rules are in place")
         if joins {
-            tell(try awaitNodes(settings).text)
+            tell(try (waits ? awaitNodes(settings) : nodes(settings)).text)
         } else {
             tell(
                 "the nodes will not join automatically: run sudo lbd enroll --no-join > kubeconfig, and install it on "
@@ -46,7 +47,7 @@ extension Enrollment {
     }
 
     private func nodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
-        let nodes = try objects(at: "/api/v1/nodes", "Nodes").compactMap { $0["metadata"]?["name"]?.string }
+        let nodes = Node.list(in: try send(.get, "/api/v1/nodes", to: "read the Nodes").body)
         let path = "/apis/coordination.k8s.io/v1/namespaces/\(settings.leaseNamespace)/leases"
         let reply = try send(.get, path, to: "read the Leases")
         let now = Date(timeIntervalSince1970: Double(reply.dateSeconds ?? 0))

@@ -14,6 +14,8 @@ package struct Enrollment {
     private static let definitionLimit = Duration.seconds(20)
     /// How long a namespace may take to end.
     private static let namespaceLimit = Duration.seconds(60)
+    /// How long an API server may take to start. k3s needs about 90 s on a Pi.
+    private static let startLimit: Duration = .seconds(180)
     static let pauseMicroseconds: UInt32 = 250_000
     /// The path of the admin's kubeconfig.
     private let file: String
@@ -24,18 +26,32 @@ package struct Enrollment {
     let tell: (String) -> Void
 
     /// Uses the admin's kubeconfig `file`; `tell` gets lines for the user about what is done. If these are to be
-    /// `brief`, there is none for each object.
-    package init(kubeconfig file: String, brief isBrief: Bool, tell: @escaping (String) -> Void) throws(EnrollmentError)
-    {
+    /// `brief`, only a changed object gets one. `limit` is the longest wait for an answer, if not the usual one.
+    package init(
+        kubeconfig file: String, brief isBrief: Bool, limit: Duration? = nil, tell: @escaping (String) -> Void
+    ) throws(EnrollmentError) {
         self.file = file
         self.isBrief = isBrief
         self.tell = tell
         do { admin = try Kubeconfig.load(file) } catch { throw .file(error) }
         do { loop = try Loop() } catch { throw .system(error) }
-        do { exchange = try Exchange(loop: loop, credentials: admin) } catch {
+        do { exchange = try Exchange(loop: loop, credentials: admin, limit: limit) } catch {
             throw .unreachable(server: admin.server, error)
         }
         tell("\(file): the API server is \(admin.server)")
+    }
+
+    /// Waits while the API server is starting: it refuses connections, then requests, and then lacks the custom
+    /// resources for a moment. If that lasts, the next request reports it.
+    package func awaitServer() {
+        let deadline: Instant = loop.now.advanced(by: Self.startLimit)
+        var isTold: Bool = false
+        while loop.now < deadline, let reason = exchange.reasonToWait() {
+            let seconds: Int64 = Self.startLimit.components.seconds
+            if !isTold { tell("waiting up to \(seconds) s for the API server, which may be starting: \(reason)") }
+            isTold = true
+            usleep(4 * Self.pauseMicroseconds)
+        }
     }
 
     /// Applies the manifest, with rights in the namespaces that `settings` name. Fields that the manifest sets get its
@@ -47,12 +63,28 @@ package struct Enrollment {
     }
 
     func apply(_ document: Manifest.Document) throws(EnrollmentError) {
+        let old: Reply = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
         // Server-side apply: the server reads the YAML, and keeps the fields that are not in it.
-        let reply = try send(
+        let new: Reply = try send(
             .patch, document.path + "?fieldManager=lbd&force=true",
             body: Request.Body(contentType: "application/apply-patch+yaml", bytes: document.bytes),
             to: "apply the \(document.name)")
-        if !isBrief { tell("\(document.name): \(reply.status == 201 ? "created" : "up to date")") }
+        if new.status != 201, Self.content(of: old) != Self.content(of: new) {
+            tell("\(document.name): updated")
+        } else if !isBrief {
+            tell("\(document.name): \(new.status == 201 ? "created" : "up to date")")
+        }
+    }
+
+    /// An object without what the server changes by itself. Applying a Namespace renews its version each time.
+    private static func content(of reply: Reply) -> [UInt8] {
+        guard case .object(var members)? = JSONValue(parsing: reply.body) else { return [] }
+        let metadata: JSONValue? = members["metadata"]
+        members["metadata"] = [
+            "labels": metadata?["labels"] ?? .null, "annotations": metadata?["annotations"] ?? .null,
+        ]
+        members["status"] = nil
+        return JSONValue.object(members).bytes
     }
 
     func delete(_ document: Manifest.Document) throws(EnrollmentError) {

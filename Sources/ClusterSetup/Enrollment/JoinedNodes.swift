@@ -8,21 +8,29 @@ struct JoinedNodes: Hashable {
 
     var joined: [String]
     var missing: [String]
+    /// Those that cannot join, because their kubelet is silent too.
+    var unreachable: [String]
 
-    /// By the names of the `nodes`, and by the Leases that the daemons renew; `now` is the server's time.
-    init(nodes: [String], leases: [JSONValue], now: Date) {
+    /// By the `nodes`, and by the Leases that the daemons renew; `now` is the server's time.
+    init(nodes: [Node], leases: [JSONValue], now: Date) {
         // Times in this form have the order of their texts.
         let limit = now.addingTimeInterval(-Self.limitSeconds).formatted(.iso8601)
         let alive = leases.filter { ($0["spec"]?["renewTime"]?.string ?? "") > limit }
         let names = Set(alive.compactMap { $0["metadata"]?["name"]?.string })
-        joined = nodes.filter { names.contains(Lease.nodePrefix + $0) }.sorted()
-        missing = nodes.filter { !names.contains(Lease.nodePrefix + $0) }.sorted()
+        func list(_ chosen: [Node]) -> [String] { chosen.map(\.metadata.key.name).sorted() }
+        let others: [Node] = nodes.filter { !names.contains(Lease.nodePrefix + $0.metadata.key.name) }
+        joined = list(nodes.filter { !others.contains($0) })
+        missing = list(others.filter { !$0.isUnreachable })
+        unreachable = list(others.filter(\.isUnreachable))
     }
 
     /// For people.
     var text: String {
-        let count = "\(joined.count) of \(joined.count + missing.count) nodes have joined"
-        guard !missing.isEmpty else { return count }
-        return "\(count); install lbd on \(missing.joined(separator: ", ")), or run systemctl status lbd there"
+        var parts = ["\(joined.count) of \(joined.count + missing.count + unreachable.count) nodes have joined"]
+        if !unreachable.isEmpty { parts.append("Kubernetes cannot reach \(unreachable.joined(separator: ", "))") }
+        if !missing.isEmpty {
+            parts.append("install lbd on \(missing.joined(separator: ", ")), or run systemctl status lbd there")
+        }
+        return parts.joined(separator: "; ")
     }
 }

@@ -23,6 +23,8 @@ struct ClusterVisit {
     private(set) var certificateSecondsLeft: Int?
     /// How far this node's clock is ahead of the server's, in seconds; nil if the server did not give its time.
     private(set) var clockDifferenceSeconds: Int?
+    /// Such as `v1.34.3+k3s1`; nil if the server did not say.
+    private(set) var serverVersion: String?
     /// What the server said about each permission.
     private(set) var verdicts: [PermissionCheck.Verdict] = []
     /// Why not all permissions were asked for; nil if they were.
@@ -107,6 +109,7 @@ struct ClusterVisit {
     private mutating func knock(_ exchange: Exchange, server: String) {
         do throws(ConnectionError) {
             let reply = try exchange.send(.get, "/version")
+            serverVersion = JSONValue(parsing: reply.body)?["gitVersion"]?.string
             clockDifferenceSeconds = reply.dateSeconds.map { WallClock.now - $0 }
             way =
                 switch reply.status {

@@ -10,6 +10,9 @@ import YAMLParser
 /// `lbd enroll`: prepares a cluster, so that its nodes with lbd join. Depending on its `Destination`, standard
 /// output gets a kubeconfig, for nodes that do not join by themselves.
 struct Enroll: Hashable {
+    /// How long `--print` waits for an answer: it also works without a cluster.
+    private static let printLimit: Duration = .seconds(10)
+
     /// The path of the settings, which name the namespaces in which lbd needs rights.
     var configuration: String?
     /// The admin's kubeconfig; nil for the first one in the usual places.
@@ -43,9 +46,10 @@ struct Enroll: Hashable {
         do throws(EnrollmentError) {
             let configuration: Configuration
             do { configuration = try Configuration.load(self.configuration) } catch { throw .file(error) }
-            if prints { return try printObjects(configuration.kubernetes) }
+            if prints { return try printObjects(for: try locate(configuration.kubernetes, by: places)) }
             let file = try AdminKubeconfig.first(of: places)
             let enrollment = try Enrollment(kubeconfig: file, brief: isSummary) { Console.error($0) }
+            enrollment.awaitServer()
             let settings = try enrollment.locate(configuration.kubernetes)
             for name in [settings.namespace, settings.leaseNamespace] { try enrollment.awaitEnd(ofNamespace: name) }
             let isNamespaceNew = try enrollment.lacksNamespace(settings)
@@ -70,7 +74,8 @@ struct Enroll: Hashable {
             // Last, where they are seen.
             defer { warnings.forEach(warn) }
             if isSummary {
-                try enrollment.summarize(settings, beside: programs, joins: joins)
+                // Switching rescheduling off is often urgent, and lets no node join.
+                try enrollment.summarize(settings, beside: programs, joins: joins, waits: reschedules != false)
                 return ExitStatus.done
             }
             let text = try enrollment.kubeconfig(server: url, for: settings).text
@@ -88,14 +93,29 @@ struct Enroll: Hashable {
         }
     }
 
-    private func printObjects(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Int32 {
-        var settings = settings
-        // An earlier enrollment has noted there where it found MetalLB.
-        if File.exists(settings.kubeconfig) {
-            do { settings = settings.with(try Kubeconfig.load(settings.kubeconfig).metalLB) } catch {
-                throw .file(error)
-            }
+    /// For `--print`: the `settings` with the namespace and the Secret that MetalLB has. They come from an earlier
+    /// enrollment of this node, or else from the cluster, which is only read.
+    private func locate(
+        _ settings: Configuration.Kubernetes, by places: [String]
+    ) throws(EnrollmentError) -> Configuration.Kubernetes {
+        guard !settings.isNamespaceGiven else { return settings }
+        if kubeconfig == nil, File.exists(settings.kubeconfig) {
+            do { return settings.with(try Kubeconfig.load(settings.kubeconfig).metalLB) } catch { throw .file(error) }
         }
+        do throws(EnrollmentError) {
+            let file: String = try AdminKubeconfig.first(of: places)
+            return try Enrollment(kubeconfig: file, brief: true, limit: Self.printLimit) { Console.error($0) }
+                .locate(settings)
+        } catch {
+            guard kubeconfig == nil else { throw error }
+            Console.error(
+                "warning: cannot read the cluster, so the output assumes the Secret \(settings.gossipSecret); that is "
+                    + "wrong if MetalLB was installed with Helm: use --kubeconfig FILE to find out")
+            return settings
+        }
+    }
+
+    private func printObjects(for settings: Configuration.Kubernetes) throws(EnrollmentError) -> Int32 {
         let text = try Enrollment.text(
             for: settings, usesDHCP: usesDHCP, joins: joins, reschedules: reschedules == true)
         guard !Console.print(document: text) else { return ExitStatus.done }

@@ -91,9 +91,8 @@ enum JoinService {
         return kubeconfig.text + "\n"
     }
 
-    /// Whether the server is not ready. Once it has read its roles, everybody may ask that.
     private static func isStarting(_ credentials: Credentials) -> Bool {
-        (try? ask(credentials, "/readyz")).map { $0.status == 403 || $0.status >= 500 } ?? true
+        (try? exchange(credentials))?.reasonToWait() != nil
     }
 
     /// Whether the cluster accepts the kubeconfig at `path`. Who is known may at least ask for the version.
@@ -105,8 +104,12 @@ enum JoinService {
     }
 
     private static func ask(_ credentials: Credentials, _ path: String) throws(ConnectionError) -> Reply {
+        try exchange(credentials).send(.get, path)
+    }
+
+    private static func exchange(_ credentials: Credentials) throws(ConnectionError) -> Exchange {
         let loop: Loop
         do { loop = try Loop() } catch { throw .system(error) }
-        return try Exchange(loop: loop, credentials: credentials, limit: answerLimit).send(.get, path)
+        return try Exchange(loop: loop, credentials: credentials, limit: answerLimit)
     }
 }

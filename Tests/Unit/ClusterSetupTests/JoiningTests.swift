@@ -111,9 +111,14 @@ import Testing
             lease("lbd-node-blackberry", "2026-06-30T23:59:50.123456Z"),
             lease("lbd-node-raspberry", "2026-06-30T23:50:00.000000Z"), lease("lbd-controller", "2026-07-01T00:00:00Z"),
         ]
-        let nodes = JoinedNodes(nodes: ["raspberry", "gooseberry", "blackberry"], leases: leases, now: now)
+        let all = ["raspberry", "gooseberry", "blackberry", "cranberry"].map {
+            Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: $0)), isUnreachable: $0 == "cranberry")
+        }
+        let nodes = JoinedNodes(nodes: all, leases: leases, now: now)
         #expect(nodes.joined == ["blackberry"] && nodes.missing == ["gooseberry", "raspberry"])
-        #expect(nodes.text.hasPrefix("1 of 3 nodes have joined; install lbd on gooseberry, raspberry, "))
-        #expect(JoinedNodes(nodes: ["blackberry"], leases: leases, now: now).text == "1 of 1 nodes have joined")
+        #expect(
+            nodes.text.hasPrefix(
+                "1 of 4 nodes have joined; Kubernetes cannot reach cranberry; install lbd on gooseberry, raspberry, "))
+        #expect(JoinedNodes(nodes: [all[2]], leases: leases, now: now).text == "1 of 1 nodes have joined")
     }
 }
