@@ -39,7 +39,7 @@ ON_DEBIAN_12 := test_first_boot.py test_install.py test_service.py::test_a_resta
   test_unplugged.py::test_a_pulled_plug_is_bypassed_over_a_restart_and_an_upgrade \
   test_unplugged.py::test_a_reboot_hands_over_before_k3s_ends_the_pod_network
 VERSION := $(shell sed -n '1s/^lbd (\(.*\)).*/\1/p' debian/changelog)
-DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs/*.[58] kubernetes monitoring \
+DEB_SOURCES := $(shell find Package.swift README.md Sources completions debian docs kubernetes monitoring \
   systemd ufw)
 DEB := dist/lbd_$(VERSION)_$(shell dpkg --print-architecture).deb
 DEB_ARM64 := dist/lbd_$(VERSION)_arm64.deb
@@ -278,7 +278,7 @@ packages-bench:
 bench: root packages-bench $(PACKAGED) ## figures beside a floor and the last release, into docs/bench.md (BENCH_SERVICES=1000: a smaller cold start; ONLY=bypass, names or outlets)
 	$(BENCH) Bench.commands.bench --docs docs $(ONLY:%=--%)
 
-bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/bench.md and docs/failover.svg (TRIALS=100; ONLY=requests, returns, outages, addresses or slow-card; needs micromamba)
+bench-failover: root packages-bench $(PACKAGED) ## what faults cost, beside the last release and keepalived, into docs/bench.md and docs/failover.svg (METALLB=DIR: also its controller and speaker; TRIALS=100; ONLY=requests, returns, outages, addresses or slow-card; needs micromamba)
 	$(BENCH) Bench.commands.failover --docs docs $(ONLY:%=--%)
 
 bench-api-server: root packages-bench $(PACKAGED) ## what faults cost the API servers' one address, beside keepalived (TRIALS=100)

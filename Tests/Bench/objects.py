@@ -11,11 +11,12 @@ SERVICES = f"/api/v1/namespaces/{NAMESPACE}/services"
 
 POOL_NETWORK = "10.80.0.0/16"
 """A second subnet of the LAN: the first has no room for thousands of addresses."""
+POOL = "10.80.64.0/18"
 
 
 def pools(count: int = 1) -> str:
     """The configuration: the pool that gives the addresses, and `count` - 1 that nothing asks for."""
-    first = ["address-pools:", "- {name: bench, protocol: layer2, addresses: [10.80.64.0/18]}"]
+    first = ["address-pools:", f"- {{name: bench, protocol: layer2, addresses: [{POOL}]}}"]
     others = [f"- {{name: other-{number}, protocol: layer2, addresses: [10.81.{number}.0/24]}}" for number in range(1, count)]
     return "\n".join(first + others) + "\n"
 

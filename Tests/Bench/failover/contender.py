@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from abc import abstractmethod
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 
 from lab.kinds import Kind, become
 from lab.lan import Host, Lan
 from lab.neighbours import address6
+from lab.process import Process
 from lab.scope import Scope
 
 from .prober import Client, Prober
@@ -24,6 +25,14 @@ class Contender(Scope):
     """One of IPv6, which the same node has."""
     can_upgrade = False
     """Whether a daemon can be replaced by a new one with a word of warning to the others."""
+    settle_seconds = 60
+    """How long it may take after a repair until all is as before."""
+    _marks: Mapping[str, int] = {}
+
+    @property
+    @abstractmethod
+    def processes(self) -> dict[str, Process]:
+        """The daemons, by node."""
 
     @abstractmethod
     def start(self, host: Host) -> None:
@@ -64,13 +73,17 @@ class Contender(Scope):
     def is_settled(self, owner: Host) -> bool:
         """Whether all is as before any fault, where the address is `owner`'s: every daemon hears all others."""
 
-    @abstractmethod
     def mark(self) -> None:
         """Forgets what the daemons have logged."""
+        self._marks = {name: process.mark() for name, process in self.processes.items()}
 
-    @abstractmethod
     def told(self) -> str:
         """What the daemons have logged since `mark`, for a person."""
+        return "\n".join(
+            f"  {name}: {line}"
+            for name, process in self.processes.items()
+            for line in process.lines(self._marks.get(name, 0))
+        )
 
     def join(self, host: Host) -> str:
         """Has a host of the LAN reach the address; gives its own in that network."""

@@ -26,11 +26,11 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 .small { font-size: 11px; fill: #59636e }
 .title { font-size: 16px; font-weight: 600 }
 .grid { stroke: #d1d9e0 }
-.who0 { fill: #0969da } .who1 { fill: #bc4c00 } .who2 { fill: #1a7f37 }
+.who0 { fill: #0969da } .who1 { fill: #bc4c00 } .who2 { fill: #1a7f37 } .who3 { fill: #8250df }
 @media (prefers-color-scheme: dark) {
   .page { fill: #0d1117 }
   text { fill: #e6edf3 } .small { fill: #9198a1 } .grid { stroke: #3d444d }
-  .who0 { fill: #4493f8 } .who1 { fill: #f0883e } .who2 { fill: #3fb950 }
+  .who0 { fill: #4493f8 } .who1 { fill: #f0883e } .who2 { fill: #3fb950 } .who3 { fill: #ab7df8 }
 }"""
 
 

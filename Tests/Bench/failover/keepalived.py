@@ -48,8 +48,12 @@ class Keepalived(Contender):
         self._advert = advert_seconds
         self._disks = disks or {}
         self._given_lan = lan
-        self._marks: dict[str, int] = {}
-        self.processes: dict[str, Process] = {}
+        self._processes: dict[str, Process] = {}
+
+    @property
+    def processes(self) -> dict[str, Process]:
+        """The parent of each node's two."""
+        return self._processes
 
     def _begin(self) -> None:
         folder = Path(tempfile.mkdtemp(prefix="lbd-keepalived-"))
@@ -119,15 +123,3 @@ class Keepalived(Contender):
     def is_settled(self, owner: Host) -> bool:
         """Whether the node with the highest priority has the address."""
         return owner is next(iter(self.lan.nodes.values())) and all(one.is_running for one in self.processes.values())
-
-    def mark(self) -> None:
-        """Forgets what was logged."""
-        self._marks = {name: process.mark() for name, process in self.processes.items()}
-
-    def told(self) -> str:
-        """What was logged since, for a person."""
-        return "\n".join(
-            f"  {name}: {line}"
-            for name, process in self.processes.items()
-            for line in process.lines(self._marks.get(name, 0))
-        )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ipaddress
 import os
 import select
 import signal
@@ -11,24 +10,20 @@ from lab.lan import NODES, Host
 from lab.manager import ServiceManager
 from lab.neighbours import address6
 from lab.node import LbdNode
-from lab.order import twin
 from lab.process import Process
 from lab.varlink import VarlinkError, call
 
 from .. import objects
 from ..bed import Bed
 from ..comparison import released_name, released_program
-from .contender import Contender
-from .prober import prepare
+from .kubernetes import POOL6, KubernetesContender
 
-SERVICES = 10
-_POOL6 = "fd00:2::1:0/112"
 _TIMEOUT_SECONDS = 15
 _PAGE_PORT = 7472
 _READERS = 20
 
 
-class Lbd(Contender):
+class Lbd(KubernetesContender):
     """On a bed of its own, with ten Services; one address is probed."""
 
     can_upgrade = True
@@ -44,7 +39,6 @@ class Lbd(Contender):
         self._is_released = is_released
         self._has_readers = has_readers
         self._names = names
-        self._marks: dict[str, int] = {}
         self._managers: dict[str, ServiceManager] = {}
         self._nodes: dict[str, LbdNode] = {}
 
@@ -52,7 +46,7 @@ class Lbd(Contender):
         self.bed = self._open.enter_context(Bed(self._names))
         self._choose_programs()
         self.lan = self.bed.lan
-        self.bed.set_pools(f"{objects.pools()}- {{name: six, protocol: layer2, addresses: ['{_POOL6}']}}\n")
+        self.bed.set_pools(f"{objects.pools()}- {{name: six, protocol: layer2, addresses: ['{POOL6}']}}\n")
         for node in self.bed.nodes:
             self._open.enter_context(address6(node.host))
             self._nodes[node.name] = node
@@ -60,33 +54,19 @@ class Lbd(Contender):
             # Before the manager and the bed go.
             self._open.callback(node.close)
         self.bed.start_daemons()
-        names = self.bed.services.ensure(SERVICES)
-        address = self.bed.services.addresses[names[0]]
-        assert address is not None, f"{names[0]} has no address"
-        self.address = address
-        self.address6 = self._serve6()
-        for host in self.lan.nodes.values():
-            prepare(host, self.address, self.address6)
-            if self._has_readers:
+        self._serve()
+        if self._has_readers:
+            for host in self.lan.nodes.values():
                 self._read(host)
+
+    @property
+    def processes(self) -> dict[str, Process]:
+        """The daemons."""
+        return {name: node.process for name, node in self._nodes.items()}
 
     def _choose_programs(self) -> None:
         if self._is_released:
             self.bed.use(released_program())
-
-    def _serve6(self) -> str:
-        """The address of one more Service, by IPv6."""
-        names, address = ["six"], twin(self._names, self.address, map(str, ipaddress.IPv6Network(_POOL6)))
-        self.bed.services.create(names, is_floor=False, ipFamilies=["IPv6"], loadBalancerIP=address)
-        self.bed.services.create_endpoints(names, "IPv6")
-        self.bed.services.wait_served(names)
-        return address
-
-    def join(self, host: Host) -> str:
-        """By the pool's network."""
-        address = self.bed.pool_network_address(host.number)
-        host.namespace.ip("address", "add", f"{address}/16", "dev", "eth0")
-        return address
 
     def _read(self, host: Host) -> None:
         slow = f"curl --silent --limit-rate 1k --max-time 15 --output /dev/null http://{host.address}:{_PAGE_PORT}/"
@@ -100,13 +80,6 @@ class Lbd(Contender):
         """The API server goes, and stays away."""
         self.bed.control.stop()
 
-    def set_server(self, serves: bool) -> None:
-        """SIGSTOP to the API server, or SIGCONT."""
-        if serves:
-            self.bed.control.thaw()
-        else:
-            self.bed.control.freeze()
-
     def start(self, host: Host) -> None:
         """Starts the daemon, with what is stored for it."""
         self._managers[host.name].prepare()
@@ -116,26 +89,6 @@ class Lbd(Contender):
         """SIGTERM; what is stored goes with it, as with a unit that is stopped."""
         self._nodes[host.name].stop(_TIMEOUT_SECONDS)
         self._managers[host.name].forget()
-
-    def kill(self, host: Host) -> None:
-        """SIGKILL; what is stored stays, as for a unit that systemd will start again."""
-        self._nodes[host.name].kill()
-
-    def freeze(self, host: Host) -> None:
-        """SIGSTOP."""
-        self._nodes[host.name].freeze()
-
-    def thaw(self, host: Host) -> None:
-        """SIGCONT."""
-        self._nodes[host.name].thaw()
-
-    def drain(self, host: Host) -> None:
-        """By the node's label."""
-        self._nodes[host.name].exclude()
-
-    def readmit(self, host: Host) -> None:
-        """By the node's label."""
-        self._nodes[host.name].exclude(False)
 
     def upgrade(self, host: Host) -> None:
         """SIGUSR1, and a new daemon as soon as the old one has ended."""
@@ -169,15 +122,3 @@ class Lbd(Contender):
             if address["address"] == self.address and "owner" in address
         }
         return others <= gossip and set(self._nodes) <= members and owners == {owner.name}
-
-    def mark(self) -> None:
-        """Forgets what was logged."""
-        self._marks = {name: node.process.mark() for name, node in self._nodes.items()}
-
-    def told(self) -> str:
-        """What was logged since, for a person."""
-        return "\n".join(
-            f"  {name}: {line}"
-            for name, node in self._nodes.items()
-            for line in node.process.lines(self._marks.get(name, 0))
-        )

@@ -1,5 +1,5 @@
 """Which open connections survive a fault that passes, and how long they pause: with this program, the last release, a
-group of both, and keepalived. All run on the same cluster, in front of the same kube-proxies and pods."""
+group of both, MetalLB and keepalived. All run on the same cluster, with the same kube-proxies and pods."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from pathlib import Path
 from lab.lan import NODES
 from lab.node import lbd_binary
 from lab.outages import Outage, Part, Target
-from lab.pod_cluster import STREAM_PORTS, EchoPod, PodCluster, pod_cluster
+from lab.pod_cluster import STREAM_PORTS, EchoPod, PodCluster, load_balancer_addresses, pod_cluster
 from lab.pod_target import PodService, PodTarget, restart
 from lab.streams import Use
 from lab.waiting import eventually
@@ -20,6 +20,7 @@ from lab.waiting import eventually
 from ..comparison import released_name, released_program
 from ..progress import say
 from ..table import aligned
+from . import speakers
 from .keepalived import Keepalived
 
 OUTAGES = (
@@ -38,6 +39,7 @@ _OWNER = NODES[0]
 _MOST_ROUNDS = 3
 """A round takes about a quarter of an hour."""
 _ADVERT_SECONDS = (1, 0.1)
+_METALLB_POOL = ["192.168.2.128/25", "fd00:2::1000-fd00:2::10ff"]
 
 _MakeTarget = Callable[[str, list[EchoPod]], PodService]
 
@@ -95,6 +97,41 @@ class _KeepalivedTarget(PodService):
             self._keepalived.start(self.lan.nodes[node])
 
 
+class _MetalLBTarget(PodService):
+    """A LoadBalancer of MetalLB."""
+
+    def __init__(self, cluster: PodCluster, name: str, pods: list[EchoPod], group: speakers.Speakers) -> None:
+        service = cluster.add_service(name, pods, _OWNER, ports=STREAM_PORTS)
+        super().__init__(cluster, name, pods, load_balancer_addresses(service))
+        self._group = group
+
+    def settle(self) -> str:
+        """Its order of the nodes is lbd's."""
+        self._group.wait_until_whole()
+        owner = self._group.nodes[_OWNER]
+        eventually(f"{_OWNER} alone answers", lambda: self._group.owner(self.lan.client, self.addresses[0]) is owner)
+        self.lan.client.namespace.ip("neighbour", "flush", "all")
+        self.wait_for_pods()
+        return _OWNER
+
+    def freeze(self, node: str) -> None:
+        """SIGSTOP to the speaker."""
+        self._group.nodes[node].freeze()
+
+    def thaw(self, node: str) -> None:
+        """SIGCONT."""
+        self._group.nodes[node].thaw()
+
+    @contextlib.contextmanager
+    def killed(self, node: str) -> Iterator[None]:
+        """SIGKILL to the speaker, and a new one at the end."""
+        self._group.nodes[node].kill()
+        try:
+            yield
+        finally:
+            self._group.nodes[node].start()
+
+
 def _contenders(cluster: PodCluster) -> Iterator[tuple[str, _MakeTarget]]:
     """Runs each in turn."""
     old = released_name().removeprefix("lbd ")
@@ -103,6 +140,9 @@ def _contenders(cluster: PodCluster) -> Iterator[tuple[str, _MakeTarget]]:
         restart(cluster, {node: released_program() if node in released else lbd_binary() for node in NODES})
         yield program, lambda name, pods: PodTarget(cluster, name, pods, _OWNER)
     cluster.stop_all()
+    if speakers.directory():
+        with speakers.Speakers(cluster.control, cluster.lan, cluster.folder, _METALLB_POOL) as group:
+            yield speakers.NAME, lambda name, pods: _MetalLBTarget(cluster, name, pods, group)
     for seconds in _ADVERT_SECONDS:
         with Keepalived(seconds, lan=cluster.lan) as keepalived:
             yield keepalived.name, lambda name, pods: _KeepalivedTarget(cluster, name, pods, keepalived)

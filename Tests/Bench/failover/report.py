@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 
 from .. import pages
 from ..table import aligned, percentile
+from . import speakers
 from .faults import ENDINGS, NAMES
 from .recording import Figures
 from .trials import Sample
@@ -89,4 +90,6 @@ def _lines(
 def machine() -> str:
     """What the figures were measured on, for a person."""
     version = subprocess.run(["keepalived", "--version"], text=True, capture_output=True).stderr.split()
-    return f"{pages.hardware()}, keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
+    keepalived = f"keepalived {version[1].lstrip('v') if len(version) > 1 else 'of unknown version'}"
+    metallb = [f"{speakers.NAME} {speakers.version()}"] if speakers.directory() else []
+    return ", ".join([pages.hardware(), *metallb, keepalived])

@@ -1,5 +1,5 @@
 """What clients lose when a node fails with its pods or gives up its address: new requests and open connections,
-directly and through Traefik, with this program and with the last release.
+directly and through Traefik, with this program, the last release and MetalLB.
 
 kube-proxy and Traefik are real. Kubernetes would drop the dead pod after about 50 s, long after a trial has ended, so
 no controller for that runs. `returns` counts on through the return of a node.
@@ -12,13 +12,14 @@ import http.client
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from lab import traefik
 from lab.node import LbdNode
 from lab.objects import endpoint, endpoints
+from lab.order import ranked
 from lab.requests import LOST_SECONDS, Outcome, request
 from lab.scope import Scope
 from lab.waiting import eventually
@@ -28,6 +29,7 @@ from ..bed import Bed
 from ..comparison import released_name, released_program
 from ..progress import say
 from ..table import aligned, percentile
+from . import speakers
 
 _INTERVAL_SECONDS = 0.02
 _BEFORE_SECONDS = 0.5
@@ -35,11 +37,13 @@ _TRIAL_SECONDS = 4
 _STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
 _SHUTDOWN_SECONDS = 0.5
 """At a reboot, between the end of the pods and the end of the link."""
-_RELEASED_TRIALS = 2
-_OPEN_COUNT = 10
+_OTHERS_TRIALS = 2
+OPEN_COUNT = 10
 """How many connections are open on each path before the fault."""
 _OPEN_INTERVAL_SECONDS = 0.2
 _PORTS = {"direct": 80, "Traefik": traefik.PORT}
+
+_Node = LbdNode | speakers.Speaker
 
 
 @dataclass(frozen=True)
@@ -62,7 +66,7 @@ FAULTS = (
     Fault("power cut: the control plane", is_owner=True, has_server=True),
     Fault("reboot: a worker", is_owner=False, is_planned=True),
     Fault("reboot: the owner", is_owner=True, is_planned=True),
-    Fault("stop of lbd: the owner", is_owner=True, ends_node=False),
+    Fault("planned stop: the owner", is_owner=True, ends_node=False),
     Fault("exclusion label: the owner", is_owner=True, ends_node=False, is_label=True),
 )
 
@@ -112,15 +116,14 @@ class Site(Scope):
     """Three nodes with a pod each, and Traefik on one that never fails. Both Services share one address, so that one
     trial measures both paths, and two nodes own nothing."""
 
+    _program = "lbd"
+    _shutdown_signal = signal.SIGUSR2
+
     def _begin(self) -> None:
-        self._program = "lbd"
         self._bed = bed = self._open.enter_context(Bed())
         self._open.enter_context(bed.control.data_path(bed.lan, bed.folder))
         self._pods = bed.start_pods()
-        for node in bed.nodes:
-            # Else the address would follow Traefik's pod, and its owner could not fail.
-            node.write_settings(election={"followPods": False})
-        bed.start_daemons()
+        self._nodes: Sequence[_Node] = self._start_daemons()
         shared = {"metallb.universe.tf/allow-shared-ip": "site"}
         bed.services.create(["web"], is_floor=False, annotations=shared)
         bed.services.create_endpoints(["web"])
@@ -130,8 +133,15 @@ class Site(Scope):
         bed.services.create(["traefik"], is_floor=False, annotations=shared, ports=ports, loadBalancerIP=self._address)
         bed.services.wait_served(["traefik"])
         owner = eventually("an owner", self._owner)
-        self._survivor = next(node for node in bed.nodes if node is not owner)
+        self._survivor = next(node for node in self._nodes if node is not owner)
         self._start_traefik()
+
+    def _start_daemons(self) -> Sequence[_Node]:
+        for node in self._bed.nodes:
+            # Else the address would follow Traefik's pod, and its owner could not fail.
+            node.write_settings(election={"followPods": False})
+        self._bed.start_daemons()
+        return self._bed.nodes
 
     def _start_traefik(self) -> None:
         bed = self._bed
@@ -155,8 +165,8 @@ class Site(Scope):
         """Inflicts the fault under both clients, and repairs it."""
         bed = self._bed
         owner = self._settle()
-        node = owner if fault.is_owner else next(each for each in bed.nodes if each not in (owner, self._survivor))
-        marks = [each.process.mark() for each in bed.nodes]
+        node = owner if fault.is_owner else next(each for each in self._nodes if each not in (owner, self._survivor))
+        marks = [each.process.mark() for each in self._nodes]
         doomed = bed.lan.nodes[node.name].pods["web"].address if fault.ends_node else ""
         with self._open_connections(doomed) as survivors:
             start, results = self._under_requests(lambda: self._inflict(fault, node))
@@ -174,7 +184,7 @@ class Site(Scope):
             for one in samples
         ))
         if any(one.program == "lbd" and one.last > _STILL_FAILING_SECONDS for one in samples):
-            for each, mark in zip(bed.nodes, marks):
+            for each, mark in zip(self._nodes, marks):
                 say("\n".join([f"log of {each.name}:", *each.process.lines(mark)]))
         if fault.has_server:
             bed.lan.control.run("nft", "delete table ip unplugged")
@@ -187,7 +197,7 @@ class Site(Scope):
             node.start()
         return samples
 
-    def _inflict(self, fault: Fault, node: LbdNode) -> float:
+    def _inflict(self, fault: Fault, node: _Node) -> float:
         """Returns the instant of the fault."""
         lan = self._bed.lan
         if fault.has_server:
@@ -198,7 +208,7 @@ class Site(Scope):
             (node.exclude if fault.is_label else node.stop)()
             return start
         if fault.is_planned:
-            node.process.signal(signal.SIGUSR2)
+            node.process.signal(self._shutdown_signal)
             node.process.wait()
             self._pods[node.name].kill()
             time.sleep(_SHUTDOWN_SECONDS)
@@ -213,12 +223,12 @@ class Site(Scope):
         result has the number of survivors by path."""
         survivors: dict[str, int] = {}
         ended = threading.Event()
-        with ThreadPoolExecutor(len(_PORTS) * _OPEN_COUNT) as pool:
+        with ThreadPoolExecutor(len(_PORTS) * OPEN_COUNT) as pool:
             try:
                 used = {
                     path: [
                         pool.submit(_survives, self._connect(port, doomed), delay, ended)
-                        for delay in (number * _OPEN_INTERVAL_SECONDS / _OPEN_COUNT for number in range(_OPEN_COUNT))
+                        for delay in (number * _OPEN_INTERVAL_SECONDS / OPEN_COUNT for number in range(OPEN_COUNT))
                     ]
                     for path, port in _PORTS.items()
                 }
@@ -255,7 +265,7 @@ class Site(Scope):
                 sent.append({path: pool.submit(request, self._address, port) for path, port in _PORTS.items()})
         return fault.result(), {path: [each[path].result() for each in sent] for path in _PORTS}
 
-    def _settle(self) -> LbdNode:
+    def _settle(self) -> _Node:
         """Waits until no trace of the last trial is left, and returns the owner, which is not Traefik's node."""
         if eventually("all nodes are back", self._owner) is self._survivor:
             self._survivor.exclude()
@@ -268,14 +278,14 @@ class Site(Scope):
         with self._bed.lan.client.namespace.entered():
             ports = [*_PORTS.values()] * 20
             eventually("all requests succeed", lambda: all(request(self._address, port, 0.3)[1] for port in ports))
-        eventually(
-            "no node is excluded",
-            lambda: not any("problem" in each for status in self._bed.whole_statuses() for each in status["members"]),
-        )
-        owner: LbdNode = eventually("an owner", self._owner)
+        eventually("no node is excluded", self._are_all_eligible)
+        owner: _Node = eventually("an owner", self._owner)
         return owner
 
-    def _owner(self) -> LbdNode | None:
+    def _are_all_eligible(self) -> bool:
+        return not any("problem" in each for status in self._bed.whole_statuses() for each in status["members"])
+
+    def _owner(self) -> _Node | None:
         """The address's owner, if the cluster is whole and all daemons name the same."""
         owners = {
             address.get("owner")
@@ -286,18 +296,42 @@ class Site(Scope):
         return next((node for node in self._bed.nodes if owners == {node.name}), None)
 
 
+class MetalLBSite(Site):
+    """The same with MetalLB. Its address returns to the first owner after each trial."""
+
+    _program = speakers.NAME
+    _shutdown_signal = signal.SIGTERM
+
+    def _start_daemons(self) -> Sequence[_Node]:
+        bed = self._bed
+        self._group = self._open.enter_context(speakers.Speakers(bed.control, bed.lan, bed.folder, [objects.POOL]))
+        return list(self._group.nodes.values())
+
+    def _are_all_eligible(self) -> bool:
+        return self._owner() is self._group.nodes[ranked(self._group.nodes, self._address)[0]]
+
+    def _owner(self) -> _Node | None:
+        self._group.wait_until_whole()
+        return self._group.owner(self._bed.lan.client, self._address)
+
+
+def _rounds(site: Site, program: str, count: int) -> Iterator[Sample]:
+    for number in range(1, count + 1):
+        say(f"requests with {program}, round {number} of {count}")
+        for fault in FAULTS:
+            yield from site.trial(fault)
+
+
 def measure(trials: int) -> list[Sample]:
-    """So many trials of each fault, and a few with the last release."""
+    """So many trials of each fault, and a few with the last release and with MetalLB."""
     traefik.program()
-    samples = []
     with Site() as site:
-        for program, rounds in (("lbd", trials), (released_name(), min(trials, _RELEASED_TRIALS))):
-            if program != "lbd":
-                site.downgrade()
-            for number in range(1, rounds + 1):
-                say(f"requests with {program}, round {number} of {rounds}")
-                for fault in FAULTS:
-                    samples += site.trial(fault)
+        samples = list(_rounds(site, "lbd", trials))
+        site.downgrade()
+        samples += _rounds(site, released_name(), min(trials, _OTHERS_TRIALS))
+    if speakers.directory():
+        with MetalLBSite() as site:
+            samples += _rounds(site, speakers.NAME, min(trials, _OTHERS_TRIALS))
     return samples
 
 
@@ -324,7 +358,7 @@ def table(samples: list[Sample]) -> str:
                 cells = [f"{count / len(chosen):.1f}" for count in counts]
                 cells.append(f"{max(one.slowest for one in chosen):.1f} s")
                 cells += [last(chosen, 0.5), last(chosen, 1)]
-                cells.append(f"{sum(one.survivors for one in chosen)} of {len(chosen) * _OPEN_COUNT}")
+                cells.append(f"{sum(one.survivors for one in chosen)} of {len(chosen) * OPEN_COUNT}")
                 lines.append([name, program, path, str(len(chosen)), *cells])
                 name = ""
     return aligned(lines, left=3)

@@ -1,7 +1,7 @@
 """All contenders, one after the other.
 
-keepalived needs no API server and little of the machine, and waits much: so several LANs of it are tried at the same
-time, each by a process of its own, with its part of the trials.
+The trials of keepalived and MetalLB mostly wait: so several LANs of each are tried at the same time, each by a process
+of its own, with its part of the trials.
 """
 
 from __future__ import annotations
@@ -11,26 +11,33 @@ from collections.abc import Sequence
 from ..cells import samples
 from ..cost import NODES as SEVEN
 from ..progress import say
+from . import speakers
+from .contender import Contender
 from .faults import FAULTS, POWER_CUT, Fault
 from .keepalived import Keepalived
 from .lbd import Lbd
+from .metallb import MetalLB
 from .slow_card import SlowCard
 from .trials import Sample, Trials
 
 _CELLS = {1.0: 10, 0.1: 5}
 """How many LANs of keepalived are tried at once, by the seconds between its adverts."""
+_METALLB_CELLS = 4
+"""Each has an API server."""
 _MOST_ROUNDS = 10
-"""Of keepalived: its phones take most of a minute to find the new owner."""
+"""Of keepalived and MetalLB: their phones take most of a minute to find the new owner."""
 
 
 def all_contenders(trials: int) -> list[Sample]:
-    """So many trials of each fault for lbd, the last release and lbd on seven nodes, and fewer for keepalived at both
-    paces; a quarter of them besides while lbd's pages are read."""
+    """So many trials of each fault for lbd, the last release and lbd on seven nodes, and fewer for MetalLB and
+    keepalived; a quarter of them besides while lbd's pages are read."""
     found = lbd(trials) + _with_server(Lbd(is_released=True), trials)
     found += _with_server(Lbd(has_readers=True), max(1, trials // 4)) + lbd_on_seven(trials)
     rounds = min(trials, _MOST_ROUNDS)
+    if speakers.directory():
+        found += _cells(speakers.NAME, ["--metallb"], rounds, _METALLB_CELLS)
     for advert, cells in _CELLS.items():
-        found += _cells(advert, rounds, min(cells, rounds))
+        found += _cells(Keepalived(advert).name, ["--keepalived", f"{advert:g}"], rounds, cells)
     return found
 
 
@@ -72,7 +79,16 @@ def _with_server(contender: Lbd, trials: int, faults: Sequence[Fault] = FAULTS) 
 
 def keepalived(advert: float, trials: int) -> list[Sample]:
     """Trials of keepalived on one LAN."""
-    with Keepalived(advert) as contender, contender.probed() as prober:
+    return _peer(Keepalived(advert), trials)
+
+
+def metallb(trials: int) -> list[Sample]:
+    """Trials of MetalLB on one LAN."""
+    return _peer(MetalLB(), trials)
+
+
+def _peer(contender: Contender, trials: int) -> list[Sample]:
+    with contender, contender.probed() as prober:
         runner = Trials(contender, prober, tells_logs=False)
         _rounds(runner, FAULTS, trials)
         return runner.samples
@@ -85,7 +101,8 @@ def _rounds(runner: Trials, faults: Sequence[Fault], count: int) -> None:
             say(f"  {number} of {count} rounds")
 
 
-def _cells(advert: float, trials: int, cells: int) -> list[Sample]:
-    say(f"failover of keepalived with adverts each {advert:g} s, {trials} rounds on {cells} LANs at once")
-    records = samples(["-m", "Bench.commands.failover", "--keepalived", f"{advert:g}"], trials, cells)
+def _cells(name: str, options: list[str], trials: int, most_cells: int) -> list[Sample]:
+    cells = min(most_cells, trials)
+    say(f"failover of {name}, {trials} rounds on {cells} LANs at once")
+    records = samples(["-m", "Bench.commands.failover", *options], trials, cells)
     return [Sample.from_record(record) for record in records]

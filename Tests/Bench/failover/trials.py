@@ -30,7 +30,6 @@ _STAY_SECONDS = 5
 """How long a fault lasts after which the address need not move."""
 _MOST_SECONDS = 60
 """A client's kernel asks anew before that, whatever it was not told."""
-_SETTLE_SECONDS = 60
 _MOST_TOLD = 10
 """Logs of no more trials than this are told."""
 
@@ -111,7 +110,8 @@ class Trials:
         time.sleep(_AFTER_SECONDS)
         # What began just now counts in full.
         self._settled()
-        self._add(fault.name, recording.figures(start, repaired, clients), owner)
+        # From the beginning: the first datagram that the fault loses may have been sent just before it.
+        self._add(fault.name, recording.figures(0, repaired, clients), owner)
         if fault.repair is not None:
             self._add(fault.returns_as, recording.figures(repaired, time.monotonic(), clients), owner)
 
@@ -139,7 +139,7 @@ class Trials:
             owner = self._prober.owner()
             return owner if owner is not None and self._contender.is_settled(owner) else None
 
-        return self._wait(look, _SETTLE_SECONDS, "all as before, with one owner")
+        return self._wait(look, self._contender.settle_seconds, "all as before, with one owner")
 
     def _wait(self, look: Callable[[], T | None], timeout: float, what: str) -> T:
         deadline = time.monotonic() + timeout

@@ -1,0 +1,73 @@
+"""What each contender costs while nothing happens. All run at the same time, because idle CPU drifts."""
+
+from __future__ import annotations
+
+import contextlib
+import statistics
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from .. import usage
+from ..progress import say
+from ..table import aligned
+from . import speakers
+from .contender import Contender
+from .keepalived import Keepalived
+from .lbd import Lbd
+from .metallb import MetalLB
+
+CONTROLLER = f"{speakers.NAME}'s controller"
+_SETTLE_SECONDS = 70
+"""Until lbd has probed its addresses and repeated its announcements."""
+
+
+@dataclass(frozen=True)
+class Sample:
+    """The mean of a program's nodes."""
+
+    program: str
+    usage: usage.Usage
+
+
+def _family(pid: int) -> list[int]:
+    """With its children: keepalived is two processes."""
+    return [pid, *map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())]
+
+
+def measure() -> list[Sample]:
+    """One minute of each."""
+    say(f"idle: {_SETTLE_SECONDS} s to settle, then {usage.WINDOW_SECONDS} s")
+    lbd, metallb = Lbd(), MetalLB() if speakers.directory() else None
+    contenders: list[Contender] = [each for each in (lbd, metallb, Keepalived(1), Keepalived(0.1)) if each]
+    with contextlib.ExitStack() as stack:
+        for contender in contenders:
+            stack.enter_context(contender)
+        # lbd does more beside a kube-proxy.
+        lbd.bed.imitate_kube_proxy()
+        time.sleep(_SETTLE_SECONDS)
+        nodes = {each.name: [_family(process.pid) for process in each.processes.values()] for each in contenders}
+        if metallb:
+            nodes[CONTROLLER] = [[metallb.speakers.controller.pid]]
+        pids = [pid for families in nodes.values() for family in families for pid in family]
+        begin, before = time.monotonic(), {pid: usage.cpu_seconds(pid) for pid in pids}
+        time.sleep(usage.WINDOW_SECONDS)
+        elapsed = time.monotonic() - begin
+        used = {pid: usage.of(pid, 100 * (usage.cpu_seconds(pid) - before[pid]) / elapsed) for pid in pids}
+
+    def mean(families: list[list[int]], figure: str) -> float:
+        return statistics.mean(sum(getattr(used[pid], figure) for pid in family) for family in families)
+
+    figures = ("anonymous_mb", "resident_mb", "core_percent")
+    return [Sample(name, usage.Usage(*(mean(each, figure) for figure in figures))) for name, each in nodes.items()]
+
+
+def cells(one: Sample) -> list[str]:
+    """The resident set, the private memory and the CPU time."""
+    return [f"{one.usage.resident_mb:.0f} MB", f"{one.usage.anonymous_mb:.1f} MB", f"{one.usage.core_percent:.2f} %"]
+
+
+def table(samples: list[Sample]) -> str:
+    """A line for each program, in Markdown."""
+    heading = ["idle, per node", "resident set", "RssAnon", "CPU"]
+    return aligned([heading, *([one.program, *cells(one)] for one in samples)])
