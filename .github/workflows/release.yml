@@ -1,6 +1,13 @@
 # For each tag vVERSION, once `make check` has passed: both packages on the release's page, and on the project's pages an
-# apt repository with a script that installs lbd from there. docs/development.md says under "Release" what this needs
-# once. Each step can be run by hand.
+# apt repository with a script that installs lbd from there. Each step can be run by hand.
+#
+# The repository needs these settings:
+# - The secret SIGNING_KEY, with the key that signs the apt repository. Run this as the user who has the key (root, after
+#   sudo make apt-repo), or it creates a new one:
+#     gpg --armor --export-secret-keys "$(scripts/signing-key)" | gh secret set SIGNING_KEY
+# - Under Pages, "GitHub Actions" as the source.
+# - Under Environments, github-pages, a rule that allows the tags v* to deploy.
+# - Private vulnerability reporting, to which SECURITY.md refers.
 name: Release
 
 on:

@@ -16,7 +16,7 @@ from Bench.failover.trials import Sample
 from lab.node import REPOSITORY, lbd_binary
 
 DOCS = REPOSITORY / "docs"
-PAGES = [REPOSITORY / "README.md", REPOSITORY / "CONTRIBUTING.md", *sorted(DOCS.glob("*.md"))]
+PAGES = [*sorted(REPOSITORY.glob("*.md")), *sorted(DOCS.glob("*.md"))]
 MANUAL = [*DOCS.glob("*.md"), *DOCS.glob("*.[58]")]
 _FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
 
@@ -79,6 +79,24 @@ def test_the_manual_stays_short() -> None:
 def test_readme_links_every_page() -> None:
     readme = (REPOSITORY / "README.md").read_text()
     assert [page.name for page in MANUAL if f"(docs/{page.name})" not in readme] == []
+
+
+def test_the_page_about_the_host_names_every_unit_table_and_path() -> None:
+    sources = "".join(file.read_text() for file in (REPOSITORY / "Sources").rglob("*.swift"))
+    tables = re.findall(r'(?:KernelTable\(|static let tableName = |static let name = )"(lbd[a-z-]*)"', sources)
+    units = [file for file in (REPOSITORY / "systemd").iterdir() if file.suffix in (".service", ".socket")]
+    texts = "".join(file.read_text() for file in (*units, REPOSITORY / "systemd/tmpfiles.d/lbd.conf"))
+    paths = re.findall(r"(?m)(?:^ListenStream=|^[fz] )(/\S+)", texts)
+    assert len(tables) >= 7 and len(units) >= 6 and len(paths) >= 6
+    page = (DOCS / "host.md").read_text()
+    assert [name for name in (*tables, *(unit.name for unit in units), *paths) if f"`{name}`" not in page] == []
+
+
+def test_the_issue_template_asks_for_a_command_that_exists() -> None:
+    template = yaml.safe_load((REPOSITORY / ".github/ISSUE_TEMPLATE/report.yml").read_text())
+    (command,) = re.findall(r"`sudo lbd ([^`]+)`", str(template["body"]))
+    done = subprocess.run([lbd_binary(), *command.split(), "--config", "/none"], capture_output=True, timeout=60)
+    assert done.returncode == 78
 
 
 def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> None:

@@ -26,7 +26,7 @@ _FILES = {
     "/usr/lib/sysusers.d/lbd.conf": "-rw-r--r--",
     "/usr/lib/tmpfiles.d/lbd.conf": "-rw-r--r--",
     "/usr/share/bash-completion/completions/lbd": "-rw-r--r--",
-    "/usr/share/doc/lbd/README.md.gz": "-rw-r--r--",
+    "/usr/share/doc/lbd/README.md": "-rw-r--r--",
     "/usr/share/doc/lbd/changelog.gz": "-rw-r--r--",
     "/usr/share/doc/lbd/copyright": "-rw-r--r--",
     "/usr/share/doc/lbd/examples/lbd.yaml": "-rw-r--r--",
@@ -116,7 +116,8 @@ def test_its_files_and_their_modes(package: Package) -> None:
     folders = [entry for entry in entries if entry.mode.startswith("d")]
     assert {folder.mode for folder in folders} == {"drwxr-xr-x"}
     files = {entry.path: entry.mode for entry in entries if entry not in folders}
-    assert files == _FILES
+    guides = [each for each in (REPOSITORY / "docs").iterdir() if each.suffix in (".md", ".png", ".svg")]
+    assert files == _FILES | {f"/usr/share/doc/lbd/docs/{each.name}": "-rw-r--r--" for each in guides}
 
 
 def test_nothing_of_the_build_is_in_the_program(unpacked: Path) -> None:
