@@ -140,3 +140,11 @@ def test_the_code_is_locked_and_the_heap_is_not(home: PodCluster) -> None:
 
     eventually("the program is locked", lambda: locked_kilobytes()["lbd"] > 4096)
     assert locked_kilobytes()["[heap]"] == 0
+
+    def is_read_but_not_copied() -> bool:
+        smaps = Path(f"/proc/{home.nodes[OWNER].process.pid}/smaps").read_text()
+        (data,) = re.findall(r"(?ms) rw-p [^\n]*/lbd$(.*?)^VmFlags", smaps)
+        size, resident, copied = (int(re.search(rf"(?m)^{key}: +(\d+)", data)[1]) for key in ("Size", "Rss", "Anonymous"))
+        return copied < resident == size
+
+    eventually("its data is in memory, and shared with the page cache", is_read_but_not_copied)
