@@ -18,6 +18,8 @@ struct Review: Sendable {
     var ended: [Incident]
     /// What is down, for the status line.
     var line: String?
+    /// How many Services and routes it covers.
+    var objectCount: Int
 
     init(
         after old: Chronicle, of facts: NodeStatus, in situation: Situation, at moment: Chronicle.Moment,
@@ -26,6 +28,7 @@ struct Review: Sendable {
         var status = facts
         chronicle = old
         let over: [Incident] = chronicle.update(&status, in: situation, at: moment)
+        objectCount = status.services.count + (status.routes?.count ?? 0)
         hasNews = chronicle.open != old.open || chronicle.availability != old.availability
         isCalm = status.incidents == nil && (status.apps ?? []).allSatisfy { $0.state == .up }
         bytes = hasNews || isSaveDue ? chronicle.bytes(seenAt: moment.seconds) : nil

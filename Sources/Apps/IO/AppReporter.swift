@@ -11,9 +11,10 @@ import Wire
 package final class AppReporter: Feature {
     /// How long a change waits for the others of the same event, so that no account delays a failover.
     private static let delay: Duration = .milliseconds(500)
-    /// The part of a core that the accounts may take: one in so many.
-    private static let share: Int64 = 20
-    private static let longestRest: Duration = .seconds(10)
+    /// The rest after an account, for each Service and route in it: about a hundred times what a PC needs for one. So
+    /// the accounts slow down no burst of changes, and no failover, in a large cluster.
+    private static let restPerObject: Duration = .milliseconds(3)
+    private static let longestRest: Duration = .seconds(30)
     /// The pause for some minutes after a change. Some states end without an event, such as the wait for an address.
     private static let settlingPause: Duration = .seconds(2)
     /// How often the file says that this node is still running. After a power cut, the time since is not known.
@@ -108,19 +109,19 @@ package final class AppReporter: Feature {
         dueAt = nil
         guard host.view.phase != .leaving else { return }
         (isBusy, isOutdated) = (true, false)
-        let (start, moment) = (host.loop.now, moment)
-        let isSaveDue: Bool = savedAt.duration(to: start) >= Self.savePeriod
+        let moment: Chronicle.Moment = moment
+        let isSaveDue: Bool = savedAt.duration(to: host.loop.now) >= Self.savePeriod
         worker.run { [chronicle, situation, facts = facts()] in
             Review(after: chronicle, of: facts(), in: situation, at: moment, isSaveDue: isSaveDue)
         } completion: { [weak self] review in
-            self?.finish(review, since: start, at: moment)
+            self?.finish(review, at: moment)
         }
     }
 
-    private func finish(_ review: Review, since start: Instant, at moment: Chronicle.Moment) {
+    private func finish(_ review: Review, at moment: Chronicle.Moment) {
         let now: Instant = host.loop.now
         (chronicle, isBusy) = (review.chronicle, false)
-        restsUntil = now.advanced(by: min(start.duration(to: now).scaled(Self.share), Self.longestRest))
+        restsUntil = now.advanced(by: min(Self.restPerObject.scaled(Int64(review.objectCount)), Self.longestRest))
         if review.hasNews { changedAt = now }
         if let bytes = review.bytes {
             host.report.history?.keep(incidents: bytes)
