@@ -144,7 +144,7 @@ def test_the_code_is_locked_and_the_heap_is_not(home: PodCluster) -> None:
     def is_read_but_not_copied() -> bool:
         smaps = Path(f"/proc/{home.nodes[OWNER].process.pid}/smaps").read_text()
         (data,) = re.findall(r"(?ms) rw-p [^\n]*/lbd$(.*?)^VmFlags", smaps)
-        size, resident, copied = (int(re.search(rf"(?m)^{key}: +(\d+)", data)[1]) for key in ("Size", "Rss", "Anonymous"))
-        return copied < resident == size
+        sizes = {key: int(value) for key, value in re.findall(r"(?m)^(\w+): +(\d+)", data)}
+        return sizes["Anonymous"] < sizes["Rss"] == sizes["Size"]
 
     eventually("its data is in memory, and shared with the page cache", is_read_but_not_copied)
