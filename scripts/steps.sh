@@ -64,18 +64,29 @@ lock() {
     }
 }
 
-# Prints the folder NAME of the cache. Where it is missing, FUNCTION makes it, as "$work/result".
+# Prints the folder NAME of the cache. Where it is missing, the other arguments are run to make it, as "$work/result".
 keep() {
-    local result=$cache/$1 make=$2
+    local result=$cache/$1
     [[ -e $result ]] || lock "$topic"
     if [[ ! -e $result ]]; then
         rm -rf --one-file-system "$cache/$topic".?????? # of one that was killed
         begin_work
-        "$make"
+        "${@:2}"
         mv "$work/result" "$result"
         say "kept in $result"
     fi
     printf '%s\n' "$result"
+}
+
+# For `keep`: fetches the program `topic` from conda-forge's PACKAGE=VERSION, and tries it with ARGUMENT.
+from_conda_forge() {
+    local package=$1 argument=$2
+    command -v micromamba >/dev/null || die "$topic comes from conda-forge: install micromamba"
+    step "fetching $package from conda-forge" 10 micromamba create --yes --prefix "$work/environment" \
+        --root-prefix "$work/root" --channel conda-forge "$package"
+    mkdir "$work/result"
+    cp "$work/environment/bin/$topic" "$work/result/"
+    "$work/result/$topic" "$argument" >&2 || die "$topic does not run"
 }
 
 # The base of the mirror that the machine itself uses.

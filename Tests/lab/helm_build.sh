@@ -8,16 +8,8 @@ source "$(dirname "$0")/../../scripts/steps.sh"
 
 readonly newest=4.2.0
 
-fetch_program() {
-    step "fetching helm $newest from conda-forge" 10 micromamba create --yes --prefix "$work/environment" \
-        --root-prefix "$work/root" --channel conda-forge "kubernetes-helm=$newest"
-    mkdir "$work/result"
-    cp "$work/environment/bin/helm" "$work/result/"
-    "$work/result/helm" version >&2 || die 'helm does not run'
-}
-
 if command -v micromamba >/dev/null; then
-    (keep "helm-$newest" fetch_program) && exit
+    (keep "helm-$newest" from_conda_forge "kubernetes-helm=$newest" version) && exit
 fi
 say 'there is no Helm here: kubectl plays its part'
 realpath "$(dirname "$0")/helm"

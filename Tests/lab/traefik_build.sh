@@ -8,13 +8,4 @@ source "$(dirname "$0")/../../scripts/steps.sh"
 
 readonly version=3.7.1
 
-fetch_program() {
-    command -v micromamba >/dev/null || die 'Traefik comes from conda-forge: install micromamba'
-    step "fetching traefik $version from conda-forge" 10 micromamba create --yes --prefix "$work/environment" \
-        --root-prefix "$work/root" --channel conda-forge "traefik=$version"
-    mkdir "$work/result"
-    cp "$work/environment/bin/traefik" "$work/result/"
-    "$work/result/traefik" version >&2 || die 'traefik does not run'
-}
-
-keep "traefik-$version" fetch_program
+keep "traefik-$version" from_conda_forge "traefik=$version" version
