@@ -59,7 +59,7 @@ enum Risks {
         return found
     }
 
-    /// lbd does not see volumes, and a second replica can corrupt a database. A plain app is one that is no StatefulSet.
+    /// lbd does not see volumes, and a second replica can corrupt a database. A plain app is not a StatefulSet.
     private static func advice(on risk: NodeStatus.Risk, hasPlainApp: Bool) -> String? {
         guard !risk.isEmpty else { return nil }
         let sentences: [String] = [

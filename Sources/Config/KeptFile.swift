@@ -102,7 +102,10 @@ struct KeptFile {
         guard resources.isEmpty else { return nil }
         let isMeant = isNamed || name.contains("pool") || source.contains(Self.poolMarks + ["metallb.io/v"])
         guard !isBroken else { return isMeant || mentionsPools ? nil : "not valid YAML, and no sign of pools" }
-        guard let root = documents.first(where: { !$0.isNull }) else { return "only comments or blank lines" }
+        guard let root = documents.first(where: { !$0.isNull }) else {
+            // The shipped lbd.yaml has only comments.
+            return isNamed && SettingsLayout.isSettings(text, file: path) ? nil : "only comments or blank lines"
+        }
         if name.hasPrefix("kustomization.") {
             return "a kustomization: check its result with kubectl kustomize DIRECTORY | lbd check -"
         }

@@ -46,8 +46,8 @@ import Testing
         home.place("immich", on: ["c"])
         #expect(
             home.incidents() == [
-                "b is unreachable since 10. Jellyfin and Pihole are down until it returns, because their data is on it. "
-                    + "Photos has moved to c."
+                "b is unreachable since 10. Jellyfin and Pihole are down until it returns, because their data is on "
+                    + "it. Photos has moved to c."
             ])
         home.place("jellyfin", on: ["b"], areServing: false)
         home.plug("b")
@@ -83,8 +83,8 @@ import Testing
         home.facts.services[0].outage = .init(.noEndpoints, cause: "it has no ready endpoint", advice: "")
         #expect(
             home.incidents() == [
-                "Traefik is down since 1. Service home/traefik: it has no ready endpoint. Jellyfin and Photos are down, "
-                    + "because they need Traefik."
+                "Traefik is down since 1. Service home/traefik: it has no ready endpoint. Jellyfin and Photos are "
+                    + "down, because they need Traefik."
             ])
         home.facts.services[0].outage = nil
         home.place("traefik", on: ["c"])
@@ -125,8 +125,8 @@ import Testing
         #expect(home.look().otherProblems == ["another"])
         #expect(
             home.incidents() == [
-                "c is unreachable since 1. Apps that need home/postgres may fail too. c is the only control plane, so no "
-                    + "pod is replaced."
+                "c is unreachable since 1. Apps that need home/postgres may fail too. c is the only control plane, so "
+                    + "no pod is replaced."
             ])
     }
 
