@@ -44,8 +44,8 @@ def test_a_change_to_the_docs_compiles_nothing(checkout, root):
     built = build(checkout)
     assert objects(root) == before
     assert (built / "usr/bin/lbd").read_bytes() == program
-    for name in ("doc/lbd/README.md.gz", "man/man8/lbd.8.gz"):
-        assert b"A new line." in gzip.decompress((built / "usr/share" / name).read_bytes())
+    assert b"A new line." in (built / "usr/share/doc/lbd/README.md").read_bytes()
+    assert b"A new line." in gzip.decompress((built / "usr/share/man/man8/lbd.8.gz").read_bytes())
 
 
 def on_a_pi(folder, megabytes, *argv, cgroup=None, jobs=""):
