@@ -24,7 +24,10 @@ IS_LONG = $(filter 1,$(VARIANTS))
 SELECTION = $(or $(NAMED),$(if $(IS_LONG),,-m check))
 DOCS_TEST = LBD_BINARY=$(CURDIR)/.build-quick/debug/lbd $(AS_OWNER) $(PYTEST) $(NAMED) --quiet Tests/Docs
 # In batches: with --parallel, swift format opens all its files at once, and Debian's default limit is 1024.
-SWIFT_FORMAT := find Package.swift Sources Tests -name '*.swift' -print0 | xargs --null --max-args=500 $(SWIFT) format
+SWIFT_FORMAT := xargs --null --max-args=500 $(SWIFT) format
+GREP_TESTS := grep --recursive --include='*.swift' --null --line-regexp 'import Testing' Package.swift Sources Tests
+# Tests may force unwrap. Newer toolchains exempt their files anyway, but Debian 13's Swift 6.0.3 does not.
+TEST_STYLE := --configuration "$$(sed '/NeverForceUnwrap/s/true/false/' .swift-format)"
 RELEASE := .build/release/lbd
 # The program in this machine's package. `make check` tests it and need not build another.
 PACKAGED := .build/packaged/usr/bin/lbd
@@ -144,12 +147,13 @@ screenshots: root packages-check build ## the web page in several states and siz
 
 lint: ## formatting, as .swift-format says; new scripts by flake8 and shellcheck
 	@scripts/install-packages $(LINT_PACKAGES)
-	$(SWIFT_FORMAT) lint --strict --parallel
+	$(GREP_TESTS) --files-without-match | $(SWIFT_FORMAT) lint --strict --parallel
+	$(GREP_TESTS) --files-with-matches | $(SWIFT_FORMAT) lint --strict --parallel $(TEST_STYLE)
 	scripts/lint-test-arguments
 	scripts/lint-scripts
 
 format: ## put the sources into shape
-	$(SWIFT_FORMAT) --in-place --parallel
+	find Package.swift Sources Tests -name '*.swift' -print0 | $(SWIFT_FORMAT) --in-place --parallel
 
 quick-tests: packages-quick
 	$(SWIFT) build $(TEST_FLAGS) --scratch-path .build-quick
