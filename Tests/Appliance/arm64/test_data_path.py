@@ -109,7 +109,9 @@ def test_a_board_loads_each_table_and_takes_connections_over(cluster, model, pac
         for connection, address in zip(connections, addresses):
             listing = f"conntrack --dump --proto tcp --orig-dst {address} --sport {connection.getsockname()[1]}"
             eventually("the board has the entry", lambda: "ESTABLISHED" in board.run(listing))
-            assert board.host.mac in client.ip("neighbour", "show", address)
+            # The announcement follows the entries, which takes a while under emulation.
+            neighbour = ("neighbour", "show", address)
+            eventually("the client has the board's MAC address", lambda: board.host.mac in client.ip(*neighbour), 5)
             client.run("ping", "-c1", "-w20", address)
         assert [ask(connection, 30) for connection in connections] == before
 
