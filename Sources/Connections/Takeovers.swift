@@ -45,6 +45,11 @@ struct Takeovers {
         var endsAt: Instant
         /// Whether a node has returned after the clients had stopped waiting.
         var isLate = false
+
+        /// Whether some clients of `address` still wait. `podless` are the addresses of the `waiting` ports.
+        func holds(_ address: IPAddress, podless: Set<IPAddress>, at now: Instant) -> Bool {
+            now < endsAt || podless.contains(address)
+        }
     }
 
     private let mutations: Mutation
@@ -57,6 +62,8 @@ struct Takeovers {
     /// What the kernel has, or is being given.
     private var held = Held()
     private var isApplying = false
+    /// Whether there was an event since the last pass over the addresses.
+    private var hasChanged: Bool = false
     private var reviewAt: Instant?
     private(set) var nextDeadline: Instant?
 
@@ -77,6 +84,7 @@ struct Takeovers {
     /// This node is about to take these addresses. Only a failover holds their connections.
     mutating func add(_ request: HandoverRequest, at now: Instant) {
         guard !request.absent.isEmpty else { return }
+        hasChanged = true
         let isHeld = request.isFailover && !mutations.contains(.hasNoGrace)
         for address in request.addresses {
             let old = byAddress[address]
@@ -93,23 +101,25 @@ struct Takeovers {
 
     mutating func follow(_ new: Surroundings, at now: Instant) {
         // The connections to the pods of a node that fails later have to wait for that node too.
-        for (address, takeover) in byAddress where !takeover.absent.isEmpty {
+        for (address, takeover) in byAddress
+        where !takeover.absent.isEmpty && !new.unreachable.isSubset(of: takeover.absent) {
             byAddress[address]?.absent.formUnion(new.unreachable)
         }
         let exposed = !new.isCutOff ? [] : surroundings.isCutOff ? new.owned.subtracting(surroundings.owned) : new.owned
         for address in exposed where byAddress[address] == nil {
             byAddress[address] = Takeover(absent: [], since: now, endsAt: now)
         }
-        surroundings = new
+        (surroundings, hasChanged) = (new, true)
     }
 
     /// The end of a `Directive.holdUnknown`.
-    mutating func finishApplying() { isApplying = false }
+    mutating func finishApplying() { (isApplying, hasChanged) = (false, true) }
 
     /// The donor has handed over the connections of this `request`.
     mutating func finishFetching(_ request: HandoverRequest) {
         for address in request.addresses where byAddress[address]?.returned.contains(request.donor) == true {
             byAddress[address]?.fetched.insert(request.donor)
+            hasChanged = true
         }
     }
 
@@ -118,27 +128,33 @@ struct Takeovers {
         for (port, nodes) in nodes where byAddress[port.address] != nil && nodes.isSubset(of: surroundings.unreachable)
         {
             waiting[port] = now.advanced(by: HostState.graceTime)
+            hasChanged = true
         }
     }
 
     /// Does what is due. Returns the handovers to begin.
     mutating func act(at now: Instant, _ directives: inout [Instance.Directive]) -> [HandoverRequest] {
+        // With thousands of addresses, a pass for each message of a handover would delay the heartbeats.
+        guard hasChanged || surroundings.isCutOff || nextDeadline.map({ $0 <= now }) == true else { return [] }
+        hasChanged = false
         let isDue = reviewAt.map { $0 <= now } ?? false
         if surroundings.isCutOff {
             for address in byAddress.keys { byAddress[address]?.endsAt = now.advanced(by: HostState.graceTime) }
         }
         forget(at: now)
-        let heldAddresses = heldAddresses(at: now)
-        let requests = takeRequests(isRepeating: isDue, heldAddresses: heldAddresses, at: now)
+        let podless = Set<IPAddress>(waiting.keys.map(\.address))
+        let isHolding: Bool = byAddress.contains { $1.holds($0, podless: podless, at: now) }
+        let taken: Set<IPAddress> =
+            isDue ? addresses { !$1.absent.isEmpty && $1.holds($0, podless: podless, at: now) } : []
+        let requests = takeRequests(isRepeating: isDue, podless: podless, at: now)
         let isFetching = byAddress.contains {
-            surroundings.owned.contains($0) && !$1.returned.isSubset(of: $1.fetched)
+            !$1.returned.isSubset(of: $1.fetched) && surroundings.owned.contains($0)
         }
-        if heldAddresses.isEmpty, !isFetching {
+        if !isHolding, !isFetching {
             reviewAt = nil
         } else if isDue || reviewAt == nil {
             reviewAt = now.advanced(by: Self.period)
-            let taken = heldAddresses.filter { byAddress[$0]?.absent.isEmpty == false }
-            if isDue, !taken.isEmpty { directives.append(.findPods(of: taken)) }
+            if !taken.isEmpty { directives.append(.findPods(of: taken)) }
         }
         apply(at: now, &directives)
         let ends = byAddress.values.lazy.map { now < $0.endsAt ? $0.endsAt : $0.since.advanced(by: Self.limit) }
@@ -146,22 +162,23 @@ struct Takeovers {
         return requests
     }
 
-    /// The addresses of which some clients still wait.
-    private func heldAddresses(at now: Instant) -> Set<IPAddress> {
-        Set(byAddress.filter { now < $0.value.endsAt }.keys).union(waiting.keys.map(\.address))
+    private func addresses(where isIncluded: (IPAddress, Takeover) -> Bool) -> Set<IPAddress> {
+        Set(byAddress.compactMap { isIncluded($0, $1) ? $0 : nil })
     }
 
-    private mutating func takeRequests(isRepeating: Bool, heldAddresses: Set<IPAddress>, at now: Instant)
+    private mutating func takeRequests(isRepeating: Bool, podless: Set<IPAddress>, at now: Instant)
         -> [HandoverRequest]
     {
         var wanted: [String: [IPAddress]] = [:]
-        for (address, var takeover) in byAddress where surroundings.owned.contains(address) {
+        for (address, var takeover) in byAddress {
+            let isQuiet: Bool = takeover.returned.isEmpty && takeover.absent.isDisjoint(with: surroundings.participants)
+            guard !isQuiet, surroundings.owned.contains(address) else { continue }
             let returned = takeover.absent.intersection(surroundings.participants)
             // The connections to the pods of a node that has only now returned could not move before.
             let hasNews = !returned.isSubset(of: takeover.returned)
             if hasNews { takeover.fetched = [] }
             // The bypass may still be resetting connections to that node's pods, so these wait for the next review.
-            if hasNews, !heldAddresses.contains(address) {
+            if hasNews, !takeover.holds(address, podless: podless, at: now) {
                 (takeover.isLate, takeover.endsAt) = (true, now.advanced(by: HostState.graceTime))
             }
             takeover.returned = returned
@@ -184,20 +201,21 @@ struct Takeovers {
 
     private mutating func forget(at now: Instant) {
         waiting = waiting.filter { now < $0.value }
-        let heldAddresses = heldAddresses(at: now)
-        byAddress = byAddress.filter { address, takeover in
+        let podless = Set<IPAddress>(waiting.keys.map(\.address))
+        let over: Set<IPAddress> = addresses { address, takeover in
             let isAwaited = !takeover.absent.isEmpty && !mutations.contains(.forgetsAbsentOwners)
             let isComplete = !takeover.fetched.isEmpty && takeover.fetched == takeover.absent
-            return (isAwaited || heldAddresses.contains(address)) && !isComplete
-                && now < takeover.since.advanced(by: Self.limit)
+            return !(isAwaited || takeover.holds(address, podless: podless, at: now)) || isComplete
+                || takeover.since.advanced(by: Self.limit) <= now
         }
+        for address in over { byAddress[address] = nil }
         waiting = waiting.filter { byAddress[$0.key.address] != nil }
     }
 
     /// Changes the kernel's table, one change at a time.
     private mutating func apply(at now: Instant, _ directives: inout [Instance.Directive]) {
         guard !isApplying else { return }
-        let wanted = Held(addresses: Set(byAddress.filter { now < $0.value.endsAt }.keys), ports: Set(waiting.keys))
+        let wanted = Held(addresses: addresses { now < $1.endsAt }, ports: Set(waiting.keys))
         if wanted != held {
             (held, isApplying) = (wanted, true)
             directives.append(.holdUnknown(wanted))
