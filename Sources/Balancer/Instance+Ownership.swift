@@ -62,7 +62,7 @@ extension Instance {
             elect(in: &turn)
         }
         ownership.registers.makeRoom { !allocator.book.occupants(of: $0).isEmpty || hostAddresses.includes($0) }
-        for (address, register) in entries where rejects(register, at: address) {
+        for (address, register) in rejected(among: entries) {
             guard ownership.reject(register, at: address, now: turn.now) else { continue }
             turn.record(
                 .notice, .addressTaken,
@@ -79,11 +79,14 @@ extension Instance {
 
     // MARK: After a partition
 
-    /// Whether another node's claim to `address` is from a partition in which this node went on serving the clients.
-    private func rejects(_ register: Register, at address: IPAddress) -> Bool {
-        nodes.hosts.rejectsClaims(of: register.owner) && announcer.current[address] != nil && !ownership.isAbsent
-            && !ownership.handovers.isDonating && !knowledge.isLeaving
-            && candidates(for: address)?.include(settings.nodeName) == true
+    /// The claims that are from a partition in which this node went on serving the clients. They are read at once:
+    /// a read between two changes copies the whole Instance, and thousands of those would delay the heartbeats.
+    private func rejected(among entries: Registers.Entries) -> Registers.Entries {
+        guard !ownership.isAbsent, !ownership.handovers.isDonating, !knowledge.isLeaving else { return [] }
+        return entries.filter { address, register in
+            nodes.hosts.rejectsClaims(of: register.owner) && announcer.current[address] != nil
+                && candidates(for: address)?.include(settings.nodeName) == true
+        }
     }
 
     /// Keeps silent until the other side of a partition has had the time to reject this node's claims, and to tell its
