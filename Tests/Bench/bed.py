@@ -69,6 +69,19 @@ class Bed(Scope):
         self._make_objects()
         self.services = Services(self.client, list(self.lan.nodes))
 
+    def __exit__(self, *details: object) -> None:
+        with self._open:
+            if isinstance(details[1], Exception):
+                self._keep_logs()
+
+    def _keep_logs(self) -> None:
+        """Copies the logs of all programs: a failure late in a long run may never recur."""
+        kept = Path(tempfile.mkdtemp(prefix="lbd-bench-logs-"))
+        for log in self.folder.rglob("*.log"):
+            shutil.copy(log, kept / "-".join(log.relative_to(self.folder).parts))
+        running = ", ".join(node.name for node in self.nodes if node.is_running) or "no node"
+        say(f"failed with lbd running on {running}; the logs are in {kept}")
+
     def _make_objects(self) -> None:
         self.client.call("POST", "/api/v1/namespaces", namespace(objects.NAMESPACE))
         self.client.call("POST", CONFIG.rpartition("/")[0], pools(objects.pools()))
