@@ -136,8 +136,10 @@ class Controllers(DataPath):
         for service in services:
             targets = [_address(pod) for pod in _ready_pods(pods, service)]
             ingress = service.get("status", {}).get("loadBalancer", {}).get("ingress") or []
+            # lbd tests kube-proxy's rules by a connection to the cluster IP.
+            addresses: list[str] = [each["ip"] for each in ingress] + service["spec"].get("clusterIPs", [])
             # The nodes' network is of IPv4.
-            for address in [each["ip"] for each in ingress if ":" not in each["ip"]] if targets else []:
+            for address in [each for each in addresses if "." in each] if targets else []:
                 for port in service["spec"]["ports"]:
                     chosen = ", ".join(f"{index} : {each}" for index, each in enumerate(targets))
                     match = f"ip daddr {address} {port['protocol'].lower()} dport {port['port']}"
