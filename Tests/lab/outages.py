@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import contextlib
 import enum
+import os
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -183,11 +184,13 @@ class Target(abc.ABC):
         with streams(self.flows, self.udp_port, pods) as opened:
             time.sleep(0.3)
             began = time.monotonic()
-            for number in range(outage.times):
-                time.sleep(_FLAP_SECONDS if number else 0)
-                silence = {Part.DAEMON: self._paused, Part.CRASH: self.killed}.get(outage.part)
-                with silence(owner) if silence else self.lan.unplugged(nodes, outage.loses_carrier):
-                    time.sleep(outage.seconds)
+            silence = {Part.DAEMON: self._paused, Part.CRASH: self.killed}.get(outage.part)
+            # A restarted daemon must not inherit the priority.
+            with contextlib.nullcontext() if silence else _real_time():
+                for number in range(outage.times):
+                    time.sleep(_FLAP_SECONDS if number else 0)
+                    with silence(owner) if silence else self.lan.unplugged(nodes, outage.loses_carrier):
+                        time.sleep(outage.seconds)
             over = time.monotonic()
             time.sleep(_WAKE_SECONDS)
             woken = time.monotonic()
@@ -200,6 +203,18 @@ class Target(abc.ABC):
             with contextlib.suppress(AssertionError):
                 eventually("each end", lambda: all(_is_decided(each, checked) for each in opened), deadline - checked)
         return Result(opened, began, checked)
+
+
+@contextlib.contextmanager
+def _real_time() -> Iterator[None]:
+    """Inside, this thread and its commands run before the daemons. On a busy machine they would otherwise stretch a
+    short outage beyond the grace time."""
+    before = os.sched_getscheduler(0), os.sched_getparam(0)
+    os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(2))
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, *before)
 
 
 def _wake(opened: list[Stream], use: Use) -> None:
