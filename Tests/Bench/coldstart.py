@@ -55,9 +55,9 @@ def _watch_loop(node: LbdNode) -> subprocess.Popen[bytes]:
 
 
 def takeover(bed: Bed) -> list[Row]:
-    """From the death of the node that has most of the addresses to the first answer of another one for the last of them.
+    """From the death of a node that has all addresses to the first answer of another one for the last of them.
     The daemons run at the start and at the end."""
-    node, lost = largest_owner(bed)
+    node, lost = _sole_owner(bed)
     floor = _answered(bed, lost, time.monotonic())
     start = time.monotonic()
     node.die()
@@ -69,8 +69,25 @@ def takeover(bed: Bed) -> list[Row]:
     return [row, Row("addresses that it owned", "", len(lost))]
 
 
+def _sole_owner(bed: Bed) -> tuple[LbdNode, list[str]]:
+    """Restarts the daemons so that one owns all addresses. If they start together, the fastest gets anything from a
+    third to all, and two takeovers cannot be compared."""
+    addresses = [address for address in bed.services.addresses.values() if address is not None]
+    first, *others = bed.nodes
+    bed.stop_daemons()
+    first.start()
+    arp.sweep(bed, bed.lan.client, addresses, _TIMEOUT_SECONDS)
+    for node in others:
+        node.start()
+    bed.wait_settled()
+    time.sleep(_AFTERMATH_SECONDS)
+    node, owned = largest_owner(bed)
+    assert len(owned) == len(addresses), f"{node.name} owns only {len(owned)} of {len(addresses)} addresses"
+    return node, owned
+
+
 def stall(bed: Bed) -> Row:
-    """The same from the end of a stall of that daemon, after which it has to ask what is still its own."""
+    """The same from the end of a stall of the largest owner, after which it has to ask what is still its own."""
     node, own = largest_owner(bed)
     floor = _answered(bed, own, time.monotonic())
     node.freeze()
