@@ -246,7 +246,8 @@ extension Instance {
         _ address: IPAddress, _ announcement: Announcer.Announcement?, services: [ObjectKey], in turn: inout Turn
     ) {
         let whose = Move.whose(services)
-        let names = (announcement?.interfaces ?? []).compactMap { localNetworks.name(of: $0) }
+        // A closure would copy the whole Instance for each address.
+        let names = (announcement?.interfaces ?? []).compactMap(localNetworks.name)
         let interfaces = names.joined(separator: ", ")
         if announcement == nil {
             turn.record(

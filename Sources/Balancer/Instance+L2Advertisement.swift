@@ -6,7 +6,9 @@ extension Instance {
     /// The L2Advertisements for `address` as an address of the Service `key`.
     private func advertisements(for address: IPAddress, of key: ObjectKey) -> [L2Advertisement] {
         let all = allocator.pools.pool(holding: address)?.l2Advertisements ?? []
-        guard let labels = cluster.services[key]?.labels else { return all }
+        guard all.contains(where: { !$0.serviceSelectors.isEmpty }), let labels = cluster.services[key]?.labels else {
+            return all
+        }
         return all.filter { $0.serviceSelectors.choose(labels) }
     }
 

@@ -84,8 +84,8 @@ extension Instance {
     private func rejected(among entries: Registers.Entries) -> Registers.Entries {
         guard !ownership.isAbsent, !ownership.handovers.isDonating, !knowledge.isLeaving else { return [] }
         return entries.filter { address, register in
-            nodes.hosts.rejectsClaims(of: register.owner) && announcer.current[address] != nil
-                && candidates(for: address)?.include(settings.nodeName) == true
+            nodes.hosts.rejectsClaims(of: register.owner) && ownership.wouldLose(address, to: register)
+                && announcer.current[address] != nil && candidates(for: address)?.include(settings.nodeName) == true
         }
     }
 

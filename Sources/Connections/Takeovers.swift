@@ -74,9 +74,9 @@ struct Takeovers {
     /// The `Surroundings` in this `view`; nil if they do not matter or have not changed.
     func surroundings(in view: any ClusterView) -> Surroundings? {
         guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }
-        let addresses = (view.isCutOff ? view.announced : []).union(byAddress.keys)
+        let addresses: [IPAddress] = Array(byAddress.keys) + (view.isCutOff ? view.announced : [])
         let new = Surroundings(
-            participants: view.participants, owned: addresses.filter(view.owns), isCutOff: view.isCutOff,
+            participants: view.participants, owned: Set(addresses.filter(view.owns)), isCutOff: view.isCutOff,
             unreachable: Set(view.hosts.filter { $0.value.reachability == .unreachable }.keys))
         return new == surroundings ? nil : new
     }
@@ -174,6 +174,7 @@ struct Takeovers {
             let isQuiet: Bool = takeover.returned.isEmpty && takeover.absent.isDisjoint(with: surroundings.participants)
             guard !isQuiet, surroundings.owned.contains(address) else { continue }
             let returned = takeover.absent.intersection(surroundings.participants)
+            guard returned != takeover.returned || isRepeating else { continue }
             // The connections to the pods of a node that has only now returned could not move before.
             let hasNews = !returned.isSubset(of: takeover.returned)
             if hasNews { takeover.fetched = [] }

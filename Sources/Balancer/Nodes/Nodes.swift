@@ -98,7 +98,10 @@ struct Nodes {
 
     /// What the nodes have last published that reply by TCP, ARP or NDP, and whose datagrams are blocked.
     var blockedPresences: [String: Presence] {
-        gossip.replyingPresences.filter { hosts.states[$0.key]?.daemon == .blocked }
+        var presences: [String: Presence] = gossip.replyingPresences
+        // A loop, since a closure would copy all of Nodes several times for each event.
+        for name in presences.keys where hosts.states[name]?.daemon != .blocked { presences[name] = nil }
+        return presences
     }
 
     /// Whether the node `name` can give and take open connections now.

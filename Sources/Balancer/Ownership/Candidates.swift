@@ -31,8 +31,7 @@ struct Candidates: Hashable {
         guard voters.count > 1 else { return voters.map(\.name) }
         let order = Election.order(voters.map(\.name), for: (subject ?? address).description)
         guard haveRegisters, let first = voters.first,
-            !weights.isEmpty || pods != .everywhere
-                || voters.contains(where: { $0.rank != first.rank })
+            !weights.isEmpty || voters.contains(where: { $0.rank != first.rank || !pods.includes($0.name) })
         else { return order }
         let groups = Dictionary(grouping: order) { preference(for: $0) + [pods.includes($0) ? 0 : 1] }
         return groups.sorted { $0.key.lexicographicallyPrecedes($1.key) }.flatMap(\.value)

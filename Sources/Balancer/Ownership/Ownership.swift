@@ -139,11 +139,17 @@ struct Ownership {
         return (changed, outdated)
     }
 
+    /// Whether `register` would take `address` from this node.
+    func wouldLose(_ address: IPAddress, to register: Register) -> Bool {
+        guard let own: Register = registers[address] else { return false }
+        return own.owner == nodeName && register.prevails(over: own, at: address)
+    }
+
     /// Answers another node's claim to an address of this one with a higher epoch. Returns whether it has.
     mutating func reject(_ register: Register, at address: IPAddress, now: Instant) -> Bool {
-        guard let own = registers[address], own.owner == nodeName, register.prevails(over: own, at: address),
-            rejections.insert(address, of: register.owner, at: now)
-        else { return false }
+        guard wouldLose(address, to: register), rejections.insert(address, of: register.owner, at: now) else {
+            return false
+        }
         _ = registers.merge(register, at: address)
         registers.claim(address, for: nodeName)
         claims.append(address)
