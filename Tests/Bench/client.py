@@ -21,7 +21,8 @@ from lab.control import APIError, ControlPlane
 
 _MOST_IN_FLIGHT = 64
 """Requests that wait for an answer at a time; watches come on top."""
-_WATCH_SECONDS = 3600
+_WATCH_SECONDS = 7 * 24 * 3600
+"""Longer than any run, because a watch is not resumed."""
 _SILENCE_SECONDS = 0.2
 """After this time without anything on the socket a small request is sent: now and then libcurl 7.88 has all of a long answer,
 and sees that it is over only when something else comes."""
