@@ -43,6 +43,13 @@ def test_relative_links_and_anchors_resolve(page: Path) -> None:
     assert [link for link in links if not _resolves(page, link)] == []
 
 
+def test_scripts_refer_to_sections_that_exist() -> None:
+    scripts = "".join(file.read_text() for file in (REPOSITORY / "scripts").iterdir() if file.is_file())
+    references = re.findall(r'([\w/-]+\.md), "([^"]+)"', scripts)
+    assert references
+    assert [(page, title) for page, title in references if f"# {title}\n" not in _prose(REPOSITORY / page)] == []
+
+
 @pytest.mark.parametrize("text", [
     pytest.param(text, id=page.name)
     for page in PAGES for language, text in _FENCE.findall(page.read_text()) if language == "yaml"
