@@ -78,12 +78,14 @@ def _wait_for_board(cluster, board):
     eventually("the board is a healthy member", is_fit, pause=2)
 
 
-def _wait_for_owner(cluster, name):
-    def owners():
-        (service,) = cluster.nodes[OTHER].status()["services"]
-        return {address.get("owner") for address in service["addresses"]}
+def _wait_for_owner(cluster, board, name):
+    """Asks that node itself: the others name the successor as soon as a handover begins."""
+    def is_announcing():
+        status = json.loads(board.run("lbd status --json")) if name == BOARD else cluster.nodes[name].status()
+        (service,) = status["services"]
+        return [address["interfaces"] for address in service["addresses"]] == [["eth0"], ["eth0"]]
 
-    eventually(f"{name} announces both addresses", lambda: owners() == {name})
+    eventually(f"{name} announces both addresses", is_announcing, pause=1)
 
 
 @pytest.mark.parametrize("model", MODELS)
@@ -99,13 +101,13 @@ def test_a_board_loads_each_table_and_takes_connections_over(cluster, model, pac
         router.start()
         board = ends.enter_context(_board_in_place_of_a_node(cluster, MODELS[model], package, tmp_path))
         _wait_for_board(cluster, board)
-        _wait_for_owner(cluster, OWNER)
+        _wait_for_owner(cluster, board, OWNER)
 
         # The connections are idle, so only lbd can create their entries on the board.
         connections = [ends.enter_context(flow.connect_to(OTHER)) for flow in flows]
         before = [ask(connection) for connection in connections]
         cluster.nodes[OWNER].exclude()
-        _wait_for_owner(cluster, BOARD)
+        _wait_for_owner(cluster, board, BOARD)
         for connection, address in zip(connections, addresses):
             listing = f"conntrack --dump --proto tcp --orig-dst {address} --sport {connection.getsockname()[1]}"
             eventually("the board has the entry", lambda: "ESTABLISHED" in board.run(listing))
@@ -120,14 +122,14 @@ def test_a_board_loads_each_table_and_takes_connections_over(cluster, model, pac
 
         cluster.nodes[OWNER].exclude(False)
         cluster.nodes[BOARD].exclude()
-        _wait_for_owner(cluster, OWNER)
+        _wait_for_owner(cluster, board, OWNER)
         assert [ask(connection, 30) for connection in connections] == before
         cluster.nodes[BOARD].exclude(False)
         _wait_for_board(cluster, board)
 
         # The board's kube-proxy rules still lead to the dead pod.
         cluster.power_off(OWNER)
-        _wait_for_owner(cluster, BOARD)
+        _wait_for_owner(cluster, board, BOARD)
         for flow in flows:
             wait_for_pods(flow, pods[1:])
         assert set(re.findall(r"chain (ip6? lbd[\w-]*)", board.run("cat /run/chains"))) == TABLES
