@@ -86,9 +86,12 @@ def test_a_swift_test_that_hangs_is_ended_and_named(tmp_path):
 
 
 @pytest.mark.parametrize("start", [
-    "◇ Passing 1 argument text → a to reads(text:)",
-    "◇ Test case passing 1 argument text → a\nb to reads(text:) started.",
+    '✘ Test left() skipped: "it needs X"\n◇ Passing 1 argument text → "a\nb" to reads(text:)',
+    '➜ Test left() skipped: "it needs X"\n◇ Test case passing 1 argument text → "a\nb" to reads(text:) started.',
 ], ids=["6.0", "6.3"])
-def test_the_failure_of_a_swift_test_is_shown(tmp_path, start):
-    failure = ["✘ Test reads(text:) recorded an issue", "Fatal error: Index out of range"]
+@pytest.mark.parametrize("failure", [
+    ['✘ Test reads(text:) recorded an issue with 1 argument text → "a', 'b" at T.swift:2:79', "↳ why"],
+    ["Fatal error: Index out of range"],
+], ids=["issue", "crash"])
+def test_the_failure_of_a_swift_test_is_shown(tmp_path, start, failure):
     assert run_swift_tests(tmp_path, "\n".join([start, *failure]), "exit 1") == failure
