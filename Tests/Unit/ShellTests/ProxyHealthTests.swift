@@ -104,10 +104,9 @@ import Wire
 
     @Test func whereNobodyListensItIsNotHealthy() throws {
         let loop = try Loop()
-        // A port that was free just now.
-        let port = try Server(nil).listener.address.port
         var told: [Bool] = []
-        let health = try ProxyHealth(loop: loop, port: port) { told.append($0) }
+        // Nothing can listen on port 0, whereas a port that was free just now may go to another test.
+        let health = try ProxyHealth(loop: loop, port: 0) { told.append($0) }
         try wait(loop) { !told.isEmpty }
         #expect(told == [false])
         withExtendedLifetime(health) {}
@@ -120,9 +119,11 @@ import Wire
         try server.open(on: loop)
         var told: [Bool] = []
         let health = try ProxyHealth(loop: loop, port: server.listener.address.port) { told.append($0) }
+        try wait(loop) { !server.requests.isEmpty }
         let end = loop.now.advanced(by: .seconds(5))
         try wait(loop) { loop.now > end }
-        #expect(told.isEmpty && server.requests.count == 1, "one question at a time")
+        #expect(told == [])
+        #expect(server.requests.count == 1, "one question at a time")
         withExtendedLifetime(health) {}
     }
 }
