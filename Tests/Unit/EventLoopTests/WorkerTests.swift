@@ -10,22 +10,22 @@ import Testing
     @Test func theLoopGoesOnMeanwhile() throws {
         let loop = try Loop()
         let worker = try Worker(loop: loop)
-        var ticks = 0
+        let ticks = DispatchSemaphore(value: 0)
         var ticker: EventLoop.Timer?
         ticker = try loop.timer {
-            ticks += 1
+            ticks.signal()
             ticker?.arm(at: loop.now.advanced(by: .milliseconds(1)))
         }
         ticker?.arm(at: loop.now)
         worker.run {
-            usleep(Self.slowMicroseconds)
-            return "done"
-        } completion: { result in
-            #expect(result == "done")
+            // Only a tick after the start of the work counts.
+            while ticks.wait(timeout: .now()) == .success {}
+            return ticks.wait(timeout: .now() + 60) == .success
+        } completion: { hasTicked in
+            #expect(hasTicked)
             loop.exit(0)
         }
         #expect(try loop.run() == 0)
-        #expect(ticks > 10)
         ticker = nil
     }
 

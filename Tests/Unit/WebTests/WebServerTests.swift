@@ -1,5 +1,5 @@
 import EventLoop
-import Glibc
+import Foundation
 import KubeWatch
 import Model
 import System
@@ -13,9 +13,6 @@ import Wire
 
 /// The page's server with real clients, all on one loop.
 @Suite struct WebServerTests {
-    /// How long the status takes to make here: longer than a beat may wait.
-    private static let slowMicroseconds: useconds_t = 300_000
-
     private static let loopback = IPAddress.v4(IPv4Address(rawValue: 0x7F00_0001))
 
     private let loop: Loop
@@ -27,7 +24,7 @@ import Wire
         port = try TCPListener(at: SocketAddress(Self.loopback, port: 0)).address.port
     }
 
-    private func serve() throws -> WebServer {
+    private func serve(whileRendering: @escaping @Sendable () -> Void = {}) throws -> WebServer {
         let status = try NodeStatus(json: NodeStatus.busyJSON)
         var metrics = Configuration.Metrics()
         metrics.address = SocketAddress(Self.loopback, port: port)
@@ -36,7 +33,7 @@ import Wire
             networks: { (own: [], pods: [], mdns: []) }, served: { [] },
             figures: {
                 {
-                    usleep(Self.slowMicroseconds)
+                    whileRendering()
                     return Figures(status: status)
                 }
             }, history: { [] })
@@ -48,19 +45,21 @@ import Wire
 
     @Test(arguments: ["/", "/metrics", "/status.json"])
     func noBeatWaitsForAnAnswer(path: String) throws {
-        let server = try serve()
-        var longest = Duration.zero
-        var last = loop.now
+        let (ticks, tickedMeanwhile) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
+        let server = try serve {
+            // Only a tick after the start of the work counts.
+            while ticks.wait(timeout: .now()) == .success {}
+            if ticks.wait(timeout: .now() + 20) == .success { tickedMeanwhile.signal() }
+        }
         var ticker: EventLoop.Timer?
         ticker = try loop.timer { [loop] in
-            longest = max(longest, last.duration(to: loop.now))
-            last = loop.now
+            ticks.signal()
             ticker?.arm(at: loop.now.advanced(by: .milliseconds(1)))
         }
         ticker?.arm(at: loop.now)
         let answer = try client().send(.get, path)
         #expect(answer.status == 200 && !answer.body.isEmpty)
-        #expect(longest < .microseconds(Int(Self.slowMicroseconds)))
+        #expect(tickedMeanwhile.wait(timeout: .now()) == .success)
         ticker = nil
         withExtendedLifetime(server) {}
     }
@@ -74,9 +73,11 @@ import Wire
 
     /// libmicrohttpd ends the process if it is stopped in the wrong order.
     @Test func aServerEndsWhileAnAnswerIsMade() throws {
-        var server: WebServer? = try serve()
+        let hasEnded = DispatchSemaphore(value: 0)
+        var server: WebServer? = try serve { _ = hasEnded.wait(timeout: .now() + 60) }
         #expect(throws: ConnectionError.self) { try client(.seconds(1) / 10).send(.get, "/") }
         server = nil
+        hasEnded.signal()
         // The answer comes, and nobody waits for it.
         #expect(throws: ConnectionError.self) { try client(.seconds(1)).send(.get, "/") }
         withExtendedLifetime(server) {}
