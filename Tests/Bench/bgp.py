@@ -156,14 +156,14 @@ def many_routes(bed: Bed, host: Host) -> tuple[list[Row], dict[str, list[float]]
         for kind, name in (("lbd", node.name), (_NAME, _NAME)):
             _wait(bed, lambda name=name: table.routes(name) >= ROUTES, f"{ROUTES} routes of {name}")
             samples[f"told anew, {kind}, s"] = [_told_anew(bed, bird, table, name) for _ in range(3)]
-        memory = {"lbd": usage.of(node.process.pid), _NAME: usage.of(speaker.process.pid)}
+        memory = _memory(bed, speaker)
         samples["withdrawn, lbd, s"] = [_withdrawn(table, node.name, lambda: node.stop(30))]
         node.start()
         samples[f"withdrawn, {_NAME}, s"] = [
             _withdrawn(table, _NAME, lambda: speaker.command("global", "rib", "del", "all"))
         ]
         bed.wait_settled()
-    samples["anonymous, MB"] = [one.anonymous_mb for one in memory.values()]
+    samples |= {f"anonymous, {kind}, MB": values for kind, values in memory.items()}
 
     def row(what: str, key: str, unit: str) -> Row:
         lbd, floor = (statistics.median(samples[f"{key}, {kind}, {unit}"]) for kind in ("lbd", _NAME))
@@ -172,9 +172,24 @@ def many_routes(bed: Bed, host: Host) -> tuple[list[Row], dict[str, list[float]]
     rows = [
         row(f"BGP session up → {ROUTES} routes advertised", "told anew", "s"),
         row(f"planned stop → {ROUTES} routes withdrawn", "withdrawn", "s"),
-        Row(f"RssAnon with {ROUTES} Services by BGP", "MB", memory["lbd"].anonymous_mb, memory[_NAME].anonymous_mb),
+        Row(f"RssAnon with {ROUTES} Services by BGP", "MB", *(values[-1] for values in memory.values())),
+        Row("peak RssAnon after a change", "MB", *map(max, memory.values())),
     ]
     return rows, samples
+
+
+def _memory(bed: Bed, speaker: Speaker) -> dict[str, list[float]]:
+    """RssAnon of the largest daemon and of gobgpd, each second from a new Service until the heaps are trimmed. One daemon
+    would not do: the leader needs more than the others, and any node may lead."""
+    say(f"BGP, memory after a change: {usage.TRIM_SECONDS} s")
+    processes = {"lbd": [node.process for node in bed.nodes], _NAME: [speaker.process]}
+    megabytes: dict[str, list[float]] = {kind: [] for kind in processes}
+    bed.wait_settled()
+    for _ in range(usage.TRIM_SECONDS):
+        bed.client.sleep(time.monotonic() + 1)
+        for kind, group in processes.items():
+            megabytes[kind].append(max(usage.of(process.pid).anonymous_mb for process in group))
+    return megabytes
 
 
 def detection(bed: Bed) -> tuple[Row, dict[str, list[float]]]:

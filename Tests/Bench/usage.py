@@ -25,6 +25,9 @@ from .table import Row
 
 SETTLE_SECONDS = 10
 WINDOW_SECONDS = 60
+TRIM_SECONDS = 100
+"""Until freed memory is back with the kernel: a daemon assesses the apps up to 30 s after a change, and trims its heap up
+to 66 s after that."""
 _STEP_SECONDS = 20
 _libc = ctypes.CDLL(None)
 

@@ -99,7 +99,8 @@ def _measure_most(results: Comparison, bed: Bed, services: int, one_more: list[d
         found = results.keep(allocation.one_more_of_many(bed, services, few=one_more.pop(0)))
         found.append(usage.judging(bed, services))
         found += outlets.rows(bed, services)
-        return found + usage.rows(usage.idle(bed, services), services, {"anonymous_mb": "40 MB", "core_percent": "–"})
+        idle = usage.idle(bed, services, usage.TRIM_SECONDS)
+        return found + usage.rows(idle, services, {"anonymous_mb": "40 MB", "core_percent": "–"})
 
     say(f"creating {services} Services")
     bed.services.ensure(services)
