@@ -51,7 +51,7 @@ DEBS := $(ARCHITECTURES:%=dist/lbd_$(VERSION)_%.deb)
 # What `make deb` builds.
 ARCH := $(ARCHITECTURES)
 $(if $(filter-out $(ARCHITECTURES),$(ARCH)),$(error There is no package for ARCH=$(ARCH). Use arm64 (Raspberry Pi) or amd64))
-RELEASES := 0.1 0.2 0.3 0.4 0.5
+RELEASES := 0.1 0.2 0.3 0.4 0.5 0.6
 
 # Debian packages: to build; to try out; to package; to check. kubectl may come from elsewhere.
 # Swift links with the C++ compiler's library. Its toolchain from elsewhere than Debian loads the last three.

@@ -249,7 +249,8 @@ let package = Package(
             "SampleTests",
             dependencies: [
                 "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Balancer", "Config", "Reporting",
-                "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Rescheduling", "Shell", "TestFiles",
+                "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Rescheduling", "Apps",
+                "Notifications", "Shell", "TestFiles",
             ]),
         unitTests("NetLinkTests", dependencies: ["NetLink", "Wire"]),
         unitTests("ARPTests", dependencies: ["Wire", "System", "ARP", "TestClock", "TestFiles"]),

@@ -23,7 +23,7 @@ STREAM_KINDS = {0: "stream-ping", 2: "stream-ack", 6: "stream-state"}
 
 USER_KINDS = {
     1: "beat", 2: "inquiry", 3: "inquiry-finding", 4: "registers", 5: "answer", 6: "wanted", 7: "metadata",
-    8: "finding", 9: "doubted", 10: "clients", 11: "clients-wanted",
+    8: "finding", 9: "doubted", 10: "clients", 11: "clients-wanted", 13: "offer",
 }
 """lbd's own messages, which travel in memberlist's user messages."""
 
@@ -34,10 +34,15 @@ HANDOVER_KINDS = {
 }
 """The types of lbd's message 12, which hands open connections over."""
 
+NOTIFICATION_KINDS = {1: "notification-claim", 2: "notification-sending", 3: "notification-sent"}
+"""The types of lbd's message 14, by which the nodes agree on who sends a notification."""
+
 
 def _user_kind(message: bytes) -> str:
     if message[0] == 12:  # The type follows the sender's name and a number.
         return HANDOVER_KINDS[message[7 + message[2]]]
+    if message[0] == 14:  # The type follows the version.
+        return NOTIFICATION_KINDS[message[2]]
     if message[0] == 1 and message[31 + message[18]] & 0x80:  # The top bit of the interval.
         return "steady-beat"
     return USER_KINDS[message[0]]

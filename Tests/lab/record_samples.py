@@ -16,13 +16,16 @@ import shutil
 import signal
 import socket
 import tempfile
+import time
 from pathlib import Path
 from typing import Any
 
-from lab import forwards, objects, samples
+from lab import forwards, objects, phone, samples
 from lab.cluster import Cluster
 from lab.firewall import without_gossip, without_requests
-from lab.gossip_capture import HANDOVER_KINDS, MEMBERLIST_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture
+from lab.gossip_capture import (
+    HANDOVER_KINDS, MEMBERLIST_KINDS, NOTIFICATION_KINDS, STREAM_KINDS, USER_KINDS, Captured, GossipCapture,
+)
 from lab.neighbours import resolve
 from lab.node import lbd_binary
 from lab.released import released_binary
@@ -159,7 +162,7 @@ class Recorder:
         eventually("the messages", has_all, SECONDS, 0.5)
         self.messages = found | self.messages
 
-    def store_messages(self) -> None:
+    def cause_messages(self) -> None:
         """Causes the faults that make nodes send the rarer messages."""
         lan = self.cluster.lan
         # A daemon that starts asks the others for all that they know.
@@ -174,9 +177,12 @@ class Recorder:
             self.collect("indirect-ping", "nack", "stream-ping", "stream-ack")
         self.node.kill()
         user_kinds = [kind for number, kind in USER_KINDS.items() if number < 10 or self.version >= (0, 3)]
-        self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *user_kinds)
+        self.collect(*MEMBERLIST_KINDS.values(), *STREAM_KINDS.values(), *set(user_kinds) - {"offer"})
         if self.version >= (0, 4):
             self.hand_over()
+
+    def store_messages(self) -> None:
+        """One packet of each kind that was collected."""
         lines = [f"{kind} {each.sender} {each.payload.hex()}\n" for kind, each in sorted(self.messages.items())]
         self.store("messages.txt", "".join(lines))
 
@@ -196,11 +202,15 @@ class Recorder:
             for _ in range(40):
                 ends.enter_context(Flow(lan.client.namespace, address).connect(may_retransmit=True))
             self.capture.packets.clear()
+            # An earlier move may have caused some of these kinds, but without connections.
+            self.messages = {kind: each for kind, each in self.messages.items() if kind not in HANDOVER_KINDS.values()}
             self.node.exclude()
             # Only a slow kernel causes `busy`, which has no body.
             self.collect("steady-beat", *set(HANDOVER_KINDS.values()) - {"handover-busy", *_CHECK_KINDS})
         if self.version >= (0, 5):
             self.postpone_move()
+        if self.version >= (0, 6):
+            self.offer_address()
         self.node.exclude(False)
 
     def postpone_move(self) -> None:
@@ -221,6 +231,48 @@ class Recorder:
             self.control.apply(endpoints)
             self.collect(*_CHECK_KINDS)
         self.control.apply(objects.endpoints("web", self.cluster.nodes))
+
+    def offer_address(self) -> None:
+        """`web` has session affinity, so its owner is offered the address after a short outage."""
+        lan, address = self.cluster.lan, samples.addresses(self.version)["web"]
+        self.control.api("PATCH", f"{objects.SERVICES}/web", {"spec": {"sessionAffinity": "ClientIP"}})
+        # No status shows when the daemons have seen that.
+        time.sleep(3)
+        owner = self.cluster.owner(address)
+        lan.leave_switch(owner.name)
+        time.sleep(1)
+        lan.join_switch(owner.name)
+        self.collect("offer")
+        self.control.api("PATCH", f"{objects.SERVICES}/web", {"spec": {"sessionAffinity": "None"}})
+
+    def store_notification(self) -> None:
+        """What a webhook gets about a lost node, and what is kept of that and of the earlier incidents."""
+        lan, nodes = self.cluster.lan, self.cluster.nodes.values()
+        self.node.start()
+        samples.wait_announced(self.node, self.version)
+        with phone.Receiver(lan.client) as server:
+            for node in nodes:
+                phone.switch_on(node, server.url.replace(phone.NAME, lan.client.address), format="json")
+                node.restart()
+                eventually("all nodes gossip", lambda: list(node.group().values()) == ["alive"] * 2, SECONDS)
+            eventually("no incident", lambda: "raspberry" not in str(self.node.status().get("incidents")), SECONDS)
+            lan.isolate("raspberry")
+
+            def bodies() -> list[str]:
+                return [body for body in server.messages() if "raspberry is unreachable" in body]
+
+            self.store("notifications/webhook.json", eventually("the notification", bodies, SECONDS)[0])
+            self.collect(*NOTIFICATION_KINDS.values())
+            self.node.process.signal(signal.SIGUSR1)
+            self.node.process.wait(SECONDS)
+        self.store("notifications/saved.json", self.node.saved.read_bytes())
+        self.store("notifications/incidents.json", (self.node.folder / "state/history/incidents.json").read_bytes())
+        lan.rejoin("raspberry")
+        for node in nodes:
+            del node.settings["notifications"]
+            node.write_settings()
+            if node.is_running:
+                node.restart()
 
     def store_closing_forward(self) -> None:
         """What is kept of a forward whose removal the router has not confirmed."""
@@ -256,7 +308,35 @@ class Recorder:
         self.store_json("rescheduling/status.json", samples.status_json(self.node))
         self.store_json("rescheduling/leases.json", [self.cluster.leases()["lbd-reschedule"]])
         self.store_json("rescheduling/nodes.json", [self.control.get("/api/v1/nodes/raspberry")])
+        if self.version >= (0, 6):
+            self.store_replacement()
         self.cluster.lan.rejoin("raspberry")
+
+    def store_replacement(self) -> None:
+        """The record of a Deployment's pod on the lost node, whose replacement cannot get its image."""
+
+        def create(item: dict[str, Any], owner: dict[str, Any] | None = None) -> dict[str, Any]:
+            metadata = dict(item["metadata"])
+            if owner:
+                reference = {key: owner["metadata"][key] for key in ("name", "uid")} | {"controller": True}
+                metadata["ownerReferences"] = [reference | {key: owner[key] for key in ("apiVersion", "kind")}]
+            return self.control.standin.apply(item | {"metadata": metadata})
+
+        deployment = objects.deployment("app")
+        replicas = create(deployment | {"kind": "ReplicaSet"}, create(deployment))
+        create(objects.pod("app-old", "default", "app", "raspberry"), replicas)
+        create(objects.pod("app-new", "default", "app", "blackberry"), replicas)
+        # The lab's kubelet writes the status of each pod once.
+        path = "/api/v1/namespaces/default/pods/app-new"
+        eventually("the kubelet", lambda: self.control.get(path)["status"]["phase"] == "Running", SECONDS)
+        waiting = {"name": "web", "image": "nginx", "state": {"waiting": {"reason": "ImagePullBackOff"}}}
+        self.control.api("PATCH", f"{path}/status", {"status": {"phase": "Pending", "containerStatuses": [waiting]}})
+        self.control.apply(
+            objects.service("app", type="ClusterIP", selector={"app": "app"}), objects.endpoints("app", ["raspberry"])
+        )
+        eventually("the replacement fails", lambda: "failing" in str(self.node.status().get("rescheduling")), SECONDS)
+        self.store_json("replacements/status.json", samples.status_json(self.node))
+        self.store_json("replacements/leases.json", [self.cluster.leases()["lbd-replacements"]])
 
     def store_bypass(self) -> None:
         """The status while a node is bypassed, and what the next daemon finds after an upgrade in that time."""
@@ -300,9 +380,12 @@ def main() -> None:
                 recorder.serve()
                 recorder.store_reports()
                 recorder.store_state()
-                recorder.store_messages()
+                recorder.cause_messages()
                 if version >= (0, 4):
                     recorder.store_bypass()
+                if version >= (0, 6):
+                    recorder.store_notification()
+                recorder.store_messages()
                 if version >= (0, 5):
                     recorder.store_rescheduling()
                     recorder.store_closing_forward()

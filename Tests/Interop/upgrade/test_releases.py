@@ -16,7 +16,7 @@ import pytest
 from lab.cluster import Cluster
 from lab.node import LbdNode, lbd_binary
 from lab.pools import POOL
-from lab.released import released_binary
+from lab.released import released_binary, released_version
 from lab.varlink import Varlink
 from lab.waiting import eventually
 
@@ -165,7 +165,8 @@ def test_the_status_has_all_that_the_last_release_told(cluster: Cluster) -> None
             if daemon == lbd_binary():
                 eventually("its note", lambda: node.status().get("notes"))
             for client in both:
-                details = ["--all"] if client == lbd_binary() else []
+                # Since 0.6, the text without it is a summary.
+                details = ["--all"] if client == lbd_binary() or released_version() >= (0, 6) else []
                 shown = _run(client, "status", *details, "--config", str(node.config))
                 assert shown.returncode == 0 and "address-pool-1" in shown.stdout, shown.stderr
                 machine = _run(client, "status", "--json", "--config", str(node.config))

@@ -53,6 +53,16 @@ import Wire
         try expectJSON(ledger.text.utf8, contains: Array(text.utf8))
     }
 
+    @Test(arguments: Release.since("0.6")) func theRecordOfAReplacementOpens(_ release: Release) throws {
+        let text = try #require(release.leases(in: "replacements")[Replacements.leaseName]?.addresses)
+        let replacements = Replacements(text)
+        let shown: [String] = replacements.records.map { "\($0.pod) \($0.service) \($0.node)" }
+        #expect(shown == ["default/app-old default/app raspberry"])
+        let failure = Replacements.Failure(pod: "default/app-new", node: "blackberry", image: "nginx")
+        #expect(replacements.records.first?.failure == failure)
+        try expectJSON(replacements.text.utf8, contains: Array(text.utf8))
+    }
+
     @Test(arguments: Release.since("0.4")) func aBypassContinues(_ release: Release) throws {
         let bytes = try release.bytes("run/bypass.json")
         let leftAt = try #require(leaves(ofJSON: bytes)[".leftAtNanoseconds"].flatMap { Int64($0) })

@@ -7,12 +7,13 @@ import Wire
 @testable import Balancer
 @testable import Connections
 @testable import Heartbeat
+@testable import Notifications
 
 /// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
 /// bytes, so that nodes can be upgraded one by one.
 @Suite struct MessageSampleTests {
     /// The first bytes of the messages that were added since the last release, and so have no sample yet.
-    private static let unreleasedKinds: Set<UInt8> = [13]
+    private static let unreleasedKinds: Set<UInt8> = []
 
     private static let now = Instant.zero.advanced(by: .seconds(3_600))
 
@@ -48,7 +49,7 @@ import Wire
 
     /// The decoders show which kinds exist: they reject all others by the first byte.
     @Test func everyKindHasASample() throws {
-        let known = (UInt8.min...UInt8.max).filter { kind in
+        var known = (UInt8.min...UInt8.max).filter { kind in
             let decoders: [() throws -> Void] = [
                 { _ = try Heartbeat.Packet([kind]) }, { _ = try DirectMessage([kind]) },
                 { _ = try ClientMessage([kind], at: Self.now) }, { _ = try Connections.Message([kind]) },
@@ -58,6 +59,8 @@ import Wire
                 return error as? WireError != .invalid(field: "kind", value: UInt64(kind))
             }
         }
+        // Its decoder has the same error for all that it rejects.
+        known.append(Notifications.Message.kind)
         let latest = try #require(Release.all.last)
         var recorded: Set<UInt8> = []
         for sample in try samples(of: latest) where !sample.isStream {
@@ -198,7 +201,7 @@ import Wire
                 #expect(finding.bytes == bytes)
             case .doubted(let address):
                 #expect(kind == "doubted" && release.owned.contains(address.description))
-            case .offer: Issue.record("no release has sent an offer")
+            case .offer: Issue.record("the sample of \(kind) is an offer")
             }
         }
     }
@@ -254,6 +257,25 @@ import Wire
         guard case .check(let connections) = messages[0].body else { throw CocoaError(.coderReadCorrupt) }
         #expect(connections.map { "\($0.server)" } == ["10.244.11.2:8080"])
         #expect(messages[1].body == .unknown && messages[1].sender == "gooseberry")
+    }
+
+    @Test(arguments: Release.since("0.6")) func theOfferOfAnAddressOpens(_ release: Release) throws {
+        let message = try direct("offer", of: release)
+        guard case .offer(let address, to: let node) = message.body else { throw CocoaError(.coderReadCorrupt) }
+        #expect(address.description == "192.168.2.130")
+        #expect(Release.nodes[node] != nil && node != message.sender)
+    }
+
+    @Test(arguments: Release.since("0.6"), ["claim", "sending", "sent"])
+    func notificationMessagesOpen(_ release: Release, type: String) throws {
+        let (sender, bytes) = try payload("notification-\(type)", of: release)
+        let message = try Notifications.Message(bytes)
+        #expect(message.sender == sender && message.bytes == bytes)
+        let bodies: [String: Notifications.Message.Body] = ["claim": .claim, "sending": .sending, "sent": .sent]
+        #expect(message.body == bodies[type])
+        let key = stableHash(Array("node/raspberry".utf8))
+        let hasOutage = message.entries.contains { $0.key == key && $0.isOpen }
+        #expect(hasOutage == (type == "sent"))
     }
 
     @Test(arguments: Release.since("0.3")) func clientMessagesOpen(_ release: Release) throws {

@@ -32,6 +32,7 @@ import Wire
         if release.isAtLeast("0.2") { tested.formUnion(["state/history", "state/history/0.json"]) }
         if release.isAtLeast("0.3") { tested.insert("state/clients") }
         if release.isAtLeast("0.4") { tested.insert("run/bypass.json") }
+        if release.isAtLeast("0.6") { tested.insert("state/history/incidents.json") }
         let paths = try FileManager.default.subpathsOfDirectory(atPath: release.directory.path)
         #expect(Set(paths.filter { $0.hasPrefix("state/") || $0.hasPrefix("run/") }) == tested)
     }
@@ -215,7 +216,7 @@ import Wire
     @Test(arguments: Release.all) func theStatusKeepsEveryKey(_ release: Release) throws {
         let files = [
             "0.1": "status.json", "0.2": "page-status.json", "0.4": "bypass-status.json",
-            "0.5": "rescheduling/status.json",
+            "0.5": "rescheduling/status.json", "0.6": "replacements/status.json",
         ]
         for (since, file) in files where release.isAtLeast(since) {
             let status = try JSONDecoder().decode(NodeStatus.self, from: Data(release.bytes(file)))

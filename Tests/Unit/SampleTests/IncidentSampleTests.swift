@@ -1,0 +1,51 @@
+import Foundation
+import Reporting
+import Testing
+
+@testable import Apps
+@testable import Notifications
+
+/// The present program reads what each release kept of incidents and notifications, and writes it the same way.
+@Suite struct IncidentSampleTests {
+    /// The incident in which the samples in `notifications` were recorded.
+    private func outage(in release: Release) throws -> Incident {
+        let chronicle = Chronicle(try release.bytes("notifications/incidents.json"))
+        let incident: Incident? = chronicle.open.map(\.incident).first { $0.node == "raspberry" }
+        return try #require(incident)
+    }
+
+    @Test(arguments: Release.since("0.6")) func theIncidentsOpen(_ release: Release) throws {
+        for file in ["state/history/incidents.json", "notifications/incidents.json"] {
+            let stored = try release.bytes(file)
+            let chronicle = Chronicle(stored)
+            #expect(chronicle.availability.tracks[Availability.key(node: "raspberry")] != nil)
+            try expectJSON(chronicle.bytes(seenAt: 0), contains: stored)
+        }
+        let incident = try outage(in: release)
+        #expect(incident.id == Fault.incident(ofNode: "raspberry"))
+        #expect(incident.title == "raspberry is unreachable")
+    }
+
+    @Test(arguments: Release.since("0.6")) func aNotificationIsNotRepeated(_ release: Release) throws {
+        let stored = Data(try release.bytes("notifications/saved.json"))
+        let tables = try JSONDecoder().decode([String: [String: [String]]].self, from: stored)
+        let table = try #require(tables["notifications"])
+        let ledger = Ledger(table, now: 0)
+        #expect(ledger.table == table)
+        let incident = try outage(in: release)
+        #expect(ledger.pending([incident]).isEmpty)
+        #expect(Ledger([:], now: 0).pending([incident]).count == 1)
+    }
+
+    /// Users' scripts read it.
+    @Test(arguments: Release.since("0.6")) func theWebhookKeepsEveryKey(_ release: Release) throws {
+        let sample = try leaves(ofJSON: release.bytes("notifications/webhook.json"))
+        let notice = Ledger.Notice(incident: try outage(in: release))
+        let notification = Notifications.Notification([notice], from: "gooseberry", time: { "\($0)" })
+        let written = try leaves(ofJSON: notification.body(isJSON: true).utf8)
+        #expect(Set(sample.keys).isSubset(of: Set(written.keys)))
+        for key in [".state", ".title", ".incidents[0].id", ".incidents[0].node"] {
+            #expect(written[key] == sample[key])
+        }
+    }
+}
