@@ -18,6 +18,8 @@ from lab.node import REPOSITORY, lbd_binary
 DOCS = REPOSITORY / "docs"
 PAGES = [*sorted(REPOSITORY.glob("*.md")), *sorted(DOCS.glob("*.md"))]
 MANUAL = [*DOCS.glob("*.md"), *DOCS.glob("*.[58]")]
+DESIGN = {DOCS / name for name in ("architecture.md", "development.md", "ownership.md")}
+"""The pages for those who change lbd. They may be as long as the design needs."""
 _FENCE = re.compile(r"(?ms)^ *```(\w*)\n(.*?)^ *```$")
 
 
@@ -79,7 +81,7 @@ def test_the_sources_that_the_architecture_names_exist() -> None:
 
 
 def test_the_manual_stays_short() -> None:
-    files = [REPOSITORY / "README.md", *MANUAL]
+    files = {REPOSITORY / "README.md", *MANUAL} - DESIGN
     assert sum(len(file.read_text().split()) for file in files) <= 33_000
 
 
