@@ -104,7 +104,7 @@ struct ReschedulingRun {
             for number in 0..<9 where blindness == .majority {
                 situation.nodes["\(number)"] = Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: "extra")))
             }
-            for directive in shell.instance.handle(event, in: situation, at: now) {
+            for directive in world.traced(shell.instance.handle(event, in: situation, at: now), of: daemon) {
                 switch directive {
                 case .wake(at: let instant): shell.wakeAt = instant
                 case .call(let step):

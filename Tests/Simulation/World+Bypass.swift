@@ -107,8 +107,7 @@ extension World {
         shell.events.append(event)
         while let event = shell.events.begin() {
             let directives = shell.instance.handle(event, at: now)
-            trace.mix(UInt64(daemon.index) << 48 | UInt64(directives.count))
-            for directive in directives { carryOut(directive, in: shell, of: daemon) }
+            for directive in traced(directives, of: daemon) { carryOut(directive, in: shell, of: daemon) }
             shell.events.end()
         }
     }

@@ -15,7 +15,7 @@ extension World {
         guard daemon.frozenUntil == nil else { return daemon.inbox.append(.dhcp(event)) }
         daemon.dhcpEvents.append(event)
         while let event = daemon.dhcpEvents.begin() {
-            for directive in daemon.dhcp.handle(event, at: now, using: &rng) {
+            for directive in traced(daemon.dhcp.handle(event, at: now, using: &rng), of: daemon) {
                 switch directive {
                 case .send(let frame, on: _):
                     guard daemon.isLinkUp, lan.carries(from: daemon.index, to: daemons.count, at: now), !isLost(lan)

@@ -76,7 +76,7 @@ extension World {
             let directives = situation(of: daemon, isAllowed: shell.isAllowed)
                 .map({ shell.instance.handle(event, in: $0, at: now) })
         else { return }
-        for directive in directives {
+        for directive in traced(directives, of: daemon) {
             switch directive {
             case .wake(at: let instant): wakeMapper(of: daemon, at: instant)
             case .store(let text):

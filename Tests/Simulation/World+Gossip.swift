@@ -67,8 +67,7 @@ extension World {
         daemon.gossipEvents.append(event)
         while let event = daemon.gossipEvents.begin() {
             let directives = daemon.gossip?.handle(event, at: now, using: &rng) ?? []
-            trace.mix(UInt64(daemon.index) << 40 | UInt64(directives.count))
-            for directive in directives { carryOut(directive, of: daemon) }
+            for directive in traced(directives, of: daemon) { carryOut(directive, of: daemon) }
             daemon.gossipEvents.end()
         }
     }

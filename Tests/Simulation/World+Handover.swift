@@ -61,8 +61,7 @@ extension World {
         shell.events.append(event)
         while let event = shell.events.begin() {
             let directives = shell.instance.handle(event, at: now)
-            trace.mix(UInt64(daemon.index) << 56 | UInt64(directives.count))
-            for directive in directives { perform(directive, of: daemon) }
+            for directive in traced(directives, of: daemon) { perform(directive, of: daemon) }
             shell.events.end()
         }
     }

@@ -22,7 +22,7 @@ extension World {
         daemon.beatEvents.append(event)
         while let event = daemon.beatEvents.begin() {
             let directives = daemon.beats?.handle(event, at: now, using: &rng) ?? []
-            for directive in directives {
+            for directive in traced(directives, of: daemon) {
                 switch directive {
                 case .send(let packet, to: let audience): post(packet.bytes, from: daemon, to: audience)
                 case .wake(at: let instant): wake(.beats, of: daemon, at: instant)
@@ -48,7 +48,7 @@ extension World {
     // MARK: ARP
 
     mutating func respond(to event: ARP.Announcer.Event, by daemon: Daemon) {
-        for directive in daemon.announcer.handle(event, at: now, using: &rng) {
+        for directive in traced(daemon.announcer.handle(event, at: now, using: &rng), of: daemon) {
             switch directive {
             case .send(.ndp, on: _):
                 break
@@ -66,7 +66,7 @@ extension World {
 
     /// Lets a daemon ask who has an address.
     mutating func resolve(_ event: ARP.Resolver.Event, by daemon: Daemon) {
-        for directive in daemon.resolver.handle(event, at: now) {
+        for directive in traced(daemon.resolver.handle(event, at: now), of: daemon) {
             switch directive {
             case .send(.arp(let frame), for: _): send(frame, by: daemon)
             case .send(.ndp, for: _): break
@@ -82,7 +82,7 @@ extension World {
     /// Lets a daemon look for addresses.
     mutating func probe(_ event: ARP.Prober.Event, by daemon: Daemon) {
         var reports: [Prober.Report] = []
-        for directive in daemon.prober.handle(event, at: now, using: &rng) {
+        for directive in traced(daemon.prober.handle(event, at: now, using: &rng), of: daemon) {
             switch directive {
             case .send(.arp(let frame), for: _): send(frame, by: daemon)
             case .send(.ndp, for: _): break

@@ -197,11 +197,10 @@ extension World {
             checker.checkChanges(changes, from: before, to: after.view, at: now)
             checker.checkHosts(of: after, at: now)
         }
-        trace.mix(UInt64(daemon.index) << 32 | UInt64(directives.count))
-        trace.mix(directives)
+        trace.mix(changes, of: daemon, at: now)
         if changes.contains(.hosts) { logHosts(of: daemon) }
         let hadBegun = daemon.hasBegun
-        for directive in directives { carryOut(directive, of: daemon) }
+        for directive in traced(directives, of: daemon) { carryOut(directive, of: daemon) }
         daemon.hasBegun = daemon.balancer?.knowledge.isCurrent ?? false
         let hasTaken = directives.contains { if case .network(.take) = $0 { true } else { false } }
         if hasTaken || event.mayEndClaims || daemon.hasBegun != hadBegun { checker.checkClaims(of: daemon, at: now) }

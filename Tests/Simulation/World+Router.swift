@@ -70,7 +70,7 @@ extension World {
         }
         daemon.speakerEvents.append(event)
         while let event = daemon.speakerEvents.begin() {
-            for directive in daemon.speaker?.handle(event, at: now, using: &rng) ?? [] {
+            for directive in traced(daemon.speaker?.handle(event, at: now, using: &rng) ?? [], of: daemon) {
                 carryOut(directive, of: daemon)
             }
             daemon.speakerEvents.end()
