@@ -20,6 +20,8 @@ struct Chronicle: Sendable {
         var availability: Availability
         /// When the daemon that wrote it last looked.
         var seen: Int
+
+        private enum CodingKeys: String, CodingKey { case open = "open", availability = "availability", seen = "seen" }
     }
 
     /// A clock that is set by more than this was wrong.

@@ -24,4 +24,8 @@ struct OpenIncident: Codable, Hashable, Sendable {
         }
         incident.title = words.joined(separator: " ")
     }
+
+    private enum CodingKeys: String, CodingKey {
+        case incident = "incident", affected = "affected", services = "services", moved = "moved", lastSeen = "lastSeen"
+    }
 }

@@ -24,21 +24,21 @@ struct Route: Hashable, Sendable {
     /// NetworkPolicies and the way back depend.
     enum Scope: String, Codable {
         /// Everybody's, and pods keep their source address: a cluster IP.
-        case cluster
+        case cluster = "cluster"
         /// Everybody's, all masqueraded: a LoadBalancer address or a node port.
-        case external
+        case external = "external"
         /// Only those of this node and its pods, as for `cluster`. This is for a pod's own address, and for the
         /// external addresses of a Service whose outside clients only get local endpoints anyway.
-        case node
+        case node = "node"
     }
 
     /// How an endpoint is chosen.
     enum Choice: String {
-        case random
+        case random = "random"
         /// By the client's address, so that sessions which an ingress controller pins to a pod stay together.
-        case sticky
+        case sticky = "sticky"
         /// The same, but only for clients that kube-proxy has sent to a dead endpoint. The others keep their pod.
-        case affinity
+        case affinity = "affinity"
     }
 
     var scope: Scope

@@ -49,9 +49,9 @@ extension PoolsReader {
     /// How a BGPPeer says which AS the router is in, if it does not name the AS (`dynamicASN`).
     enum DynamicASN: String {
         /// The same as this node.
-        case `internal`
+        case `internal` = "internal"
         /// Any other.
-        case external
+        case external = "external"
     }
 
     mutating func peer(_ node: YAML.Node, dynamicASN: DynamicASN? = nil) -> Peer? {

@@ -5,15 +5,15 @@ package struct Finding: Codable, Hashable {
     /// How serious a finding is.
     package enum Level: String, Codable, CaseIterable {
         /// As it should be.
-        case fine
+        case fine = "fine"
         /// Works, but could be better.
-        case hint
+        case hint = "hint"
         /// Could not be checked.
-        case unknown
+        case unknown = "unknown"
         /// Will or may do harm.
-        case warning
+        case warning = "warning"
         /// Does harm.
-        case error
+        case error = "error"
 
         /// Whether something is wrong.
         package var isWrong: Bool { self == .warning || self == .error }
@@ -21,29 +21,29 @@ package struct Finding: Codable, Hashable {
 
     /// The topics, in the order in which they are printed.
     enum Topic: String, Codable, CaseIterable {
-        case incidents
-        case services
-        case routes
-        case risks
-        case rescheduling
-        case bypass
-        case forwards
-        case daemon
-        case pools
-        case dhcp
-        case answers
-        case hostAddresses
-        case bgp
-        case kernel
-        case links
-        case wireless
-        case resolver
-        case cluster
-        case permissions
-        case serviceLB
-        case firewall
-        case gossip
-        case clock
+        case incidents = "incidents"
+        case services = "services"
+        case routes = "routes"
+        case risks = "risks"
+        case rescheduling = "rescheduling"
+        case bypass = "bypass"
+        case forwards = "forwards"
+        case daemon = "daemon"
+        case pools = "pools"
+        case dhcp = "dhcp"
+        case answers = "answers"
+        case hostAddresses = "hostAddresses"
+        case bgp = "bgp"
+        case kernel = "kernel"
+        case links = "links"
+        case wireless = "wireless"
+        case resolver = "resolver"
+        case cluster = "cluster"
+        case permissions = "permissions"
+        case serviceLB = "serviceLB"
+        case firewall = "firewall"
+        case gossip = "gossip"
+        case clock = "clock"
 
         /// The heading for people.
         var title: String {
@@ -117,5 +117,9 @@ package struct Finding: Codable, Hashable {
 
     static func error(_ topic: Topic, _ what: String, advice: String, command: String? = nil) -> Finding {
         Finding(topic, .error, what, advice, command)
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case topic = "topic", level = "level", what = "what", advice = "advice"
     }
 }

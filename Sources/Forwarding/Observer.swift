@@ -8,7 +8,9 @@ import Wire
 /// load: so the table has no owner, and uses the interfaces' names, which need not exist.
 struct Observer: Hashable, Sendable {
     /// The sets that the rules fill: see `Reading`.
-    enum Record: String, CaseIterable { case asked, opened, passed, answered, stuck }
+    enum Record: String, CaseIterable {
+        case asked = "asked", opened = "opened", passed = "passed", answered = "answered", stuck = "stuck"
+    }
 
     static let tableName = "lbd-watch"
     /// RFC 1918 and RFC 4193.

@@ -20,11 +20,11 @@ public struct CheckResult: Hashable, Sendable {
     /// What the other hosts are told.
     public enum Verdict: String, CaseIterable, Hashable, Sendable {
         /// The program does its work.
-        case passes
+        case passes = "passes"
         /// It answers, and is not ready yet, or not well.
-        case starting
+        case starting = "starting"
         /// It does not answer.
-        case fails
+        case fails = "fails"
     }
 
     /// What the other hosts are told.

@@ -3,11 +3,11 @@ public import KubeWatch
 /// `allocate`: whether this node may become the leader, which gives Services their addresses.
 public enum AllocationPolicy: String, CaseIterable, Hashable, Sendable {
     /// Unless MetalLB's controller runs in the cluster.
-    case auto
+    case auto = "auto"
     /// Whatever else runs there.
-    case always
+    case always = "always"
     /// Never: this node leaves it to others.
-    case never
+    case never = "never"
 }
 
 /// `election`: this node's influence on which node answers for an address.

@@ -4,7 +4,7 @@ import Wire
 
 /// What is posted. All text from the cluster is in the body, and the headers are constants.
 struct Notification: Encodable, Hashable, Sendable {
-    enum State: String, Encodable, Sendable { case down, resolved, test }
+    enum State: String, Encodable, Sendable { case down = "down", resolved = "resolved", test = "test" }
 
     /// An incident in the JSON.
     struct Item: Encodable, Hashable, Sendable {
@@ -13,6 +13,10 @@ struct Notification: Encodable, Hashable, Sendable {
         var start: Int
         var end: Int?
         var apps: [String]
+
+        private enum CodingKeys: String, CodingKey {
+            case id = "id", node = "node", start = "start", end = "end", apps = "apps"
+        }
     }
 
     /// The most incidents that the text describes.
@@ -70,5 +74,9 @@ struct Notification: Encodable, Hashable, Sendable {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         return String(decoding: printable(json: Array((try? encoder.encode(self)) ?? Data())), as: UTF8.self)
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case state = "state", title = "title", message = "message", sender = "sender", incidents = "incidents"
     }
 }

@@ -32,15 +32,15 @@ struct Table: Sendable {
         ]
         let target = targets[family]
         var chains = [Ruleset.Chain(name: chainName, rules: [[.redirect(to: target)]])]
-        for hook in [Ruleset.Chain.Hook.prerouting, .output] {
+        for (hook, hookName) in [(Ruleset.Chain.Hook.prerouting, "prerouting"), (.output, "output")] {
             chains += [
                 // Before conntrack at -200.
                 .init(
-                    name: "raw-\(hook)", base: .init(hook: hook, priority: -300),
+                    name: "raw-\(hookName)", base: .init(hook: hook, priority: -300),
                     rules: [isRequest + [.originalZone(Self.zone(for: target))]]),
                 // Before kube-proxy's at -100.
                 .init(
-                    name: "nat-\(hook)", base: .init(isNAT: true, hook: hook, priority: -110),
+                    name: "nat-\(hookName)", base: .init(isNAT: true, hook: hook, priority: -110),
                     rules: [isRequest + [.goto(chainName)]]),
             ]
         }

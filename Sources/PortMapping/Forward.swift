@@ -4,7 +4,7 @@ import Wire
 /// A port that the router is to forward to a Service. For IPv6 it is a pinhole, and both ports are the same.
 struct Forward: Hashable, Comparable, Codable, Sendable {
     enum Transport: String, Codable {
-        case tcp, udp
+        case tcp = "tcp", udp = "udp"
 
         /// The IP protocol number.
         var number: UInt8 { self == .tcp ? 6 : 17 }
@@ -49,6 +49,10 @@ struct Forward: Hashable, Comparable, Codable, Sendable {
         var status = NodeStatus.Forward(service: service, state: state, reason: reason)
         (status.port, status.target) = (port, target.description)
         return status
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case service = "service", uid = "uid", transport = "transport", externalPort = "externalPort", target = "target"
     }
 }
 

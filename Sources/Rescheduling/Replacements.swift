@@ -19,12 +19,19 @@ struct Replacements: Equatable {
         var failure: Failure?
         /// Whether a replacement has failed after the last eviction that is allowed.
         var isGivenUp = false
+
+        private enum CodingKeys: String, CodingKey {
+            case pod = "pod", service = "service", node = "node", owner = "owner", evictions = "evictions"
+            case failure = "failure", isGivenUp = "isGivenUp"
+        }
     }
 
     struct Failure: Codable, Equatable {
         var pod: String
         var node: String
         var image: String
+
+        private enum CodingKeys: String, CodingKey { case pod = "pod", node = "node", image = "image" }
     }
 
     static let leaseName = "lbd-replacements"

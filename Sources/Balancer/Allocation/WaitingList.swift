@@ -38,14 +38,15 @@ struct WaitingList {
             }
         }
 
-        private static func joined(_ parts: [some Any]) -> String { parts.map { "\($0)" }.joined(separator: ",") }
+        private static func joined(_ parts: [String]) -> String { parts.joined(separator: ",") }
 
         /// Groups that ask for certain addresses come first.
         private var order: (Int, String, String, String, String) {
             switch self {
-            case .addresses(let addresses, beside: let others): (0, Self.joined(addresses), Self.joined(others), "", "")
+            case .addresses(let addresses, beside: let others):
+                (0, Self.joined(addresses.map(\.description)), Self.joined(others.map(\.rawValue)), "", "")
             case .pool(let name, let families, let sharingKey, let closed):
-                (1, name, Self.joined(families), sharingKey, Self.joined(closed))
+                (1, name, Self.joined(families.map(\.rawValue)), sharingKey, Self.joined(closed))
             }
         }
 

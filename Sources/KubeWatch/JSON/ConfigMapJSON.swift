@@ -1,7 +1,5 @@
 extension ConfigMap {
-    private enum CodingKeys: String, CodingKey {
-        case data
-    }
+    private enum CodingKeys: String, CodingKey { case data = "data" }
 
     private struct Entries: Decodable {
         let config: String?

@@ -5,7 +5,7 @@ extension EndpointSlice {
     static let serviceLabel = "kubernetes.io/service-name"
 
     private enum CodingKeys: String, CodingKey {
-        case addressType, endpoints, ports, subsets
+        case addressType = "addressType", endpoints = "endpoints", ports = "ports", subsets = "subsets"
     }
 
     private struct Backend: Decodable {

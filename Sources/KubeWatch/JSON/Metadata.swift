@@ -22,8 +22,9 @@ struct Metadata: Decodable {
         ] + Service.hostNameAnnotations
 
     private enum CodingKeys: String, CodingKey {
-        case name, namespace, uid, resourceVersion, annotations, labels, creationTimestamp, deletionTimestamp,
-            finalizers
+        case name = "name", namespace = "namespace", uid = "uid", resourceVersion = "resourceVersion"
+        case annotations = "annotations", labels = "labels", creationTimestamp = "creationTimestamp"
+        case deletionTimestamp = "deletionTimestamp", finalizers = "finalizers"
     }
 
     init(from decoder: any Decoder) throws {

@@ -1,7 +1,5 @@
 extension Pod {
-    private enum CodingKeys: String, CodingKey {
-        case spec, status
-    }
+    private enum CodingKeys: String, CodingKey { case spec = "spec", status = "status" }
 
     /// The labels that name MetalLB and the part of it: in its manifests, and in its Helm chart.
     private static let componentLabels = [

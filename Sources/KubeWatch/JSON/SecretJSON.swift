@@ -1,9 +1,7 @@
 import FoundationEssentials
 
 extension Secret {
-    private enum CodingKeys: String, CodingKey {
-        case data
-    }
+    private enum CodingKeys: String, CodingKey { case data = "data" }
 
     private struct Entries: Decodable {
         let secretkey: Data?

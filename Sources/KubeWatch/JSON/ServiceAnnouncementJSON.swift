@@ -3,9 +3,7 @@ extension ServiceAnnouncement {
     static let ownerLabel = (key: "app.kubernetes.io/managed-by", value: "lbd")
     private static let labelPrefix = "metallb.io/"
 
-    private enum CodingKeys: String, CodingKey {
-        case status
-    }
+    private enum CodingKeys: String, CodingKey { case status = "status" }
 
     private struct Status: Decodable {
         struct Interface: Decodable {

@@ -1,9 +1,7 @@
 import Wire
 
 extension Service {
-    private enum CodingKeys: String, CodingKey {
-        case spec, status
-    }
+    private enum CodingKeys: String, CodingKey { case spec = "spec", status = "status" }
 
     private struct Spec: Decodable {
         let type: String?

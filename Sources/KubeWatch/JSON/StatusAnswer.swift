@@ -12,7 +12,7 @@ struct StatusAnswer: Decodable {
     let retryAfterSeconds: Int?
 
     private enum CodingKeys: String, CodingKey {
-        case kind, code, reason, message, details
+        case kind = "kind", code = "code", reason = "reason", message = "message", details = "details"
     }
 
     private struct Details: Decodable {

@@ -9,13 +9,9 @@ enum WatchLine: Decodable {
     /// ERROR: the watch is over.
     case error(StatusAnswer)
 
-    private enum CodingKeys: String, CodingKey {
-        case type, object
-    }
+    private enum CodingKeys: String, CodingKey { case type = "type", object = "object" }
 
-    private enum ObjectKeys: String, CodingKey {
-        case metadata
-    }
+    private enum ObjectKeys: String, CodingKey { case metadata = "metadata" }
 
     private struct Version: Decodable {
         let resourceVersion: String?

@@ -1,9 +1,9 @@
 /// The parts of MetalLB that run as Pods.
 public enum MetalLBComponent: String, Hashable, Sendable {
     /// Gives Services their addresses.
-    case controller
+    case controller = "controller"
     /// Answers for the addresses, one on each node.
-    case speaker
+    case speaker = "speaker"
 }
 
 /// The part of core/v1 Pod that lbd uses. It watches those in MetalLB's namespace.

@@ -4,7 +4,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     /// It cannot reach the API server, and other nodes can.
     case staleView = "stale"
     /// Its kubelet does not report to the API server, so its kube-proxy is probably locked out too.
-    case kubelet
+    case kubelet = "kubelet"
     /// Its kernel does not forward packets.
     case forwardingOff = "forwarding"
     /// kube-proxy's rules are gone.
@@ -14,7 +14,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     /// Clients get no replies through it. Only daemons of 0.4 report this.
     case noReplies = "replies"
     /// A newer daemon has named a reason that this one does not know.
-    case other
+    case other = "other"
 
     /// Whether the node may still deliver to its own pods.
     package var sparesOwnPods: Bool { self == .staleView || self == .kubelet || self == .noRoute }
@@ -50,7 +50,7 @@ public struct Diagnosis: Hashable, Sendable {
 /// The state of a node's kube-proxy, which forwards the traffic that the node attracts.
 package enum KubeProxy: String, Hashable, Sendable {
     /// It reports that it is healthy.
-    case healthy
+    case healthy = "healthy"
     /// It does not answer, or reports that it is not healthy.
-    case silent
+    case silent = "silent"
 }

@@ -3,17 +3,17 @@ import KubeWatch
 /// What the verdict about a host and its Node object together mean for its apps.
 package enum NodeCondition: String, Hashable, Sendable {
     /// Nothing is wrong.
-    case up
+    case up = "up"
     /// The host does not reply.
-    case unreachable
+    case unreachable = "unreachable"
     /// The host replies, but its kubelet does not report, so Kubernetes sends no traffic to its pods.
     case notReady = "not-ready"
     /// The host replies, but its lbd has crashed or hangs. Its pods may still run.
-    case silent
+    case silent = "silent"
     /// The host replies, and its lbd was stopped.
-    case stopped
+    case stopped = "stopped"
     /// The evidence does not suffice.
-    case unknown
+    case unknown = "unknown"
 
     /// The condition of another node. A `node` that is not `isCurrent` may be out of date.
     package init(_ host: HostState?, _ node: Node?, isCurrent: Bool) {

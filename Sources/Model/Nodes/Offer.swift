@@ -13,11 +13,11 @@ package struct Offer: Hashable, Sendable {
     /// Why a node carries nobody.
     package enum Flaw: String, Sendable {
         /// Its kernel has the addresses that it owns.
-        case placement
+        case placement = "placement"
         /// Its kernel answers for the addresses of all Services.
-        case ipvs
+        case ipvs = "ipvs"
         /// It has no cable.
-        case wifi
+        case wifi = "wifi"
     }
 
     /// nil if the node can carry clients.

@@ -28,7 +28,7 @@ import Wire
 /// `192.168.2.11/24,fd00::11/64,named,kube-proxy,edition:9f3a.4`.
 package struct Presence: Hashable, Sendable {
     /// How up to date a node's view of the cluster is.
-    package enum View: String, Sendable { case current, stale }
+    package enum View: String, Sendable { case current = "current", stale = "stale" }
 
     private static let namedWord = "named"
     private static let unnumberedWord = "unnumbered"

@@ -4,8 +4,8 @@ public import Wire
 public struct Pool: Hashable, Sendable {
     /// How the addresses of a pool are announced.
     public enum AnnouncementProtocol: String, Hashable, Sendable {
-        case layer2
-        case bgp
+        case layer2 = "layer2"
+        case bgp = "bgp"
     }
 
     /// `name`.

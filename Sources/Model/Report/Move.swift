@@ -6,31 +6,31 @@ public struct Move: Hashable, Sendable {
     /// Why the old owner does not answer for them any more. The raw value is for programs.
     public enum Reason: String, CaseIterable, Hashable, Sendable {
         /// There was no owner.
-        case new
+        case new = "new"
         /// No Service has the address any more.
-        case unneeded
+        case unneeded = "unneeded"
         /// The old owner's daemon was stopped.
-        case stopped
+        case stopped = "stopped"
         /// The old owner is not heard any more.
-        case silent
+        case silent = "silent"
         /// The old owner has lost its network there.
-        case network
+        case network = "network"
         /// By its Node object, the old owner is to answer for nothing.
-        case barred
+        case barred = "barred"
         /// The old owner's kube-proxy is silent.
         case kubeProxy = "kube-proxy"
         /// The old owner has another `Defect`.
-        case defect
+        case defect = "defect"
         /// The old owner has no ready endpoint, and the new one has.
-        case pod
+        case pod = "pod"
         /// The new owner is back from a short outage, and its kube-proxy knows the clients' pods.
-        case affinity
+        case affinity = "affinity"
         /// The old owner has no endpoint that could serve the address.
-        case endpoint
+        case endpoint = "endpoint"
         /// The old owner's check for an address of `hostAddresses` fails.
-        case check
+        case check = "check"
         /// Nothing is known against the old owner: the new one comes first in the order, or both had taken the address.
-        case order
+        case order = "order"
 
         /// What is wrong with the old owner, in words that follow its name.
         fileprivate var words: String {

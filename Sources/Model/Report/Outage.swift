@@ -24,11 +24,11 @@ extension Overview {
         /// The known values of `state`.
         public enum State: String, Sendable {
             /// The Service is unreachable.
-            case down
+            case down = "down"
             /// The Service is new and is waiting for its address.
-            case pending
+            case pending = "pending"
             /// The Service may be unreachable: this node cannot tell.
-            case suspected
+            case suspected = "suspected"
         }
 
         /// A `Kind`. Stored as text, so that an older client can read the kinds of a newer daemon.
@@ -66,6 +66,11 @@ extension Overview {
 
         /// Whether clients certainly cannot reach the Service.
         package var isDown: Bool { state != State.pending.rawValue && state != State.suspected.rawValue }
+
+        private enum CodingKeys: String, CodingKey {
+            case kind = "kind", state = "state", cause = "cause", advice = "advice", command = "command"
+            case nodes = "nodes"
+        }
     }
 }
 

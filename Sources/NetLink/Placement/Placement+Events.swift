@@ -4,11 +4,11 @@ extension Placement {
     /// Which of this node's interfaces gets the addresses that the node answers for.
     public enum Mode: String, CaseIterable, Hashable, Sendable {
         /// None: the kernel does not know the addresses.
-        case none
+        case none = "none"
         /// The interface on which the node answers for the address.
-        case interface
+        case interface = "interface"
         /// An interface that lbd makes, `Message.deviceName`.
-        case dummy
+        case dummy = "dummy"
     }
 
     /// The interface `Message.deviceName`.

@@ -6,11 +6,11 @@ package struct HistoryEntry: Codable, Hashable {
     /// What kind of thing it is.
     package enum Kind: String, Codable, Hashable {
         /// Addresses got another owner.
-        case move
+        case move = "move"
         /// Something is wrong: a line of the journal with the priority error, or warning.
-        case error, warning
+        case error = "error", warning = "warning"
         /// Something has begun, or is right again.
-        case notice
+        case notice = "notice"
     }
 
     /// When, in whole seconds since 1970 began (UTC); the last time, if it happened several times in a row.
@@ -47,5 +47,9 @@ package struct HistoryEntry: Codable, Hashable {
     /// Whether `other` says the same of a later time.
     func isRepeated(by other: HistoryEntry) -> Bool {
         (kind, text, from, to, reason) == (other.kind, other.text, other.from, other.to, other.reason)
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case time = "time", kind = "kind", text = "text", times = "times", from = "from", to = "to", reason = "reason"
     }
 }

@@ -70,4 +70,10 @@ package struct Incident: Codable, Hashable, Sendable {
         let isToday: Bool = WallClock.text(seconds, format: "%F") == WallClock.text(WallClock.now, format: "%F")
         return WallClock.text(seconds, format: (isToday ? "" : "%b %-d, ") + "%H:%M" + (withZone ? " %Z" : ""))
     }
+
+    private enum CodingKeys: String, CodingKey {
+        case id = "id", kind = "kind", node = "node", title = "title", start = "start", causeEnd = "causeEnd"
+        case end = "end", endedUnseen = "endedUnseen", effects = "effects", apps = "apps", advice = "advice"
+        case command = "command", details = "details"
+    }
 }

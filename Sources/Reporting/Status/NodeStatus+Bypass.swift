@@ -4,11 +4,11 @@ extension NodeStatus {
         /// The known values of `cause`.
         package enum Cause: String, Codable, Sendable {
             /// The host does not reply.
-            case unreachable
+            case unreachable = "unreachable"
             /// The host has announced its shutdown.
             case shuttingDown = "shutting-down"
             /// The host is back, but the pods do not accept connections yet.
-            case recovering
+            case recovering = "recovering"
 
             /// The cause in a sentence.
             package var words: String { self == .shuttingDown ? "shutting down" : rawValue }
@@ -17,11 +17,11 @@ extension NodeStatus {
         /// The known values of `state`.
         package enum State: String, Sendable {
             /// New connections go to the other endpoints.
-            case bypassed
+            case bypassed = "bypassed"
             /// Its traffic still goes to the failed node.
-            case skipped
+            case skipped = "skipped"
             /// The Service has no other endpoint.
-            case down
+            case down = "down"
         }
 
         /// `NAMESPACE/NAME`.
@@ -53,6 +53,11 @@ extension NodeStatus {
                 case .skipped, nil: "\(service) still sends traffic to \(place)"
                 }
             return reason.map { "\(text): \($0)" } ?? text
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case service = "service", node = "node", cause = "cause", state = "state", reason = "reason"
+            case seconds = "seconds"
         }
     }
 }

@@ -4,17 +4,17 @@ extension NodeStatus {
         /// The known values of `state`.
         package enum State: String, Sendable {
             /// The router forwards it.
-            case open
+            case open = "open"
             /// The router forwards it, but is behind another NAT.
             case doubleNAT = "double-nat"
             /// It is no longer wanted, and the router has not confirmed the removal.
-            case closing
+            case closing = "closing"
             /// The router refuses it, or the annotation is wrong.
-            case failed
+            case failed = "failed"
             /// The router has not been asked.
-            case pending
+            case pending = "pending"
             /// `portForwarding` is off.
-            case off
+            case off = "off"
         }
 
         /// `NAMESPACE/NAME`.
@@ -55,5 +55,10 @@ extension NodeStatus {
 
         /// The same with the reason.
         package var sentence: String { reason.map { "\(summary): \($0)" } ?? summary }
+
+        private enum CodingKeys: String, CodingKey {
+            case service = "service", state = "state", port = "port", target = "target"
+            case externalAddress = "externalAddress", via = "via", reason = "reason"
+        }
     }
 }

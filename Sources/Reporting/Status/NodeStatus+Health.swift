@@ -1,7 +1,7 @@
 extension NodeStatus {
     /// The state of an app or a node.
     package enum Health: String, Codable, Hashable, Sendable {
-        case up, down, unknown
+        case up = "up", down = "down", unknown = "unknown"
 
         /// A state of a newer daemon is read as `unknown`.
         package init(from decoder: any Decoder) throws {
@@ -31,7 +31,10 @@ extension NodeStatus {
         /// For the page alone: an emoji, or its initials.
         package var mark: String = ""
 
-        private enum CodingKeys: String, CodingKey { case name, object, service, state, reason, incident, url }
+        private enum CodingKeys: String, CodingKey {
+            case name = "name", object = "object", service = "service", state = "state", reason = "reason"
+            case incident = "incident", url = "url"
+        }
 
         /// An app that is up, and has no tile.
         package init(name: String, object: String, service: String? = nil) {
@@ -55,6 +58,8 @@ extension NodeStatus {
         package init(name: String, state: Health, reason: String?) {
             (self.name, self.state, self.reason) = (name, state, reason)
         }
+
+        private enum CodingKeys: String, CodingKey { case name = "name", state = "state", reason = "reason" }
     }
 
     /// Each app once, in the order of `apps`, with the entry that has its worst state.

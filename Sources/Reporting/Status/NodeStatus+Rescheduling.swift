@@ -4,11 +4,11 @@ extension NodeStatus {
         /// The known values of `state`.
         package enum State: String, Sendable {
             /// Of a node: it has no taint yet; it has one; it has one that should be gone.
-            case waiting, tainted, leftover
+            case waiting = "waiting", tainted = "tainted", leftover = "leftover"
             /// Of a pod.
-            case evicted, stays
+            case evicted = "evicted", stays = "stays"
             /// Of a replacement that cannot get its image: lbd will evict it; lbd has given up.
-            case failing, stuck
+            case failing = "failing", stuck = "stuck"
         }
 
         /// The node.
@@ -49,6 +49,11 @@ extension NodeStatus {
                 case nil: "\(place): \(state)"
                 }
             return reason.map { "\(text): \($0)" } ?? text
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case node = "node", state = "state", pod = "pod", reason = "reason", services = "services"
+            case hasLocalData = "hasLocalData"
         }
     }
 }

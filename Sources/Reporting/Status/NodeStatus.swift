@@ -11,6 +11,8 @@ package struct NodeStatus: Codable, Hashable {
         var message: String
         /// How long ago it was written, in whole seconds.
         var secondsAgo: Int
+
+        private enum CodingKeys: String, CodingKey { case message = "message", secondsAgo = "secondsAgo" }
     }
 
     /// The addresses that this node has placed on its own interfaces.
@@ -21,6 +23,8 @@ package struct NodeStatus: Codable, Hashable {
         var addresses: [String]
 
         package init(mode: String, addresses: [String]) { (self.mode, self.addresses) = (mode, addresses) }
+
+        private enum CodingKeys: String, CodingKey { case mode = "mode", addresses = "addresses" }
     }
 
     /// Counters of the gossip since the daemon started.
@@ -43,6 +47,11 @@ package struct NodeStatus: Codable, Hashable {
             (received, sent) = (counters.received, counters.sent)
             (undecryptable, malformed) = (counters.undecryptable, counters.malformed)
             (self.strangers, self.unreached) = (strangers, unreached)
+        }
+
+        private enum CodingKeys: String, CodingKey {
+            case received = "received", sent = "sent", undecryptable = "undecryptable", malformed = "malformed"
+            case strangers = "strangers", unreached = "unreached"
         }
     }
 
@@ -70,6 +79,12 @@ package struct NodeStatus: Codable, Hashable {
         package var bfd: String?
         /// Why the last session or attempt ended; nil if none has.
         package var lastError: String?
+
+        private enum CodingKeys: String, CodingKey {
+            case address = "address", port = "port", asn = "asn", state = "state", seconds = "seconds"
+            case announced = "announced", wanted = "wanted", received = "received", capabilities = "capabilities"
+            case bfd = "bfd", lastError = "lastError"
+        }
     }
 
     /// The Kubernetes name of the daemon's node.
@@ -160,6 +175,17 @@ package struct NodeStatus: Codable, Hashable {
         self.gossipTraffic = gossipTraffic
         self.peers = peers
         self.page = page
+    }
+
+    private enum CodingKeys: String, CodingKey {
+        case node = "node", version = "version", leader = "leader", problems = "problems", incidents = "incidents"
+        case apps = "apps", moreAppsDown = "moreAppsDown", nodes = "nodes", notes = "notes"
+        case trafficWarnings = "trafficWarnings", lastError = "lastError", placement = "placement", cluster = "cluster"
+        case hostAddresses = "hostAddresses", services = "services", servicesCurrent = "servicesCurrent"
+        case others = "others", bypasses = "bypasses", bypassProblem = "bypassProblem", forwards = "forwards"
+        case routes = "routes", forbiddenRoutes = "forbiddenRoutes", risks = "risks", rescheduling = "rescheduling"
+        case pools = "pools", members = "members", gossip = "gossip", gossipTraffic = "gossipTraffic", peers = "peers"
+        case page = "page"
     }
 }
 

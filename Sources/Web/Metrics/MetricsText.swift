@@ -5,9 +5,9 @@ import Wire
 struct MetricsText {
     /// The type of a metric.
     enum Kind: String {
-        case counter, gauge, histogram
+        case counter = "counter", gauge = "gauge", histogram = "histogram"
         /// For names of MetalLB's that contradict their types: gauges that end in `_total`, and counters that do not.
-        case untyped
+        case untyped = "untyped"
     }
 
     /// A label and its value.
