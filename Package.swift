@@ -3,7 +3,17 @@ import PackageDescription
 
 /// A C library of the distribution: a module map and a shim header, found by pkg-config.
 func library(_ name: String, _ pkgConfig: String? = nil, debian package: String? = nil) -> Target {
-    .systemLibrary(name: name, pkgConfig: pkgConfig, providers: package.map { [.apt([$0])] })
+    .systemLibrary(name: name, path: "Sources/C/\(name)", pkgConfig: pkgConfig, providers: package.map { [.apt([$0])] })
+}
+
+/// A target in the folder of its layer. `HouseTests` derives the import and purity rules from that folder.
+func module(
+    _ name: String, in layer: String, dependencies: [Target.Dependency] = [], resources: [Resource]? = nil,
+    swiftSettings: [SwiftSetting] = []
+) -> Target {
+    .target(
+        name: name, dependencies: dependencies, path: "Sources/\(layer)/\(name)", resources: resources,
+        swiftSettings: swiftSettings)
 }
 
 /// Optimizes in a debug build too. A whole module at once, with line numbers as the only debug information, compiles
@@ -62,110 +72,116 @@ let package = Package(
         library("CNftnl", "libnftnl", debian: "libnftnl-dev"),
         library("CLinux"),
 
-        .target(name: "Crypto", dependencies: ["CCrypto"]),
-        .target(name: "Wire", swiftSettings: alwaysOptimized),
-        .target(name: "Varlink", dependencies: ["Wire"]),
-        .target(name: "Heartbeat", dependencies: ["Wire"], swiftSettings: optimized),
-        .target(name: "System", dependencies: ["Wire", "CLinux"]),
-        .target(name: "EventLoop", dependencies: ["System", "Wire", "CSystemd", "CLinux"]),
-        .target(name: "BGP", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
-        .target(name: "SWIM", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
+        module("Crypto", in: "Platform", dependencies: ["CCrypto"]),
+        module("Wire", in: "Platform", swiftSettings: alwaysOptimized),
+        module("Varlink", in: "Protocols", dependencies: ["Wire"]),
+        module("Heartbeat", in: "Protocols", dependencies: ["Wire"], swiftSettings: optimized),
+        module("System", in: "Platform", dependencies: ["Wire", "CLinux"]),
+        module("EventLoop", in: "Platform", dependencies: ["System", "Wire", "CSystemd", "CLinux"]),
+        module(
+            "BGP", in: "Protocols", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
+        module(
+            "SWIM", in: "Protocols", dependencies: ["Wire", "Crypto", "System", "EventLoop"], swiftSettings: optimized),
         .target(name: "NetLink", dependencies: ["Wire", "System", "EventLoop", "CLinux"]),
-        .target(name: "Netfilter", dependencies: ["Wire", "System", "EventLoop", "CNftnl"]),
+        module("Netfilter", in: "Protocols", dependencies: ["Wire", "System", "EventLoop", "CNftnl"]),
         .target(name: "ARP", dependencies: ["Wire", "System", "EventLoop", "CLinux"], swiftSettings: optimized),
-        .target(name: "DHCP", dependencies: ["Wire", "System", "EventLoop"], swiftSettings: small),
-        .target(name: "HTTP", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
+        module("DHCP", in: "Protocols", dependencies: ["Wire", "System", "EventLoop"], swiftSettings: small),
+        module("HTTP", in: "Protocols", dependencies: ["Wire", "System", "EventLoop", "CMicrohttpd"]),
         .target(name: "KubeWatch", dependencies: ["Wire", "System", "EventLoop", "CCurl", "CLinux"]),
-        .target(
-            name: "Model", dependencies: ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
+        module(
+            "Model", in: "Core", dependencies: ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
             swiftSettings: optimized),
-        .target(
-            name: "Liveness", dependencies: ["Wire", "NetLink", "ARP", "KubeWatch", "Model"], swiftSettings: optimized),
-        .target(
-            name: "Balancer",
+        module(
+            "Liveness", in: "Core", dependencies: ["Wire", "NetLink", "ARP", "KubeWatch", "Model"],
+            swiftSettings: optimized),
+        module(
+            "Balancer", in: "Core",
             dependencies: [
                 "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model",
                 "Liveness",
             ],
             swiftSettings: optimized),
-        .target(name: "Discovery", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"]),
-        .target(name: "YAMLParser", dependencies: ["Wire", "CYAML"]),
-        .target(name: "XMLReader", dependencies: ["CExpat"]),
-        .target(
-            name: "Config", dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
+        module("Discovery", in: "Core", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"]),
+        module("YAMLParser", in: "Platform", dependencies: ["Wire", "CYAML"]),
+        module("XMLReader", in: "Platform", dependencies: ["CExpat"]),
+        module(
+            "Config", in: "Support",
+            dependencies: ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
             swiftSettings: small),
-        .target(
-            name: "Reporting", dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
+        module(
+            "Reporting", in: "Support",
+            dependencies: ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
             swiftSettings: small),
-        .target(name: "FeatureAPI", dependencies: ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"]),
-        .target(
-            name: "MDNS",
+        module("FeatureAPI", in: "Support", dependencies: ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"]),
+        module(
+            "MDNS", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
-        .target(
-            name: "Bypass",
+        module(
+            "Bypass", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "KubeWatch", "Model", "Reporting", "FeatureAPI", "Netfilter",
             ]),
-        .target(
-            name: "Ping",
+        module(
+            "Ping", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
-        .target(
-            name: "PortMapping",
+        module(
+            "PortMapping", in: "Features",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model",
                 "XMLReader", "Reporting", "FeatureAPI", "CCurl", "CLinux",
             ],
             swiftSettings: small),
-        .target(
-            name: "Connections",
+        module(
+            "Connections", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
             ],
             swiftSettings: small),
-        .target(
-            name: "Forwarding",
+        module(
+            "Forwarding", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
             ]),
-        .target(
-            name: "Apps",
+        module(
+            "Apps", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
-        .target(
-            name: "Notifications",
+        module(
+            "Notifications", in: "Features",
             dependencies: [
                 "Wire", "System", "EventLoop", "Model", "YAMLParser", "Config", "Reporting", "FeatureAPI", "CCurl",
             ],
             swiftSettings: small),
-        .target(
-            name: "Rescheduling",
+        module(
+            "Rescheduling", in: "Features",
             dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
             swiftSettings: small),
-        .target(
-            name: "Web",
+        module(
+            "Web", in: "Daemon",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting",
             ],
             resources: [.embedInCode("Page/page.css"), .embedInCode("Page/page.js")], swiftSettings: small),
-        .target(
-            name: "ClusterSetup", dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
+        module(
+            "ClusterSetup", in: "Tools",
+            dependencies: ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
             // Links to files in kubernetes/, so that a bare program can apply them.
             resources: [
                 .embedInCode("Enrollment/lbd.yaml"), .embedInCode("Enrollment/definitions.yaml"),
                 .embedInCode("Enrollment/reschedule.yaml"),
             ],
             swiftSettings: small),
-        .target(
-            name: "DoctorChecks",
+        module(
+            "DoctorChecks", in: "Tools",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
                 "Config", "Reporting", "ClusterSetup",
             ],
             swiftSettings: small),
-        .target(
-            name: "Shell",
+        module(
+            "Shell", in: "Daemon",
             dependencies: [
                 "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch",
                 "Heartbeat", "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI",

@@ -46,14 +46,14 @@ _ASK_INTERVAL_SECONDS = 0.2
 _DISK_BYTES = 64 << 20
 # ioctl_fifreeze(2)
 _FIFREEZE, _FITHAW = 0xC0045877, 0xC0045878
-# MESSAGE_IDs, by their names in Sources/Model/Report/Record.swift
+# MESSAGE_IDs, by their names in Sources/Core/Model/Report/Record.swift
 _STARTED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c12"
 _NODE_SILENT = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c21"
 _MEMBER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1c"
 _PEER_DEAD = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c0d"
 _MEMBER_SUSPECTED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1b"
 _STARVED = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c1f"
-# In Sources/Reporting/MessageID.swift
+# In Sources/Support/Reporting/MessageID.swift
 _BYPASS_BEGUN = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4ca2"
 
 

@@ -73,11 +73,14 @@ def test_yaml_blocks_parse_and_lbd_accepts_its_own(text: str, tmp_path: Path) ->
 
 def test_the_sources_that_the_architecture_names_exist() -> None:
     sources = REPOSITORY / "Sources"
-    modules = "|".join(module.name for module in sources.iterdir())
+    layers = [sources / name for name in re.findall(r'in: "(\w+)"', (REPOSITORY / "Package.swift").read_text())]
+    folders = {folder.name: folder.parent for parent in (sources, *layers) for folder in parent.iterdir()}
+    modules = "|".join(folders)
     text = (DOCS / "architecture.md").read_text() + (REPOSITORY / "CONTRIBUTING.md").read_text()
     paths = re.findall(rf"(?<![\w/.])(?:{modules})/[A-Za-z][\w/+]*", text)
     assert len(paths) > 50
-    assert [path for path in paths if not (sources / path).is_dir() and not (sources / f"{path}.swift").exists()] == []
+    places = [folders[path.split("/")[0]] / path for path in paths]
+    assert [place for place in places if not place.is_dir() and not place.with_suffix(".swift").exists()] == []
 
 
 def test_the_manual_stays_short() -> None:
@@ -109,7 +112,7 @@ def test_the_issue_template_asks_for_a_command_that_exists() -> None:
 
 
 def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> None:
-    source = (REPOSITORY / "Sources/Model/Report/ServiceLB.swift").read_text()
+    source = (REPOSITORY / "Sources/Core/Model/Report/ServiceLB.swift").read_text()
     path, command = (re.findall(rf'let {name} =\s+"(.*)"', source)[0] for name in ("dropIn", "disableCommand"))
     text = " ".join((DOCS / "install.md").read_text().split())
     assert command.replace(r"\(dropIn)", path) in text
@@ -117,7 +120,7 @@ def test_the_command_that_disables_servicelb_is_the_one_that_lbd_prints() -> Non
 
 
 def test_the_reasons_for_a_move_are_those_that_lbd_prints() -> None:
-    source = (REPOSITORY / "Sources/Model/Report/Move.swift").read_text()
+    source = (REPOSITORY / "Sources/Core/Model/Report/Move.swift").read_text()
     printed = re.findall(r'case \.\w+: "(.*)"', source)
     assert re.findall(r"(?m)^\| `([a-z][\w -]+)` \|", (DOCS / "troubleshooting.md").read_text()) == printed
 

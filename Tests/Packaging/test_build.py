@@ -38,7 +38,7 @@ def test_a_change_to_the_docs_compiles_nothing(checkout, root):
     # The kept build may be of another checkout.
     program, before = (build(checkout) / "usr/bin/lbd").read_bytes(), objects(root)
     assert len(before) > 100
-    (checkout / "Sources/Reporting/Version.swift").touch()
+    (checkout / "Sources/Support/Reporting/Version.swift").touch()
     for name in ("README.md", "docs/lbd.8"):
         append(checkout / name, "A new line.\n")
     built = build(checkout)

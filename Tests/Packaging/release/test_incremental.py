@@ -18,6 +18,6 @@ def test_a_change_to_an_embedded_file_reaches_the_program_and_can_be_undone(chec
 
 
 def test_a_change_to_a_c_shim_reaches_the_program(checkout):  # noqa: F811
-    program, header = (build(checkout) / "usr/bin/lbd").read_bytes(), checkout / "Sources/CLinux/memory.h"
+    program, header = (build(checkout) / "usr/bin/lbd").read_bytes(), checkout / "Sources/C/CLinux/memory.h"
     header.write_text(header.read_text().replace("MADV_POPULATE_READ", "MADV_WILLNEED"))
     assert (build(checkout) / "usr/bin/lbd").read_bytes() != program

@@ -4,78 +4,6 @@ import Testing
 
 /// The rules of the house that the compiler does not know: what a folder may import, and what pure code may not call.
 @Suite struct HouseTests {
-    /// What each module of ours may import of ours: arrows point down and never in a circle. `Balancer` takes the pure
-    /// parts of its neighbours.
-    static let arrows: [String: Set<String>] = [
-        "Crypto": [],
-        "Wire": [],
-        "Varlink": ["Wire"],
-        "Heartbeat": ["Wire"],
-        "BGP": ["Wire", "Crypto", "System", "EventLoop"],
-        "SWIM": ["Wire", "Crypto", "System", "EventLoop"],
-        "System": ["Wire"],
-        "EventLoop": ["System", "Wire"],
-        "NetLink": ["Wire", "System", "EventLoop"],
-        "Netfilter": ["Wire", "System", "EventLoop"],
-        "ARP": ["Wire", "System", "EventLoop"],
-        "DHCP": ["Wire", "System", "EventLoop"],
-        "HTTP": ["Wire", "System", "EventLoop"],
-        "KubeWatch": ["Wire", "System", "EventLoop"],
-        "Model": ["Wire", "NetLink", "ARP", "DHCP", "BGP", "KubeWatch"],
-        "Liveness": ["Wire", "NetLink", "ARP", "KubeWatch", "Model"],
-        "Balancer": [
-            "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model", "Liveness",
-        ],
-        "Discovery": ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"],
-        "YAMLParser": ["Wire"],
-        "XMLReader": [],
-        "Config": ["Wire", "System", "NetLink", "BGP", "KubeWatch", "Model", "YAMLParser"],
-        "Reporting": ["Wire", "System", "EventLoop", "BGP", "SWIM", "Varlink", "Model"],
-        "FeatureAPI": ["Wire", "EventLoop", "KubeWatch", "Model", "Reporting"],
-        "MDNS": ["Wire", "System", "EventLoop", "ARP", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-        "Bypass": [
-            "Wire", "System", "EventLoop", "NetLink", "KubeWatch", "Model", "Reporting", "FeatureAPI", "Netfilter",
-        ],
-        "Ping": ["Wire", "System", "EventLoop", "NetLink", "Netfilter", "Model", "Reporting", "FeatureAPI"],
-        "PortMapping": [
-            "Wire", "Crypto", "System", "EventLoop", "NetLink", "Netfilter", "ARP", "KubeWatch", "Model", "XMLReader",
-            "Reporting", "FeatureAPI",
-        ],
-        "Connections": [
-            "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-        ],
-        "Forwarding": [
-            "Wire", "System", "EventLoop", "NetLink", "Netfilter", "KubeWatch", "Model", "Reporting", "FeatureAPI",
-        ],
-        "Apps": ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-        "Notifications": ["Wire", "System", "EventLoop", "Model", "YAMLParser", "Config", "Reporting", "FeatureAPI"],
-        "Rescheduling": ["Wire", "System", "EventLoop", "KubeWatch", "Model", "Reporting", "FeatureAPI"],
-        "Web": ["Wire", "Crypto", "System", "EventLoop", "ARP", "KubeWatch", "HTTP", "Model", "Config", "Reporting"],
-        "ClusterSetup": ["Wire", "System", "EventLoop", "KubeWatch", "YAMLParser", "Config"],
-        "DoctorChecks": [
-            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "KubeWatch", "Model", "YAMLParser",
-            "Config", "Reporting", "ClusterSetup",
-        ],
-        "Shell": [
-            "Wire", "Crypto", "System", "EventLoop", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat",
-            "Model", "Discovery", "Balancer", "YAMLParser", "Config", "Reporting", "FeatureAPI", "MDNS", "Bypass",
-            "Web", "Netfilter", "Connections", "Forwarding", "Ping", "PortMapping", "Apps", "Rescheduling",
-            "Notifications",
-        ],
-        "lbd": [
-            "Wire", "System", "EventLoop", "KubeWatch", "Model", "YAMLParser", "Config", "Reporting", "ClusterSetup",
-            "DoctorChecks", "Shell",
-        ],
-    ]
-
-    /// The folders that decide and do no I/O; in those marked true, a folder `IO` is the shell. Features follow
-    /// that rule without an entry.
-    static let pureFolders: [(module: String, hasShell: Bool)] = [
-        ("Wire", false), ("Model", false), ("Balancer", false), ("ARP", true), ("NetLink", true), ("KubeWatch", true),
-        ("Varlink", false), ("SWIM", true), ("Heartbeat", false), ("BGP", true), ("DHCP", true), ("HTTP", true),
-        ("Netfilter", true), ("Discovery", false), ("Liveness", false),
-    ]
-
     /// The C libraries.
     static let cModules = [
         "Glibc", "CLinux", "CSystemd", "CCurl", "CYAML", "CCrypto", "CMicrohttpd", "CNftnl", "CExpat",
@@ -89,20 +17,41 @@ import Testing
 
     static let allFiles: [SourceFile] = SourceFile.all()
 
-    static let features = Set(
-        allFiles.filter { $0.module != "Shell" && $0.imports.contains("FeatureAPI") }.map(\.module))
+    /// The layer of each module.
+    static let layers = Dictionary(grouping: allFiles, by: \.module).compactMapValues { $0.first?.layer }
 
-    @Test func theTreeIsFound() {
-        #expect(Set(Self.allFiles.map(\.module)) == Set(Self.arrows.keys), "each module needs a row in `arrows`")
+    static let features = Set(allFiles.filter { $0.layer?.folder == "Features" }.map(\.module))
+
+    /// So a new target gets the rules of its layer, and cannot be put where none apply.
+    @Test func everyTargetIsInALayer() throws {
+        let entries = try FileManager.default.contentsOfDirectory(atPath: repository.path + "/Sources")
+        #expect(Set(entries) == Set(Layer.all.map(\.folder) + ["C"]))
+        #expect(entries.count <= 14)
+        #expect(Self.allFiles.filter { $0.layer == nil || $0.module.hasSuffix(".swift") }.map(\.path) == [])
+        let paths = try manifest().matches(of: /path: "([^"]*)"/).map(\.1)
+        #expect(paths.filter { !$0.hasPrefix("Tests/") && !$0.hasSuffix(#"/\(name)"#) } == [])
     }
 
-    @Test func arrowsPointDown() {
-        let ours = Set(Self.arrows.keys)
-        for file in Self.allFiles {
-            guard let allowed = Self.arrows[file.module] else { continue }
-            let upward = file.imports.filter { ours.contains($0) && !allowed.contains($0) }
-            #expect(upward.isEmpty, "\(file.path) imports \(upward)")
-        }
+    @Test func importsPointDown() {
+        #expect(Self.allFiles.flatMap(importViolations) == [])
+    }
+
+    @Test(arguments: [
+        ("Sources/Core/New/A.swift", "Reporting"), ("Sources/Features/New/A.swift", "Ping"),
+        ("Sources/Protocols/New/A.swift", "ARP"), ("Sources/Platform/New/A.swift", "DHCP"),
+    ])
+    func aNewTargetGetsTheImportRules(path: String, imported: String) {
+        #expect(importViolations(in: SourceFile(path: path, code: ["import \(imported)"])).count == 1)
+    }
+
+    private func importViolations(in file: SourceFile) -> [String] {
+        file.imports.filter { !mayImport($0, from: file) }.map { "\(file.path) imports \($0)" }
+    }
+
+    private func mayImport(_ module: String, from file: SourceFile) -> Bool {
+        guard let other = Self.layers[module] else { return true }
+        guard let own = file.layer else { return false }
+        return own.level == other.level ? own.hasInnerImports && own.folder == other.folder : own.level < other.level
     }
 
     /// So the rest compiles beside the Balancer, and not again after an edit there.
@@ -121,7 +70,7 @@ import Testing
         let importers = Self.allFiles.filter { !Self.features.isDisjoint(with: $0.imports) }
         #expect(
             importers.map(\.path).sorted()
-                == ["Cleanup", "Daemon", "TestNotification"].map { "Sources/Shell/\($0).swift" })
+                == ["Cleanup", "Daemon", "TestNotification"].map { "Sources/Daemon/Shell/\($0).swift" })
     }
 
     /// A feature's Lease and table are named in its own target.
@@ -130,7 +79,7 @@ import Testing
             line.range(of: #""lbd-[a-z]+""#, options: .regularExpression).map { line[$0] }
         }
         #expect(owned.contains(#""lbd-names""#) && owned.contains(#""lbd-watch""#))
-        for file in Self.allFiles where ["Model", "Balancer", "FeatureAPI"].contains(file.module) {
+        for file in Self.allFiles where file.layer?.folder == "Core" || file.module == "FeatureAPI" {
             let text = file.code.joined()
             #expect(owned.filter { text.contains($0) }.isEmpty, "\(file.path)")
         }
@@ -139,19 +88,17 @@ import Testing
     /// A target may come to be built before, or without, what it imports and does not list. It also waits for all
     /// that it lists, imported or not.
     @Test func thePackageListsTheImportsAndNoHigherLayer() throws {
-        let manifest = try String(contentsOf: repository.appendingPathComponent("Package.swift"), encoding: .utf8)
+        let manifest = try manifest()
         let modules = Dictionary(grouping: Self.allFiles, by: \.module)
         let targets = Set(modules.keys).union(Self.cModules).subtracting(["Glibc"])
         for (module, files) in modules {
-            let beginning = #"name: "\#(module)",\s*dependencies: \["#
+            let beginning = #"(name: |module\(\s*)"\#(module)",(\s*in: "\w+",)?\s*dependencies: \["#
             let start = manifest.range(of: beginning, options: .regularExpression)?.upperBound ?? manifest.endIndex
             let listed = manifest[start...].prefix { $0 != "]" }
             let imported = Set(files.flatMap(\.imports)).intersection(targets)
             let missing = imported.filter { !listed.contains("\"\($0)\"") }
             #expect(missing.isEmpty, "\(module) imports \(missing.sorted()), which Package.swift does not list for it")
-            let upward = modules.keys.filter {
-                listed.contains("\"\($0)\"") && Self.arrows[module]?.contains($0) != true
-            }
+            let upward = modules.keys.filter { listed.contains("\"\($0)\"") && !mayImport($0, from: files[0]) }
             #expect(upward.isEmpty, "Package.swift makes \(module) depend on \(upward.sorted())")
         }
     }
@@ -161,19 +108,27 @@ import Testing
         "import struct Balancer.Instance",
     ])
     func everyFormOfImportIsFound(line: String) {
-        #expect(SourceFile(path: "Sources/Ping/Table.swift", code: [line]).imports == ["Balancer"])
+        #expect(SourceFile(path: "Sources/Features/Ping/Table.swift", code: [line]).imports == ["Balancer"])
     }
 
     @Test func pureFoldersArePure() {
-        let ours = Set(Self.arrows.keys).subtracting(["System", "EventLoop"])
-        for file in Self.allFiles where isPure(file) {
-            let foreign = file.imports.filter { !ours.contains($0) && $0 != "FoundationEssentials" }
-            #expect(foreign.isEmpty, "\(file.path) is pure and imports \(foreign)")
-            for (number, line) in file.code.enumerated() {
-                let words = Self.impureWords.filter { line.contains($0) }
-                #expect(words.isEmpty, "\(file.path):\(number + 1) is pure and says \(words)")
-            }
-        }
+        #expect(Self.allFiles.flatMap(purityViolations) == [])
+    }
+
+    @Test(arguments: [
+        ("Sources/Core/New/A.swift", false), ("Sources/Core/New/IO/A.swift", false),
+        ("Sources/Features/New/A.swift", false), ("Sources/Features/New/IO/A.swift", true),
+        ("Sources/Protocols/New/A.swift", false), ("Sources/Platform/Wire/A.swift", false),
+    ])
+    func aNewTargetGetsThePurityRule(path: String, mayDoIO: Bool) {
+        #expect(purityViolations(in: SourceFile(path: path, code: ["import System"])).isEmpty == mayDoIO)
+    }
+
+    private func purityViolations(in file: SourceFile) -> [String] {
+        guard file.isPure else { return [] }
+        let allowed = Set(Self.layers.keys).subtracting(["System", "EventLoop"]).union(["FoundationEssentials"])
+        let words = file.code.flatMap { line in Self.impureWords.filter { line.contains($0) } }
+        return (file.imports.filter { !allowed.contains($0) } + words).map { "\(file.path) is pure and uses \($0)" }
     }
 
     /// C never leaks: no public declaration of one module can name a C type of another.
@@ -191,19 +146,18 @@ import Testing
         #expect(Self.impureWords.contains { line.contains($0) })
     }
 
-    private func isPure(_ file: SourceFile) -> Bool {
-        let folders = Self.pureFolders + Self.features.map { (module: $0, hasShell: true) }
-        return folders.contains { $0.module == file.module && !($0.hasShell && file.path.contains("/IO/")) }
+    private func manifest() throws -> String {
+        try String(contentsOf: repository.appendingPathComponent("Package.swift"), encoding: .utf8)
     }
 
     /// Every extension of the Instance sees all of its properties, so new state belongs into one of its parts.
     @Test func theBalancerHasFewParts() throws {
-        #expect(try (1...17).contains(storedProperties(in: "Sources/Balancer/Instance.swift")))
+        #expect(try (1...17).contains(storedProperties(in: "Sources/Core/Balancer/Instance.swift")))
     }
 
     /// A feature is an entry of `features`, not another property.
     @Test func theDaemonHasFewParts() throws {
-        #expect(try (1...22).contains(storedProperties(in: "Sources/Shell/Daemon.swift")))
+        #expect(try (1...22).contains(storedProperties(in: "Sources/Daemon/Shell/Daemon.swift")))
     }
 
     private func storedProperties(in path: String) throws -> Int {

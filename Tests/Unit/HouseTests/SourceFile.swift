@@ -8,8 +8,16 @@ struct SourceFile: Sendable {
     /// The lines, without comments.
     let code: [String]
 
-    /// The folder below `Sources`.
-    var module: String { String(path.split(separator: "/")[1]) }
+    /// The layer that its folder below `Sources` stands for.
+    var layer: Layer? { Layer.all.first { $0.folder == path.split(separator: "/")[1] } }
+
+    /// The target that it belongs to.
+    var module: String { String(path.split(separator: "/")[layer?.isTarget == false ? 2 : 1]) }
+
+    /// Whether it must do without I/O, clocks and randomness of its own.
+    var isPure: Bool {
+        module == "Wire" || layer?.purity == .pure || layer?.purity == .pureOutsideIO && !path.contains("/IO/")
+    }
 
     /// The modules that the file imports.
     var imports: [String] {

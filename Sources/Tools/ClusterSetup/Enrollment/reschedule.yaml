@@ -1,0 +1,1 @@
+../../../../kubernetes/reschedule.yaml
