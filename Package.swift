@@ -95,10 +95,26 @@ let package = Package(
             "Liveness", in: "Core", dependencies: ["Wire", "NetLink", "ARP", "KubeWatch", "Model"],
             swiftSettings: optimized),
         module(
+            "ClusterState", in: "Core",
+            dependencies: ["Wire", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model"],
+            swiftSettings: optimized),
+        module(
+            "Membership", in: "Core",
+            dependencies: ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState"],
+            swiftSettings: optimized),
+        module(
+            "Allocation", in: "Core",
+            dependencies: ["Wire", "Crypto", "ARP", "DHCP", "KubeWatch", "ClusterState", "Membership"],
+            swiftSettings: optimized),
+        module(
+            "Layer2", in: "Core",
+            dependencies: ["Wire", "Heartbeat", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState", "Membership", "Allocation"],
+            swiftSettings: optimized),
+        module(
             "Balancer", in: "Core",
             dependencies: [
-                "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Model",
-                "Liveness",
+                "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "ClusterState",
+                "Membership", "Allocation", "Layer2",
             ],
             swiftSettings: optimized),
         module("Discovery", in: "Core", dependencies: ["Wire", "SWIM", "Heartbeat", "KubeWatch", "Model"]),
@@ -264,7 +280,7 @@ let package = Package(
         unitTests(
             "SampleTests",
             dependencies: [
-                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Balancer", "Config", "Reporting",
+                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Config", "Reporting",
                 "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Rescheduling", "Apps",
                 "Notifications", "Shell", "TestFiles",
             ]),
@@ -274,12 +290,12 @@ let package = Package(
         unitTests("KubeWatchTests", dependencies: ["KubeWatch", "Wire", "EventLoop", "System", "TestClock"]),
         unitTests(
             "BalancerTests",
-            dependencies: ["Model", "Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
+            dependencies: ["Model", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
         .testTarget(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
-                "Liveness", "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
+                "Liveness", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
             ],
             swiftSettings: optimized),
     ],

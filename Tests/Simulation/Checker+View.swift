@@ -3,6 +3,7 @@ import KubeWatch
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 extension Checker {
     /// Features act only on the parts of the view that an event reports, so none may change unreported.

@@ -1,7 +1,9 @@
 import KubeWatch
 import Wire
 
+@testable import Allocation
 @testable import Balancer
+@testable import Layer2
 
 /// The rules that hold always. It looks at the server's objects and at the daemons from outside.
 struct Checker {
@@ -87,24 +89,24 @@ struct Checker {
     /// Judges what a daemon answers for by the Services that it knows of.
     mutating func checkClaims(of daemon: Daemon, at now: Instant) {
         guard let balancer = daemon.balancer, !daemon.claims.isEmpty, !daemon.isLeaving else { return }
-        let services = balancer.cluster.services
+        let services = balancer.state.cluster.services
         let allocated = Set(services.values.flatMap(\.ingressAddresses))
-        for claim in daemon.claims.keys.sorted() where !balancer.announcer.backlog.waiting.contains(claim.address) {
+        for claim in daemon.claims.keys.sorted() where !balancer.layer2.announcer.backlog.waiting.contains(claim.address) {
             require(
                 daemon.knowsLinkIsUp ?? true, "\(daemon.name) answers for \(claim.address) on a link that is down",
                 at: now)
             // Before it has seen the lists it answers for what the process before it had or knew.
-            let isKept = daemon.hasInherited || balancer.announcer.saved.remembered[claim.address] != nil
+            let isKept = daemon.hasInherited || balancer.saved.remembered[claim.address] != nil
             guard claim.address != World.hostAddress else { continue }
             require(
-                allocated.contains(claim.address) || !balancer.knowledge.isCurrent && isKept,
+                allocated.contains(claim.address) || !balancer.state.lifecycle.isCurrent && isKept,
                 "\(daemon.name) answers for \(claim.address), which no Service has", at: now)
         }
     }
 
     /// Asks the parts of a daemon whether their state is sound.
     mutating func checkState(of daemon: Daemon, at now: Instant) {
-        guard violation == nil, let first = daemon.balancer?.violations(at: now).first else { return }
+        guard violation == nil, let first = daemon.balancer?.invariantViolations(at: now).first else { return }
         require(false, "\(daemon.name): \(first)", at: now)
     }
 

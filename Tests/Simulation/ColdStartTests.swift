@@ -54,7 +54,7 @@ import Wire
         world.setLink(true, of: world.daemons[owner.index])
         world.start(owner.index)
         #expect(
-            world.daemons.allSatisfy { $0.balancer?.knowledge.isCurrent != true },
+            world.daemons.allSatisfy { $0.balancer?.state.lifecycle.isCurrent != true },
             "seed \(seed): the API server is not away")
         world.pass(.seconds(30))
     }

@@ -8,6 +8,7 @@ import NetLink
 import SWIM
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 @testable import Discovery
 @testable import PortMapping
@@ -70,9 +71,9 @@ final class Daemon {
     lazy var interfaceAddresses = Prefix("\(address)/24").map { [$0] } ?? []
     var balancer: Balancer.Instance?
     /// Whether it gives Services their addresses.
-    var isLeader: Bool { balancer?.allocator.isLeader ?? false }
+    var isLeader: Bool { balancer?.allocation.allocator.isLeader ?? false }
     /// Whether it has the leader's Lease.
-    var holdsLease: Bool { balancer?.allocator.leadership.holdsLease ?? false }
+    var holdsLease: Bool { balancer?.allocation.allocator.leadership.holdsLease ?? false }
     /// Whether it has a Balancer: to look whether that is nil copies all of it, some million times.
     var isAlive = false
     var events = Mailbox<Balancer.Event>()
@@ -195,7 +196,7 @@ final class Daemon {
     }
 
     var isAwake: Bool { isAlive && frozenUntil == nil }
-    var isLeaving: Bool { balancer?.knowledge.departure != nil }
+    var isLeaving: Bool { balancer?.state.lifecycle.departure != nil }
     var hardwareAddress: MACAddress { MACAddress(rawValue: UInt64(index + 1)) }
     var address: IPAddress { Self.address(of: index) }
     /// Where its gossip listens.

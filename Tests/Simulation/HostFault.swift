@@ -2,6 +2,7 @@ import KubeWatch
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// Faults in which the verdict about a host decides what clients experience. They hit a cluster with open connections.
 enum HostFault: CaseIterable {

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// A node answers only while it carries on what it attracts, where another does.
 @Suite struct KubeProxyTests {

@@ -3,6 +3,7 @@ import SWIM
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// Daemons with a bug that was put in on purpose, and where it shows.

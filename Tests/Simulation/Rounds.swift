@@ -1,6 +1,7 @@
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// One fault after another in an otherwise healthy cluster, as the failover benchmark makes them: an owner falls away,
 /// others take over, it comes back, and all settles. In the later rounds the API server is only there for as long as a

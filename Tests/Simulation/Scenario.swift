@@ -1,5 +1,6 @@
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// What a run is made of, besides its seed.

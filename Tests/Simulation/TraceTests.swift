@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 
 /// `scripts/same-runs` is only as good as the trace: it has to see each change of behaviour, and no rename.
 @Suite struct TraceTests {

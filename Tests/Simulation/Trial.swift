@@ -1,6 +1,7 @@
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 /// A run in which one thing happens, or nothing, in an otherwise healthy cluster of three to seven nodes.
 enum Trial {

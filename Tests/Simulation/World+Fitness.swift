@@ -2,6 +2,8 @@ import KubeWatch
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// What the rules about the right owner need to know of the past.
 struct History {
@@ -156,7 +158,7 @@ extension World {
             // The address stays on a wired node. It waits for the first node with a pod, which may be stale, or have
             // given it up because its replies were lost.
             let recoveredAt = history.recoveredAt.values.max() ?? .zero
-            let backOffEnd = daemons.compactMap { $0.balancer?.ownership.renouncedUntil[address] }.max() ?? .zero
+            let backOffEnd = daemons.compactMap { $0.balancer?.layer2.ownership.renouncedUntil[address] }.max() ?? .zero
             if apiOutages.isEmpty, owner.isByRadio || !other.isByRadio,
                 isOver(Handovers.settleTime, since: settledSince, recoveredAt, backOffEnd)
             {
@@ -181,6 +183,6 @@ extension World {
 extension Daemon {
     /// The epoch at which it has taken `address`; nil if its register names another node.
     func epoch(of address: IPAddress) -> UInt64? {
-        balancer?.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
+        balancer?.layer2.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
     }
 }

@@ -1,6 +1,7 @@
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 /// The nodes' kube-proxies, where a scenario has them. Each comes up some time after its node, dies now and then, and
 /// may be missing when a daemon begins.
@@ -44,7 +45,7 @@ extension World {
     mutating func checkKubeProxies() {
         for daemon in daemons where !kubeProxies[daemon.index] {
             for address in Set(daemon.claims.keys.map(\.address)).sorted() {
-                let holders = daemon.balancer?.holders(of: address) ?? []
+                let holders = daemon.balancer.map { $0.allocation.readyServices(at: address, $0.state) } ?? []
                 guard holders.onlyPodNode != daemon.name else { continue }
                 let nodes = TrafficNodes.shared(by: holders.map(\.nodes))
                 let better = daemons.first { kubeProxies[$0.index] && nodes?.includes($0.name) ?? false }

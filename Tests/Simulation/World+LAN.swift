@@ -5,6 +5,7 @@ import Wire
 
 @testable import ARP
 @testable import Balancer
+@testable import Membership
 
 /// The LAN: the beats, and ARP between the nodes and the clients.
 extension World {

@@ -4,8 +4,11 @@ import KubeWatch
 import SWIM
 import Wire
 
+@testable import Allocation
 @testable import Balancer
+@testable import ClusterState
 @testable import Discovery
+@testable import Layer2
 
 /// The daemons' processes, wired as the Shell wires them.
 extension World {
@@ -26,8 +29,8 @@ extension World {
         settings.election.failsBack = scenario.failsBack
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
         // So do some with thousands of addresses.
-        if instance.isMultiple(of: 2) { daemon.balancer?.announcer.backlog.pacer.limit = 1 }
-        if instance.isMultiple(of: 3) { daemon.balancer?.allocator.pacer.limit = 2 }
+        if instance.isMultiple(of: 2) { daemon.balancer?.layer2.announcer.backlog.pacer.limit = 1 }
+        if instance.isMultiple(of: 3) { daemon.balancer?.allocation.allocator.pacer.limit = 2 }
         daemon.isAlive = true
         startBeats(of: daemon, instance: instance)
         startMover(of: daemon, instance: instance)
@@ -201,7 +204,7 @@ extension World {
         if changes.contains(.hosts) { logHosts(of: daemon) }
         let hadBegun = daemon.hasBegun
         for directive in traced(directives, of: daemon) { carryOut(directive, of: daemon) }
-        daemon.hasBegun = daemon.balancer?.knowledge.isCurrent ?? false
+        daemon.hasBegun = daemon.balancer?.state.lifecycle.isCurrent ?? false
         let hasTaken = directives.contains { if case .network(.take) = $0 { true } else { false } }
         if hasTaken || event.mayEndClaims || daemon.hasBegun != hadBegun { checker.checkClaims(of: daemon, at: now) }
         // Most events lead to nothing, and this takes longer than they do.
@@ -234,7 +237,7 @@ extension World {
         case .heartbeat(let event): beat(event, by: daemon)
         case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
         case .mirror:
-            daemon.filePools = daemon.balancer?.allocator.pools
+            daemon.filePools = daemon.balancer?.allocation.allocator.pools
             // The file does not have the leased addresses.
             if scenario.hasDHCP, let name = daemon.filePools?.pools.first?.name {
                 daemon.filePools = Pools(pools: [Pool(name: name, ranges: [], isLeased: true)])

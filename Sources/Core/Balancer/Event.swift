@@ -6,25 +6,6 @@ public import NetLink
 public import SWIM
 public import Wire
 
-/// Where a pools configuration came from.
-public enum PoolsSource: Hashable, Sendable {
-    /// `pools.yaml` on this node.
-    case file
-    /// The cluster's ConfigMap: its metadata, and the text of its `config` key as it stands.
-    case configMap(ObjectMeta, text: String)
-    /// MetalLB's custom resources in the cluster, and the text of their mirror. `about` are the IPAddressPools; if the
-    /// resources are not valid, the first that is not. In `Directive.mirror`, `beside` are the other pools in force.
-    case resources(text: String, about: [ResourceReference] = [], beside: [Pool] = [])
-
-    /// The text for the mirror; nil for the file.
-    public var text: String? {
-        switch self {
-        case .file: nil
-        case .configMap(_, let text), .resources(let text, _, _): text
-        }
-    }
-}
-
 /// What happens to the Balancer.
 public enum Event: Hashable, Sendable {
     /// The daemon has started; the first event. `saved` is nil if the state folder was empty, `handover` if no earlier

@@ -1,2 +1,2 @@
-// Nearly every file here, and every caller, needs the model's values.
-@_exported public import Model
+// The directives, the saved state and the model's values are part of this module's interface.
+@_exported public import ClusterState

@@ -2,6 +2,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 @Suite struct AffinityFailbackTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_0164))

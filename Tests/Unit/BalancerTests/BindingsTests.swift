@@ -4,6 +4,7 @@ import TestTier
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// Addresses that come back to their Services.

@@ -4,6 +4,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Layer2
 
 /// The addresses that any node announces.
 extension ClusterViewTests {

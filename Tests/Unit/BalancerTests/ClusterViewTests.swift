@@ -4,6 +4,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Membership
 
 /// What features see of the Balancer. The simulation checks that no change goes unreported.
 @Suite struct ClusterViewTests {

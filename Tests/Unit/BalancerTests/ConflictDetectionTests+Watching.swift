@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 
 /// Hosts that take an address later: the leader hears them, and the owner of the address defends it.
 extension ConflictDetectionTests {
@@ -42,13 +43,13 @@ extension ConflictDetectionTests {
         var rig = owner()
         rig.put(.named("remote"))
         rig.pass(.seconds(1))
-        #expect(rig.address(of: "remote") == "192.168.1.241" && rig.node.announcer.current[probe(241).address] == nil)
-        #expect(!rig.node.matters(.probed([.seen(probe(241), by: Self.foreigner)])))
+        #expect(rig.address(of: "remote") == "192.168.1.241" && rig.node.layer2.announcer.current[probe(241).address] == nil)
+        #expect(!rig.node.isRelevant(.probed([.seen(probe(241), by: Self.foreigner)])))
         for last in [240, 242] {
             let claims = [241, last].map { Prober.Report.seen(probe($0), by: Self.foreigner) }
-            #expect(rig.node.matters(.probed(claims)), "this node answers for .240, and .242 is free")
+            #expect(rig.node.isRelevant(.probed(claims)), "this node answers for .240, and .242 is free")
         }
-        #expect(rig.node.matters(.probed([.free(probe(241))])))
+        #expect(rig.node.isRelevant(.probed([.free(probe(241))])))
     }
 
     @Test func anOwnerDefendsItsAddressAndTells() {

@@ -6,6 +6,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 /// Pools whose addresses the network's DHCP server gives.
 @Suite struct DHCPPoolTests {

@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// A node answers only while it carries on what it attracts, where another does.
 @Suite struct DataPathTests {
@@ -126,13 +127,13 @@ import Wire
         rig.send(.kubeProxy(isHealthy: true))
         rig.send(Group.member("pi2", presence: Self.healthy))
         fill(&rig)
-        #expect(rig.node.speaker.table.shares.count == 8)
+        #expect(rig.node.bgp.table.shares.count == 8)
         rig.send(.kubeProxy(isHealthy: false))
         rig.pass(.seconds(5))
-        #expect(rig.node.speaker.table.shares.isEmpty)
+        #expect(rig.node.bgp.table.shares.isEmpty)
         #expect(rig.node.overview(at: rig.now).services.first?.addresses.first?.advertisers == ["pi2"])
         rig.send(Group.leaving("pi2"))
-        #expect(rig.node.speaker.table.shares.count == 8)
+        #expect(rig.node.bgp.table.shares.count == 8)
     }
 
     // MARK: What is told

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 @Suite struct DepartureTests {
     private func announcing() -> Rig {

@@ -3,6 +3,9 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Layer2
+@testable import Membership
 
 /// Services with an address of each family, and with one of IPv6 alone.
 @Suite struct DualStackTests {
@@ -257,7 +260,7 @@ import Wire
             ScopedAddress(try #require(IPAddress("fd00::10")), on: 3),
         ]
         #expect(Set(taken) == Set(expected))
-        #expect(rig.node.announcer.serviceCount == 1, "it is one Service")
+        #expect(rig.node.layer2.announcer.serviceCount == 1, "it is one Service")
         #expect(rig.node.overview(at: rig.now).services.first?.addresses.map(\.owner) == ["pi1", "pi1"])
 
         rig.send(.links([links[0]]))
@@ -266,17 +269,16 @@ import Wire
     }
 
     @Test func whatIsKeptOverARestartHasBoth() {
-        var announcer = Announcer()
-        var turn = Turn(at: .zero, using: PRNG(seed: 1))
+        var store = SavedStateStore()
         let six = IPv6Address(high: 0xFD00_0000_0000_0000, low: 1)
         for address in [IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0)), .v6(six)] {
-            #expect(announcer.begin(.named("a"), uid: "u", at: address, in: &turn))
-            #expect(!announcer.begin(.named("a"), uid: "u", at: address, in: &turn))
+            let isNew = (0..<2).map { _ in store.addAnnouncement(of: .named("a"), uid: "u", at: address, now: .zero) }
+            #expect(isNew == [true, false])
         }
-        #expect(announcer.saved.announced == ["u": ["192.168.1.240", "fd00::1"]])
-        announcer.end(.named("a"), at: .v6(six), in: &turn)
-        #expect(announcer.saved.announced == ["u": ["192.168.1.240"]])
-        announcer.end(.named("a"), at: .v4(IPv4Address(rawValue: 0xC0A8_01F0)), in: &turn)
-        #expect(announcer.saved.announced == [:])
+        #expect(store.saved.announced == ["u": ["192.168.1.240", "fd00::1"]])
+        store.removeAnnouncement(of: .named("a"), at: .v6(six), now: .zero)
+        #expect(store.saved.announced == ["u": ["192.168.1.240"]])
+        store.removeAnnouncement(of: .named("a"), at: .v4(IPv4Address(rawValue: 0xC0A8_01F0)), now: .zero)
+        #expect(store.saved.announced == [:])
     }
 }

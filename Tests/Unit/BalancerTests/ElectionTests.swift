@@ -3,6 +3,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Membership
 
 @Suite struct ElectionTests {
     private static let three = ["pi1", "pi2", "pi3"]

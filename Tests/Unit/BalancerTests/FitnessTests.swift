@@ -3,6 +3,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Membership
 
 extension Rig {
     /// What a daemon of this release tells while all is well.

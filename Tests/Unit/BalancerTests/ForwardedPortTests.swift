@@ -2,6 +2,7 @@ import KubeWatch
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// The leader gives the target of a port forward to no other Service.
@@ -39,7 +40,7 @@ import Wire
         rig.delete("old")
         rig.pass(.seconds(5))
         #expect(addresses(of: "new", in: rig) == [])
-        #expect(rig.node.allocator.assignments.reasons[.named("new")] == .forwarded(port))
+        #expect(rig.node.allocation.allocator.assignments.reasons[.named("new")] == .forwarded(port))
         rig.send(.feature(.forwarded([])))
         #expect(addresses(of: "new", in: rig) == [Self.first])
     }

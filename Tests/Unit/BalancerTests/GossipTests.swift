@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 @testable import SWIM
 
 @Suite struct GossipTests {

@@ -2,6 +2,8 @@ import Heartbeat
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 @testable import SWIM
 
 /// What a group of daemons tells the one under test.
@@ -85,7 +87,7 @@ extension Rig {
     }
 
     /// The number of its newest question, which an answer has to repeat.
-    var question: UInt32 { node.ownership.synchronization.question }
+    var question: UInt32 { node.layer2.ownership.synchronization.question }
 
     /// How often it asked `audience` for registers.
     func questions(to audience: Audience) -> Int {
@@ -96,5 +98,5 @@ extension Rig {
     }
 
     /// What it answers for.
-    var answered: Set<IPAddress> { Set(node.announcer.current.keys) }
+    var answered: Set<IPAddress> { Set(node.layer2.announcer.current.keys) }
 }

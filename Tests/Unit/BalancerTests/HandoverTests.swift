@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 
 /// An address follows its pod, and a node fetches the open connections before it takes an address from a live owner.
 @Suite struct HandoverTests {
@@ -131,7 +132,7 @@ import Wire
 
     @Test func sessionAffinityKeepsTheAddressFromFollowingThePod() throws {
         var rig = standby()
-        var service = try #require(rig.node.cluster.services[ObjectKey(namespace: "default", name: "web")])
+        var service = try #require(rig.node.state.cluster.services[ObjectKey(namespace: "default", name: "web")])
         service.proxying.hasAffinity = true
         rig.put(service)
         rig.putPods(["pi1"])

@@ -6,6 +6,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// Nodes that live and are not heard by the gossip, or do not hear this one.
 @Suite struct HearingTests {
@@ -45,7 +47,7 @@ import Wire
         rig.pass(.milliseconds(300))
         #expect(rig.answered == share)
         #expect(rig.status?.contains("UDP port 7946, although \"pi2\" is alive: check this node's firewall") == true)
-        #expect(rig.node.presence.text.contains(",-"), "the others are told that this node hears nobody")
+        #expect(rig.node.ownAttributes.text.contains(",-"), "the others are told that this node hears nobody")
         // It is asked on, and dies.
         rig.clear()
         rig.pass(.seconds(1))
@@ -106,10 +108,10 @@ import Wire
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
         rig.send(.gossip(.answeredByStreamAlone("pi2")))
         rig.pass(.milliseconds(80))
-        #expect(rig.answered == Set(addresses) && rig.node.presence.unheard.isEmpty)
+        #expect(rig.answered == Set(addresses) && rig.node.ownAttributes.unheard.isEmpty)
         rig.send(.heartbeat(.heard("pi2")))
         rig.pass(.seconds(1))
-        #expect(rig.answered == Set(addresses) && rig.node.presence.unheard.isEmpty)
+        #expect(rig.answered == Set(addresses) && rig.node.ownAttributes.unheard.isEmpty)
     }
 
     /// It goes by the order alone with this node, since it hears of no registers. So does this node with it.

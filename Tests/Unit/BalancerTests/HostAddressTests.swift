@@ -7,6 +7,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// Addresses of the hosts themselves, without a Service and without the API server.
 @Suite struct HostAddressTests {
@@ -134,7 +136,7 @@ import Wire
         rig.send(other("^"))
         rig.send(.heartbeat(.alone(true)))
         rig.send(.probed([.free(ScopedAddress(Self.address, on: 2))]))
-        #expect(!rig.node.conflicts.isFree(Self.address, at: rig.now) && rig.answered.isEmpty)
+        #expect(!rig.node.layer2.conflicts.isFree(Self.address, at: rig.now) && rig.answered.isEmpty)
     }
 
     /// With `addresses.conflicts: withdraw`.
@@ -180,7 +182,7 @@ import Wire
         rig.clear()
         rig.send(other("~"))
         #expect(rig.answered == [Self.address])
-        #expect(rig.node.ownership.registers[Self.address] == Register(epoch: 2, owner: "pi1"))
+        #expect(rig.node.layer2.ownership.registers[Self.address] == Register(epoch: 2, owner: "pi1"))
     }
 
     @Test func failbackTakesNothingBackWhileTheCheckFails() {
@@ -245,7 +247,7 @@ import Wire
         rig.send(other("="))
         rig.pass(.seconds(30))
         #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
-        #expect(rig.node.ownership.registers[Self.address] == Register(epoch: 3, owner: "pi1"))
+        #expect(rig.node.layer2.ownership.registers[Self.address] == Register(epoch: 3, owner: "pi1"))
     }
 
     // MARK: Beside Services

@@ -7,6 +7,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// What a node does that hears nobody any more.
 @Suite struct IsolationTests {
@@ -355,7 +357,7 @@ import Wire
         #expect(rig.answered.contains(address))
         #expect(
             rig.posted.contains { $0.to == .group && $0.message.body == .doubted(address) })
-        let epoch = try #require(rig.node.ownership.registers[address]?.epoch)
+        let epoch = try #require(rig.node.layer2.ownership.registers[address]?.epoch)
         rig.send(found([], by: "pi3"))
         #expect(!rig.answered.contains(address) && rig.records.contains(.unheard))
         #expect(rig.registersTold(to: .group)[address] == Register(epoch: epoch + 1, owner: "pi2"))
@@ -373,8 +375,8 @@ import Wire
         let theirs = [101, 102].map { ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0100 + $0)), on: 2) }
         #expect(asked == Set(theirs))
         rig.clear()
-        for _ in 0..<10 where rig.node.ownership.inspection.subject == nil { rig.pass(.seconds(2)) }
-        guard let subject = rig.node.ownership.inspection.subject else {
+        for _ in 0..<10 where rig.node.layer2.ownership.inspection.subject == nil { rig.pass(.seconds(2)) }
+        guard let subject = rig.node.layer2.ownership.inspection.subject else {
             return #expect(Bool(false), "nothing is asked")
         }
         rig.send(.asked(.ended(subject.question, answers: [])))
@@ -426,7 +428,7 @@ import Wire
         rig.pass(.seconds(62))
         let problems = rig.node.overview(at: rig.now).problems
         #expect(problems.contains { $0.contains("the network of eth0 leave this node through tailscale0") })
-        #expect(rig.node.presence.kubeProxy == .silent, "other nodes come first")
+        #expect(rig.node.ownAttributes.kubeProxy == .silent, "other nodes come first")
         rig.gateways = [Self.gateway]
         rig.pass(.seconds(62))
         #expect(!rig.node.overview(at: rig.now).problems.contains { $0.contains("tailscale0") })

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// Which nodes answer for a pool's addresses, and on which interfaces, as L2Advertisements say.
 @Suite struct L2AdvertisementTests {
@@ -46,9 +47,9 @@ import Wire
     /// Each node tells the others which of the chosen interfaces it has.
     @Test func aNodeWithoutTheInterfaceIsNoCandidate() throws {
         let rig = Self.rig(L2Advertisement(interfaces: ["eth0"]))
-        #expect(Self.owner(rig) == "pi1" && rig.node.presence.text.contains(",@eth0,"))
+        #expect(Self.owner(rig) == "pi1" && rig.node.ownAttributes.text.contains(",@eth0,"))
         let other = Self.rig(L2Advertisement(interfaces: ["wlan0"]), presence: "192.168.1.12/24,@wlan0")
-        #expect(Self.owner(other) == "pi2" && other.answered.isEmpty && other.node.presence.chosenInterfaces.isEmpty)
+        #expect(Self.owner(other) == "pi2" && other.answered.isEmpty && other.node.ownAttributes.chosenInterfaces.isEmpty)
     }
 
     @Test func theAddressIsAnsweredOnTheChosenInterface() throws {

@@ -6,6 +6,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// Who counts as alive, by the Leases, the gossip and the beats together, and what follows for the addresses.
 @Suite struct LiveNodesTests {
@@ -26,7 +28,7 @@ import Wire
         rig.directives.compactMap { if case .heartbeat(.claims(let count, digest: _)) = $0 { count } else { nil } }
     }
 
-    private func answers(_ rig: Rig) -> Int { rig.node.announcer.current.count }
+    private func answers(_ rig: Rig) -> Int { rig.node.layer2.announcer.current.count }
 
     @Test func aSilentOwnerIsReplacedAtOnce() {
         var rig = pair()

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 @Suite struct MembershipTests {
     private func alive(_ rig: Rig) -> [String] { rig.node.nodes.membership.alive.keys.sorted() }

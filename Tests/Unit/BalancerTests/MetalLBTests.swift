@@ -2,6 +2,7 @@ import KubeWatch
 import Testing
 
 @testable import Balancer
+@testable import ClusterState
 
 /// A MetalLB in the same cluster.
 @Suite struct MetalLBTests {

@@ -90,11 +90,11 @@ import Wire
         for _ in 0..<30 {
             for other in ["192.168.1.20:7946", "192.168.1.40:7946"] {
                 rig.send(.gossip(.nameTaken(by: try #require(SocketAddress(other)))))
-                #expect(rig.node.knowledge.isAside)
+                #expect(rig.node.state.lifecycle.isAside)
             }
             rig.pass(.seconds(5))
         }
-        #expect(rig.node.namesakeProblem?.hasPrefix("another host, at 192.168.1.20, already has the name") == true)
+        #expect(rig.node.duplicateNameProblem?.hasPrefix("another host, at 192.168.1.20, already has the name") == true)
         #expect(rig.records.count { $0 == .nameTaken } <= 5)
     }
 
@@ -118,13 +118,13 @@ import Wire
         renew(&rig, number: 1)
         rig.sync()
         rig.pass(.seconds(8))
-        #expect(!rig.node.knowledge.isCurrent)
+        #expect(!rig.node.state.lifecycle.isCurrent)
         if isRenewed {
             putNode(&rig, "192.168.1.13")
             renew(&rig, number: 2)
         }
         rig.pass(.seconds(20))
-        #expect(rig.node.knowledge.isCurrent == !isRenewed)
+        #expect(rig.node.state.lifecycle.isCurrent == !isRenewed)
         #expect(rig.answered == (isRenewed ? [] : [served]))
     }
 

@@ -245,20 +245,19 @@ import Wire
     }
 
     @Test func aHostThatWasNotSeenForAnHourIsLoggedAgain() {
-        var survey = Survey()
-        survey.linksChanged(at: .zero)
+        var faults = ReportedFaults()
         let logged = [0, 50, 100, 161].map { minutes in
             let now = Instant.zero.advanced(by: .seconds(60 * minutes))
-            _ = survey.isDue(at: now)
-            return survey.tell(.sighting("a host"), at: now)
+            faults.expireConflicts(at: now)
+            return faults.insert(.conflict("a host"), at: now)
         }
         #expect(logged == [true, false, false, true])
     }
 
     @Test func theLoggedFaultsHaveALimit() {
-        var survey = Survey()
-        let logged = (0..<5_000).count { survey.tell(.sighting("host \($0)"), at: .zero) }
-        #expect(logged == Survey.faultLimit && survey.told.count == Survey.faultLimit)
+        var faults = ReportedFaults()
+        let logged = (0..<5_000).count { faults.insert(.conflict("host \($0)"), at: .zero) }
+        #expect(logged == 1_024)
     }
 
     // MARK: Strictly

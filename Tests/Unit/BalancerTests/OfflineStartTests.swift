@@ -5,6 +5,9 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Layer2
+@testable import Membership
 
 /// A daemon starts while the API server is away, and the one before it kept what it knew.
 @Suite struct OfflineStartTests {
@@ -42,7 +45,7 @@ import Wire
         rig.pass(.seconds(2))
     }
 
-    private func kept(_ rig: Rig) -> [IPAddress: [ObjectKey]] { rig.node.announcer.saved.remembered }
+    private func kept(_ rig: Rig) -> [IPAddress: [ObjectKey]] { rig.node.saved.remembered }
 
     // MARK: What is kept
 
@@ -85,14 +88,13 @@ import Wire
     }
 
     @Test func onlySoManyAddressesAreKept() {
-        var announcer = Announcer()
-        var turn = Turn(at: .zero, using: PRNG(seed: 1))
+        var store = SavedStateStore()
         let names = (0..<20).map { ObjectKey.named("service-\($0)") }
         for number in 0..<UInt32(OfflineStart.addressLimit + 1) {
-            announcer.remember(names, at: .v4(IPv4Address(rawValue: 0x0A00_0000 + number)), in: &turn)
+            store.setOfflineServices(names, at: .v4(IPv4Address(rawValue: 0x0A00_0000 + number)), now: .zero)
         }
-        #expect(announcer.saved.remembered.count == OfflineStart.addressLimit)
-        #expect(announcer.saved.remembered.values.allSatisfy { $0.count == OfflineStart.serviceLimit })
+        #expect(store.saved.remembered.count == OfflineStart.addressLimit)
+        #expect(store.saved.remembered.values.allSatisfy { $0.count == OfflineStart.serviceLimit })
         let more = Dictionary(
             uniqueKeysWithValues: (0..<2_000).map { (IPAddress.v4(IPv4Address(rawValue: $0)), names) })
         #expect(Saved(remembered: more).remembered.count == OfflineStart.addressLimit)
@@ -302,7 +304,7 @@ import Wire
 
     @Test func whatIsServedIsDefended() {
         var rig = server()
-        #expect(rig.node.conflicts.watched == [2])
+        #expect(rig.node.layer2.conflicts.watched == [2])
         rig.send(.probed([.seen(.init(Self.address, on: 2), by: Self.foreigner)]))
         #expect(rig.networkDirectives.contains(.defend(Self.claim)))
         #expect(rig.answered == [Self.address])
@@ -323,7 +325,7 @@ import Wire
         rig.pass(.seconds(60))
         #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
         #expect(kept(rig) == Self.memory.remembered)
-        #expect(rig.node.announcer.saved.announced == ["uid-a": ["192.168.1.240"]])
+        #expect(rig.node.saved.announced == ["uid-a": ["192.168.1.240"]])
     }
 
     @Test func whatIsNewThenIsTakenAtOnce() {

@@ -5,6 +5,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 
 /// What becomes of addresses whose owner was away, or goes.
 extension OwnershipTests {

@@ -5,6 +5,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// Who answers for an address, as the daemons agree on it by their registers.
 @Suite struct OwnershipTests {
@@ -176,7 +178,7 @@ import Wire
         let handover = try #require(left)
         let heir = Rig(handover: handover, at: rig.now.advanced(by: .seconds(1)))
         #expect(heir.answered == Set(Self.addresses))
-        for address in Self.second { #expect(heir.node.ownership.registers[address]?.epoch == 2) }
+        for address in Self.second { #expect(heir.node.layer2.ownership.registers[address]?.epoch == 2) }
         #expect(
             heir.directives.contains { directive in
                 guard case .gossip(.metadata(let bytes)) = directive else { return false }
@@ -336,7 +338,7 @@ import Wire
     @Test func theBeatsAndTheGroupsStateFollowTheRegisters() {
         var rig = pair()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        let digests = rig.node.ownership.registers.digests
+        let digests = rig.node.layer2.ownership.registers.digests
         #expect(digests.keys.sorted() == ["pi1"])
         #expect(rig.directives.contains(.heartbeat(.digests(digests))))
         #expect(
@@ -346,7 +348,7 @@ import Wire
         for case .gossip(.userState(let bytes)) in rig.directives { states.append(bytes) }
         var other = Rig(Settings(nodeName: "pi3", installationID: "c"))
         other.send(.gossip(.merged(states.last ?? [], isJoin: true)))
-        #expect(other.node.ownership.registers.entries == rig.node.ownership.registers.entries)
+        #expect(other.node.layer2.ownership.registers.entries == rig.node.layer2.ownership.registers.entries)
     }
 
     // MARK: The order

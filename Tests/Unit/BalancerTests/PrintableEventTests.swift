@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 /// Text from users in Kubernetes Events and in the status line.
 @Suite struct PrintableEventTests {

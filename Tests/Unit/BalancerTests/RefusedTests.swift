@@ -3,6 +3,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
+@testable import Membership
 
 /// A namespace or a Role was deleted, so the API server refuses a part of what lbd needs.
 @Suite struct RefusedTests {
@@ -49,10 +51,10 @@ import Wire
     @Test func theGossipReplacesTheLeases() {
         var rig = rig(refused: [.lease])
         rig.pass(.seconds(8))
-        #expect(rig.answered == [Self.address] && rig.leases.isEmpty && rig.node.cluster.allowsNoLeader)
+        #expect(rig.answered == [Self.address] && rig.leases.isEmpty && rig.node.state.cluster.allowsNoLeader)
         rig.send(.change(.synced(.lease)))
         rig.pass(.seconds(2))
-        #expect(rig.isLeader && rig.lease("lbd-node-pi1") != nil && !rig.node.cluster.allowsNoLeader)
+        #expect(rig.isLeader && rig.lease("lbd-node-pi1") != nil && !rig.node.state.cluster.allowsNoLeader)
         #expect(rig.releases.isEmpty)
     }
 
@@ -79,7 +81,7 @@ import Wire
         rig.pass(.seconds(1))
         refuseLeases(&rig)
         rig.pass(.seconds(2))
-        #expect(rig.answered == [Self.address] && rig.node.cluster.allowsNoLeader)
+        #expect(rig.answered == [Self.address] && rig.node.state.cluster.allowsNoLeader)
     }
 
     @Test func aLeaseThatIsDeletedForGoodReleasesNothing() {
@@ -95,7 +97,7 @@ import Wire
     @Test func theLastKnownStateReplacesTheServices() {
         var rig = rig(refused: Cluster.essentialKinds)
         rig.pass(.seconds(600))
-        #expect(rig.answered == [Self.address] && rig.node.cluster.allowsNoLeader)
+        #expect(rig.answered == [Self.address] && rig.node.state.cluster.allowsNoLeader)
         #expect(rig.status?.contains("the last known state: the API server has refused access") == true)
     }
 
@@ -114,8 +116,8 @@ import Wire
 
     @Test func aServerThatIsAwayAfterARefusalAllowsNoLeader() {
         var rig = rig(refused: [.configMap])
-        #expect(!rig.node.cluster.allowsNoLeader)
+        #expect(!rig.node.state.cluster.allowsNoLeader)
         for kind in Cluster.essentialKinds.union([.lease]) { rig.send(.change(.interrupted(kind, reason: "gone"))) }
-        #expect(rig.node.cluster.allowsNoLeader)
+        #expect(rig.node.state.cluster.allowsNoLeader)
     }
 }

@@ -2,6 +2,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 @Suite struct RegistersTests {
     private static let four = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_0180))

@@ -5,7 +5,9 @@ import TestTier
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
+@testable import Layer2
 
 /// Pools that follow the router's prefix, and Services that follow their pools.
 @Suite struct RenumberingTests {
@@ -60,7 +62,7 @@ import Wire
     }
 
     /// What is answered for now.
-    private func answered(_ rig: Rig) -> [String] { rig.node.announcer.current.keys.sorted().map(\.description) }
+    private func answered(_ rig: Rig) -> [String] { rig.node.layer2.announcer.current.keys.sorted().map(\.description) }
 
     private func networkRecords(_ rig: Rig) -> [String] {
         rig.directives.compactMap { directive in

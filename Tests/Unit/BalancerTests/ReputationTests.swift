@@ -2,6 +2,8 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 
 /// What a node does about what others have found when they asked for its addresses, and how they tell it.
 @Suite struct ReputationTests {

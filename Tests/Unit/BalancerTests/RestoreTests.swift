@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Membership
 
 /// etcd is restored from a backup: the server's resourceVersions go back.
 @Suite struct RestoreTests {
@@ -33,7 +34,7 @@ import Wire
         let older = try #require(rig.services[.named("a")])
         rig.change("a") { $0.annotations["metallb.io/note"] = "2" }
         rig.send(.change(.upserted(.service(older))))
-        #expect(rig.node.cluster.services[.named("a")]?.annotations["metallb.io/note"] == "2")
+        #expect(rig.node.state.cluster.services[.named("a")]?.annotations["metallb.io/note"] == "2")
     }
 
     @Test func theLeaderOfTheBackupIsBelieved() {

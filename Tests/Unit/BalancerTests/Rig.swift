@@ -4,6 +4,7 @@ import NetLink
 import TestClock
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// One Balancer and the world as far as it can see it: a clock that the test moves, and an API server that carries out
@@ -312,13 +313,13 @@ struct Rig: Clocked {
 
     // MARK: What the Balancer knows
 
-    var isLeader: Bool { node.allocator.isLeader }
+    var isLeader: Bool { node.allocation.allocator.isLeader }
     /// The pools in force.
-    var pools: Pools? { node.hasPools ? node.allocator.pools : nil }
+    var pools: Pools? { node.hasPools ? node.allocation.allocator.pools : nil }
     /// The addresses that Services have.
-    var occupied: Set<IPAddress> { Set(node.allocator.book.addresses) }
+    var occupied: Set<IPAddress> { Set(node.allocation.allocator.book.addresses) }
     /// How many Services wait for an address.
-    var waitingCount: Int { node.allocator.assignments.waiting.count }
+    var waitingCount: Int { node.allocation.allocator.assignments.waiting.count }
 }
 
 extension ObjectKey {

@@ -3,7 +3,10 @@ import TestTier
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
+@testable import ClusterState
+@testable import Layer2
 
 @Suite struct ScaleTests {
     @Test(.long) func tenThousandServicesGetTenThousandAddresses() {
@@ -34,7 +37,7 @@ import Wire
             rig.put(.named("s\(number)"))
             rig.putEndpoints("s\(number)", on: ["pi1"])
         }
-        rig.node.announcer.backlog.pacer.limit = 4
+        rig.node.layer2.announcer.backlog.pacer.limit = 4
         var rng = PRNG(seed: 1)
         let down = Event.links([Rig.link(isUp: false)])
         let counts = [down, .gossipPort(isOpen: true), .timer, .timer, .timer].map { event in
@@ -47,11 +50,11 @@ import Wire
     @Test func theLeaderChecksManyServicesInBatches() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.109"))
         for number in 0..<11 { rig.put(.named("s\(number)")) }
-        rig.node.allocator.pacer.limit = 4
+        rig.node.allocation.allocator.pacer.limit = 4
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.110"), from: .file))
-        #expect(rig.node.allocator.assignments.queue.count == 7)
+        #expect(rig.node.allocation.allocator.assignments.queue.count == 7)
         rig.send(.gossipPort(isOpen: true))
-        #expect(rig.node.allocator.assignments.queue.count == 7)
+        #expect(rig.node.allocation.allocator.assignments.queue.count == 7)
         rig.pass(.milliseconds(5))
         #expect(rig.address(of: "s10") == "192.168.1.110")
     }
@@ -63,9 +66,9 @@ import Wire
         rig.sync()
         rig.pass(.seconds(1))
         var service = try #require(rig.services[.named("web")])
-        #expect(rig.node.canDutiesWait(after: .change(.upserted(.service(service))), at: rig.now))
+        #expect(rig.node.canDeferWork(after: .change(.upserted(.service(service))), at: rig.now))
         service.isTrafficLocal = true
-        #expect(!rig.node.canDutiesWait(after: .change(.upserted(.service(service))), at: rig.now))
+        #expect(!rig.node.canDeferWork(after: .change(.upserted(.service(service))), at: rig.now))
     }
 
     @Test func aQueueThatIsOftenChangedDoesNotGrow() {

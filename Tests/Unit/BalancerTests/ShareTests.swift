@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import Layer2
 
 /// When the clients of an address are shared out, and why not.
 @Suite struct ShareTests {
@@ -30,12 +31,12 @@ import Wire
 
     @Test func whoDoesNotAskHasNothingOfIt() {
         var rig = pair(value: nil)
-        #expect(carriers(rig) == nil && rig.node.presence.offer == nil && !rig.networkDirectives.contains(.checkKernel))
+        #expect(carriers(rig) == nil && rig.node.ownAttributes.offer == nil && !rig.networkDirectives.contains(.checkKernel))
         rig.change("web") { $0.annotations[Service.shareAnnotation] = "clients" }
         #expect(carriers(rig) == ["pi1", "pi2"] && problem(rig).isEmpty)
         rig.change("web") { $0.annotations[Service.shareAnnotation] = nil }
         rig.pass(.seconds(20))
-        #expect(carriers(rig) == nil && rig.node.presence.offer == nil && rig.answered.count == 1)
+        #expect(carriers(rig) == nil && rig.node.ownAttributes.offer == nil && rig.answered.count == 1)
     }
 
     // Swift 6.0.3 crashes on string interpolation inside @Test.
@@ -60,9 +61,9 @@ import Wire
 
     @Test func itIsRebalancedUnlessClientsAreBoundToTheirPods() {
         var rig = pair()
-        #expect(rig.node.announcer.shares.current.values.map(\.isRebalanced) == [true])
+        #expect(rig.node.layer2.announcer.shares.current.values.map(\.isRebalanced) == [true])
         rig.change("web") { $0.proxying.hasAffinity = true }
-        #expect(rig.node.announcer.shares.current.values.map(\.isRebalanced) == [false])
+        #expect(rig.node.layer2.announcer.shares.current.values.map(\.isRebalanced) == [false])
     }
 
     @Test func aSpeakerOfMetalLBEndsIt() {

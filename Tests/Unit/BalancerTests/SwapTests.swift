@@ -2,6 +2,7 @@ import KubeWatch
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 
 /// Services that ask for each other's addresses.
@@ -51,7 +52,7 @@ import Wire
                     #expect(Set(one.ingressAddresses).isDisjoint(with: two.ingressAddresses))
                 }
             }
-            #expect(rig.node.violations(at: rig.now) == [])
+            #expect(rig.node.invariantViolations(at: rig.now) == [])
         }
         return count
     }
@@ -71,7 +72,7 @@ import Wire
         #expect(write(in: &rig) == 3)
         #expect(addresses(in: rig) == ["a 241", "b 240"])
         #expect(rig.events.count { $0.reason == "SwappingAddresses" } == 1)
-        #expect(rig.node.allocator.assignments.swaps.promises.entries.isEmpty)
+        #expect(rig.node.allocation.allocator.assignments.swaps.promises.entries.isEmpty)
     }
 
     /// The names of the waiting Services come first. `steps` writes happen before the leader changes.

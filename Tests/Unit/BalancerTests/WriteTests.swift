@@ -4,6 +4,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 @Suite struct WriteTests {
     /// A leader whose status writes wait for the test.

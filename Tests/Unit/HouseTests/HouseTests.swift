@@ -59,6 +59,15 @@ import Testing
         #expect(Set(Self.allFiles.filter { $0.imports.contains("Balancer") }.map(\.module)) == ["Shell"])
     }
 
+    /// Each part of the Balancer reads those before it, and nothing else reaches past the Balancer.
+    @Test func aPartOfTheBalancerIsImportedOnlyByLaterParts() {
+        let parts = ["ClusterState", "Membership", "Allocation", "Layer2", "Balancer"]
+        for file in Self.allFiles {
+            let later = parts.dropLast().dropFirst(parts.firstIndex(of: file.module) ?? 0)
+            #expect(file.imports.filter(later.contains) == [], "\(file.path)")
+        }
+    }
+
     /// The simulation takes the Shell's place.
     @Test func theSimulationDoesNotImportTheShell() {
         let imports = Set(SourceFile.all(in: "Tests/Simulation").flatMap(\.imports))
@@ -148,11 +157,6 @@ import Testing
 
     private func manifest() throws -> String {
         try String(contentsOf: repository.appendingPathComponent("Package.swift"), encoding: .utf8)
-    }
-
-    /// Every extension of the Instance sees all of its properties, so new state belongs into one of its parts.
-    @Test func theBalancerHasFewParts() throws {
-        #expect(try (1...17).contains(storedProperties(in: "Sources/Core/Balancer/Instance.swift")))
     }
 
     /// A feature is an entry of `features`, not another property.

@@ -7,6 +7,8 @@ import Wire
 @testable import Balancer
 @testable import Connections
 @testable import Heartbeat
+@testable import Layer2
+@testable import Membership
 @testable import Notifications
 
 /// The present program decodes each kind of message that a release sent to other nodes, and encodes it to the same
@@ -101,7 +103,7 @@ import Wire
                 kinds.append("state")
                 #expect(Set(state.nodes.map(\.alive.node)) == Set(Release.nodes.keys))
                 for node in state.nodes { _ = try check(.alive(node.alive), from: sample.sender) }
-                let told = try #require(Balancer.Exchange(nodeName: "other").news(inState: state.userState))
+                let told = try #require(Layer2.Exchange(nodeName: "other").news(inState: state.userState))
                 #expect(Set(try registers(in: Array(told)).map(\.address.description)) == release.owned)
             case .user, .error: Issue.record("no release sends \(message)")
             }
@@ -195,7 +197,7 @@ import Wire
                 try check(metadata: bytes, of: message.sender)
             case .finding(let bytes):
                 var reader = ByteReader(bytes)
-                let finding = try Balancer.Finding(from: &reader)
+                let finding = try Layer2.Finding(from: &reader)
                 #expect(kind == "finding" && release.owned.contains(finding.address.description))
                 #expect(finding.isHearing && finding.stations.map(\.description) == ["02:00:c0:a8:02:0b"])
                 #expect(finding.bytes == bytes)

@@ -5,10 +5,12 @@ import TestFiles
 import Testing
 import Wire
 
+@testable import Allocation
 @testable import Balancer
 @testable import ClusterSetup
 @testable import Config
 @testable import KubeWatch
+@testable import Membership
 @testable import Reporting
 @testable import Shell
 

@@ -128,3 +128,19 @@ extension RouteTable {
         return violations
     }
 }
+
+extension PeerPaths {
+    /// How a prefix is announced for which these `routes` ask; nil if there are none.
+    init?(merging routes: some Collection<RouteTable.Route>) {
+        guard !routes.isEmpty else { return nil }
+        let common = routes.filter(\.peers.isEmpty)
+        let names = Set(routes.flatMap(\.peers))
+        self.init(
+            common.isEmpty ? nil : Path(merging: common.map(\.path)),
+            named: Dictionary(
+                uniqueKeysWithValues: names.map { name in
+                    let asked = routes.filter { $0.peers.isEmpty || $0.peers.contains(name) }
+                    return (name, Path(merging: asked.map(\.path)))
+                }))
+    }
+}

@@ -3,6 +3,8 @@ import NetLink
 import Wire
 
 @testable import Balancer
+@testable import Layer2
+@testable import Membership
 @testable import Model
 @testable import SWIM
 
@@ -111,7 +113,7 @@ private struct Daemon {
         var rng = PRNG(seed: 1)
         for event in beginning { _ = balancer.handle(event, at: .zero, using: &rng) }
         _ = balancer.handle(.timer, at: .zero.advanced(by: .seconds(13)), using: &rng)
-        precondition(balancer.announcer.current.count == addresses.count, "it has not begun")
+        precondition(balancer.layer2.announcer.current.count == addresses.count, "it has not begun")
         return balancer
     }()
 
@@ -156,9 +158,9 @@ private struct Daemon {
             for directive in balancer.handle(event, at: .zero.advanced(by: .seconds(20)), using: &rng) {
                 check(directive)
             }
-            let ownership = balancer.ownership
+            let ownership = balancer.layer2.ownership
             checkDigests(ownership.registers)
-            let isLost = balancer.announcer.current.keys.contains(where: ownership.isLost)
+            let isLost = balancer.layer2.announcer.current.keys.contains(where: ownership.isLost)
             precondition(!isLost, "it answers for what another has")
         }
     }

@@ -1,0 +1,110 @@
+import ClusterState
+import KubeWatch
+import Membership
+import Wire
+
+/// What the later parts read: the pools, and which Service has which address.
+extension AddressController {
+    /// The active pools; none before there are any.
+    package var pools: Pools { allocator.pools }
+
+    /// Whether any configuration has become active.
+    package var hasPools: Bool { allocator.hasPools }
+
+    /// The addresses of all pools, ascending.
+    package var poolRanges: [AddressRange] { config.filter.ranges ?? [] }
+
+    /// The same with the `hostAddresses`.
+    package var servedRanges: [AddressRange] { config.filter.listened }
+
+    /// The names of the interfaces that L2Advertisements select.
+    package var selectedInterfaces: Set<String> { config.chosenInterfaces }
+
+    /// The number of Services that lbd serves.
+    package var serviceCount: Int { allocator.serviceCount }
+
+    /// All addresses that Services have or are about to get.
+    package var assignedAddresses: [IPAddress] { Array(allocator.book.addresses) }
+
+    /// The Services that have `address`, or are about to get it.
+    package func assignees(of address: IPAddress) -> [ObjectKey] { allocator.book.occupants(of: address) }
+
+    /// Whether a Service has `address`, or is about to get it.
+    package func isAssigned(_ address: IPAddress) -> Bool { !assignees(of: address).isEmpty }
+
+    /// Whether a Service that had `address` before may get it back.
+    package func isInAddressHistory(_ address: IPAddress) -> Bool { allocator.book.bindings.isRemembered(address) }
+
+    /// The addresses that lbd has given `service`.
+    package func addresses(of service: Service) -> Holdings { allocator.standing(of: service).holdings }
+
+    /// Why no Service should have `address`, such as a gateway having it; nil if any may.
+    package func reservation(of address: IPAddress) -> Obstacle? { allocator.book.obstacles[address] }
+
+    /// The L2Advertisements of the pool that holds `address`.
+    package func l2Advertisements(for address: IPAddress) -> [L2Advertisement] {
+        allocator.pools.pool(holding: address)?.l2Advertisements ?? []
+    }
+
+    /// Whether `address` is to be announced by ARP or NDP.
+    package func usesLayer2(_ address: IPAddress) -> Bool { !l2Advertisements(for: address).isEmpty }
+
+    /// The pool that holds `address`, if it is advertised by BGP.
+    package func bgpPool(of address: IPAddress) -> Pool? {
+        allocator.pools.pool(holding: address).flatMap { $0.advertisements.isEmpty ? nil : $0 }
+    }
+
+    /// The Services that have `address` and endpoints to serve it, in no order.
+    package func readyServices(at address: IPAddress, _ state: ObservedState) -> [Holder] {
+        if let keys = state.offlineServices(at: address) { return keys.map { Holder(key: $0) } }
+        var services: [Holder] = []
+        for key in assignees(of: address) {
+            guard let service = state.cluster.services[key], state.settings.serves(service),
+                addresses(of: service).addresses.contains(address)
+            else { continue }
+            let backends = state.cluster.backends(of: key)
+            guard let nodes = try? backends.trafficNodes(for: service) else { continue }
+            services.append(
+                Holder(
+                    key: key, nodes: nodes, readyNodes: backends.readyNodes, hasAffinity: service.proxying.hasAffinity))
+        }
+        return services
+    }
+
+    /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
+    package func clientFacingAddress(among networks: LocalNetworks) -> IPAddress? {
+        let (prefixes, ranges) = (networks.all.map(\.prefix).filter { !$0.isLinkLocalIPv6 }, poolRanges)
+        let all = (prefixes.filter { ranges.contains(where: $0.touches) } + prefixes).map(\.address)
+        return all.first { $0.family == .ipv4 } ?? all.first
+    }
+
+    // MARK: MetalLB
+
+    /// Whether MetalLB's speakers run, or did until lately. Asking also records that they run.
+    package mutating func hasRecentMetalLBSpeakers(at now: Instant) -> Bool { allocator.metalLB.hasSpeakers(at: now) }
+
+    /// The first node with a MetalLB speaker that was never in the gossip group, and so announces addresses on its own.
+    /// The pod on a node that has died goes on "running".
+    func independentSpeakerNode(_ state: ObservedState, _ nodes: Nodes) -> String? {
+        allocator.metalLB.stranger { name in
+            name != state.nodeName && nodes.isKnownToGossip(name) || state.cluster.nodes[name]?.isUnreachable == true
+        }
+    }
+
+    /// Whether the addresses that this node does not announce yet are left to such a speaker. Where lbd has a class of
+    /// Services for itself, the two may serve one cluster for good.
+    package func leavesAddressesToMetalLB(_ state: ObservedState, _ nodes: Nodes) -> Bool {
+        state.settings.allocation == .auto && state.settings.loadBalancerClass == nil
+            && independentSpeakerNode(state, nodes) != nil
+    }
+
+    /// Whether MetalLB announces addresses without lbd knowing from which node.
+    package func isMetalLBAnnouncing(_ state: ObservedState, _ nodes: Nodes) -> Bool {
+        config.isHolding || leavesAddressesToMetalLB(state, nodes)
+    }
+
+    /// Whether MetalLB serves its custom resources without lbd, as far as this daemon can tell.
+    func isMetalLBServingResources(_ state: ObservedState, _ nodes: Nodes) -> Bool {
+        state.settings.allocation == .auto && (!allocator.metalLB.isKnown || independentSpeakerNode(state, nodes) != nil)
+    }
+}

@@ -1,0 +1,63 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Whether other hosts use the addresses that are assigned next: see `ConflictDetection`.
+extension AddressController {
+    /// Whether this node probes addresses: it assigns them, or is about to announce the last known ones.
+    func probesAddresses(_ state: ObservedState) -> Bool { allocator.isLeader || state.lifecycle.isOffline }
+
+    /// The interfaces on which the leader watches for hosts that claim a pool's address; none on other nodes.
+    package var probedInterfaces: Set<UInt32> { allocator.isLeader ? allocator.probedInterfaces : [] }
+
+    /// Starts the probes that are due.
+    package mutating func startDueProbes(_ state: ObservedState, in turn: inout Turn) {
+        if !state.lifecycle.isLeaving, probesAddresses(state) { allocator.probe(in: &turn) }
+    }
+
+    /// Has `address` probed before all others.
+    package mutating func requestPriorityProbe(for address: IPAddress) { allocator.conflictDetection.want(address) }
+
+    /// Makes room for the next probe.
+    package mutating func markProbeFinished(for address: IPAddress) { allocator.conflictDetection.end(address) }
+
+    /// Whether no other host uses `address`, by the last probe.
+    package func isProbedFree(_ address: IPAddress) -> Bool { allocator.conflictDetection.isFree(address) }
+
+    /// Whether another host does.
+    package func isUsedByOtherHost(_ address: IPAddress) -> Bool { allocator.conflictDetection.user(of: address) != nil }
+
+    /// Stores what a probe has shown about `address`, and reports if another host has begun or ceased to use it.
+    /// `describe` names a MAC address with its vendor.
+    package mutating func recordProbeResult(
+        _ result: ConflictDetection.Finding, for address: IPAddress, describe: (MACAddress) -> String,
+        _ state: ObservedState, faults: inout ReportedFaults, in turn: inout Turn
+    ) {
+        let old = allocator.conflictDetection.user(of: address)
+        if case .used = result, allocator.isLeader, !isAssigned(address),
+            allocator.dhcpLeases.decline(address, in: &turn)
+        {
+            updateDHCPPools(state, in: &turn)
+        }
+        if state.lifecycle.isOffline { turn.mark(address) }
+        guard allocator.note(result, about: address, at: turn.now), let pool = pools.pool(holding: address) else {
+            return
+        }
+        let subject = { "\(address) of the pool \"\(pool.name)\"" }
+        switch result {
+        case .used(by: let host) where host == allocator.conflictDetection.proxy:
+            let text = "\(AllocationFailure.answeredByOne(host))"
+            if faults.insert(.conflict(text), at: turn.now) { turn.record(.warning, .addressUsedElsewhere, text) }
+        case .used(by: let host) where host != old:
+            let effect = state.offlineServices(at: address) == nil ? "no Service gets it" : "no node announces it"
+            let text = "\(subject()) is used by another host, \(describe(host)): \(effect)"
+            turn.record(.warning, .addressUsedElsewhere, text, address: address)
+            guard let node = state.cluster.nodes[state.nodeName]?.metadata else { return }
+            turn.tell(EventRecord(kind: .node, object: node, level: .warning, reason: "AddressInUse", message: text))
+        case .free where old != nil:
+            let text = "\(subject()) is no longer used by another host"
+            turn.record(.notice, .addressUsedElsewhere, text, address: address)
+        default: break
+        }
+    }
+}

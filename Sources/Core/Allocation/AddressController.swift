@@ -1,0 +1,160 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Gives Services their addresses, as MetalLB's controller does. It runs on every node, and writes only on the leader.
+///
+/// It reads the observed state and the membership. The later parts read the pools and the assignments from it.
+package struct AddressController: Sendable {
+    var config = PoolsInForce()
+    var allocator: Allocator
+    /// Whether the pools have to be compared with the nodes' networks again.
+    var needsPoolCheck = true
+    /// Whether those networks have changed, so that pools which were refused because of them get another chance.
+    var haveNetworksChanged = false
+
+    /// The controller before there are any pools or Services.
+    package init(_ settings: Settings, timing: LeaseTiming, mutations: Mutation) {
+        allocator = Allocator(settings, timing: timing, mutations: mutations)
+        if mutations.contains(.hasNoOrphanGrace) { config.orphanGrace = .zero }
+    }
+
+    /// When something may be due although no event comes.
+    package func nextDeadlines(_ state: ObservedState, _ outbox: Outbox) -> [Instant?] {
+        let probes = probesAddresses(state) ? allocator.conflictDetection.dueAt : nil
+        return [config.orphansDue, config.unadvertised.nextDeadline, probes] + allocator.dhcpLeases.nextDeadlines
+            + allocator.leadership.nextDeadlines + allocator.nextDeadlines(with: outbox)
+    }
+
+    /// What contradicts itself in the books. Always empty after an event.
+    package func invariantViolations(at now: Instant) -> [String] { allocator.violations(at: now) }
+
+    // MARK: Changes in the cluster
+
+    /// `service` with lbd's annotations restored, if a tool has removed them since the `old` version, or before this
+    /// daemon started.
+    package func restoringAnnotations(of service: Service, from old: Service?, _ state: ObservedState) -> Service {
+        var service = service.keepingOrigin(of: old)
+        let holders = state.lastKnown.leases.holders
+        if !holders.isEmpty, service.isLoadBalancer, service.annotations[Service.leaseAnnotation] == nil {
+            service.annotations[Service.leaseAnnotation] =
+                service.ingressAddresses.filter { !isInStaticPool($0) }.compactMap { holders[$0] }.first
+        }
+        return service
+    }
+
+    /// Updates the assignments after the Service `old` has become `new`; nil for one that is new, or deleted.
+    package mutating func handleServiceChange(
+        from old: Service?, to new: Service?, needsAnnotationRepair: Bool, _ state: ObservedState, in turn: inout Turn
+    ) {
+        if let new, needsAnnotationRepair { allocator.noteLostOrigin(of: new.metadata.key, at: turn.now) }
+        if let old, new == nil { allocator.removed(old, in: &turn) }
+        if config.leasingPool != nil, old?.ingress != new?.ingress || old?.origin != new?.origin,
+            !((old?.ingressAddresses ?? []) + (new?.ingressAddresses ?? [])).allSatisfy(isInStaticPool)
+        {
+            updateDHCPPools(state, in: &turn)
+        }
+        if let new { allocator.changed(new, from: old, in: &turn) }
+    }
+
+    /// Handles a change of the other objects. Returns whether to call `evaluatePendingPools`.
+    package mutating func apply(_ change: Change, _ cluster: Cluster, in turn: inout Turn) -> Bool {
+        switch change {
+        case .upserted(.lease(let lease)):
+            allocator.observe(lease, in: &turn)
+            // The election follows MetalLB's for a while after its last speaker.
+            if hasRecentMetalLBSpeakers(at: turn.now) { turn.markNodes() }
+        case .deleted(.lease, let key): allocator.vanished(key, in: &turn)
+        case .upserted(.pod(let pod)): allocator.metalLB.update(pod)
+        case .deleted(.pod, let key): allocator.metalLB.removePod(key)
+        case .synced(.pod): allocator.metalLB.synced()
+        case .interrupted(.pod, _): allocator.metalLB.interrupted()
+        case .forbidden(.pod, _): allocator.metalLB.forbidden()
+        case .upserted(.namespace), .deleted(.namespace, _), .synced(.namespace):
+            resolveNamespaceSelectors(cluster)
+        case .synced(.service): return true
+        case .synced(.configMap): return config.reconsiderResources()
+        case .deleted(.configMap, _):
+            config.configMapVanished()
+            return true
+        default: break
+        }
+        return false
+    }
+
+    /// All Services are listed again, so another controller that wrote their status may be gone.
+    package mutating func retryStatusDisputesSoon(at now: Instant) { allocator.synced(at: now) }
+
+    /// Handles the result of a write. `cluster` gets the version of a Service that the write has made.
+    package mutating func handleWriteResult(
+        _ sent: Outbox.Sent, _ outcome: Outcome, updating cluster: inout Cluster, in turn: inout Turn
+    ) {
+        allocator.finished(sent, outcome, to: &cluster, in: &turn)
+    }
+
+    /// Enters the addresses that Services gave up while this node was down into their history.
+    package mutating func recordReleasesWhileDown(_ state: ObservedState, at now: Instant) {
+        allocator.noteEarlierLosses(from: state.lastKnown.remembered, in: state.cluster, at: now)
+    }
+
+    // MARK: Features
+
+    /// Stores the router's port forwards, whose targets no other Service gets.
+    package mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) { allocator.adopt(ports, at: now) }
+
+    /// Has the Services listed with quorum.
+    package mutating func requestServiceList(at now: Instant) { allocator.listWantedAt = now }
+
+    /// When the last such list that succeeded was requested.
+    package var servicesListedAt: Instant? { allocator.listedAt }
+
+    /// See `ClusterView.exclusiveSince`.
+    package func portsExclusiveSince(for service: Service) -> Instant? { allocator.exclusiveSince(service) }
+
+    // MARK: The leader
+
+    /// Whether this node assigns the addresses.
+    package var isLeader: Bool { allocator.isLeader }
+
+    /// Whether it holds the leader's Lease. It may still be waiting for the writes of the previous leader.
+    package var holdsLeaderLease: Bool { allocator.leadership.holdsLease }
+
+    /// Whether it neither holds that Lease nor is writing it.
+    package var hasReleasedLeaderLease: Bool { !holdsLeaderLease && !allocator.leadership.hasWriteUnderWay }
+
+    /// The node that holds it, as far as that is known.
+    package var leader: String? { allocator.leadership.holder }
+
+    /// Enters the leader election.
+    package mutating func startLeaderElection(in turn: inout Turn) { allocator.leadership.begin(in: &turn) }
+
+    /// Acquires or renews the leader's Lease, if that is due.
+    package mutating func runLeaderElection(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+        allocator.lead(isReady: isReady, through: &outbox, in: &turn)
+    }
+
+    /// Stops leading if the Lease was not renewed in time.
+    package mutating func stepDownIfRenewalOverdue(in turn: inout Turn) { allocator.leadership.enforceDeadline(in: &turn) }
+
+    /// Drops the pending writes and DHCP leases of a node that has stopped leading.
+    package mutating func clearLeaderState(in turn: inout Turn) { allocator.endTerm(in: &turn) }
+
+    /// Stops acquiring and renewing the Lease, for a shutdown.
+    package mutating func leaveLeaderElection() { allocator.leadership.retire() }
+
+    /// Releases the Lease once no write of this leader can take effect any more.
+    package mutating func releaseLeadershipIfSafe(through outbox: inout Outbox, in turn: inout Turn) {
+        allocator.handOver(through: &outbox, in: &turn)
+    }
+
+    /// Whether a list of the Services is needed before this node assigns anything.
+    package var awaitsServiceList: Bool { allocator.needsList }
+
+    /// The timer has fired, so the next Services of a long queue may be handled.
+    package mutating func resumeBacklog() { allocator.pacer.resume() }
+
+    /// Assigns addresses to the Services that need them, and writes their status.
+    package mutating func assignAddresses(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        allocator.act(for: cluster, through: &outbox, in: &turn)
+    }
+}

@@ -1,0 +1,371 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Which Service has which address. It is rebuilt from the Services' status alone; an address that was chosen for a
+/// Service is reserved until it is known whether the status has it. A change costs the same however many Services there
+/// are; only new pools and networks go through all.
+struct AddressBook {
+    /// What one Service has.
+    struct Entry: Hashable {
+        /// The addresses in its status, ascending.
+        var held: [IPAddress]
+        /// The addresses chosen for it, from when the write leaves until it is known what became of it.
+        var reserved: [IPAddress] = []
+        /// On what terms it shares.
+        var sharing: Sharing
+        /// The version in which the Service was first seen to hold what it holds on these terms.
+        var since: ObjectMeta.Version
+        /// When it was last seen to change its terms while it kept its addresses.
+        var termsChangedAt: Instant?
+        /// The finalizers that its deletion waits for; empty unless it is being deleted.
+        var finalizers: [String] = []
+    }
+
+    /// How long Services keep an address together that they may not share any more: the upgrade of a chart changes one
+    /// after the other.
+    private static let sharingGrace = Duration.seconds(10)
+
+    private(set) var entries: [ObjectKey: Entry] = [:]
+    /// Each list is ascending. It nearly always has one element, for which a set takes twice the memory.
+    private var occupants: [IPAddress: [ObjectKey]] = [:]
+    private var vacated: [IPAddress] = []
+    /// The occupied addresses of each sharing key, with the number of occupants that bear the key.
+    private var shared: [String: [IPAddress: Int]] = [:]
+    private(set) var pools = Pools()
+    /// The pools in the order in which they are tried for a Service that asks for none: first those with
+    /// `serviceAllocation`.
+    private(set) var order: [Int] = []
+    /// The addresses that are never given, though they are in a pool.
+    private(set) var obstacles = Obstacles()
+    /// The networks that the nodes are in.
+    private(set) var subnets = Subnets()
+    /// Which Service had which address before.
+    private(set) var bindings = Bindings()
+    /// How many addresses of each pool are occupied.
+    private(set) var usedCounts: [FamilyCounts] = []
+    /// How many addresses each pool can give away.
+    private(set) var capacities: [UInt128] = []
+    /// For each pool the ranges that can be given, in their order. Of a layer2 pool these are the parts that are in a
+    /// node's network.
+    private var spans: [[AddressRange]] = []
+    /// For each of these ranges, the address below which none is free.
+    private var cursors: [[UInt128]] = []
+
+    /// All occupied addresses, in no order.
+    var addresses: some Sequence<IPAddress> { occupants.keys }
+
+    /// The Services that have `address`, in their status or reserved, ascending.
+    func occupants(of address: IPAddress) -> [ObjectKey] {
+        occupants[address] ?? []
+    }
+
+    /// Takes over what the Service `key` holds in `version`. Returns what it gave up, or has on other terms.
+    mutating func update(
+        _ key: ObjectKey, held: [IPAddress], sharing: Sharing, version: ObjectMeta.Version?, finalizers: [String],
+        at now: Instant
+    ) -> [IPAddress] {
+        entries[key]?.finalizers = finalizers
+        let old = entries[key]
+        guard (old?.held ?? []) != held || (old.map { $0.sharing != sharing } ?? false) else { return [] }
+        var new = Entry(held: held, reserved: old?.reserved ?? [], sharing: sharing, since: version ?? .last)
+        new.finalizers = finalizers
+        if held.isEmpty { new.since = .last }
+        if !held.isEmpty, old?.held == held { new.termsChangedAt = now }
+        return replace(old, by: new, of: key)
+    }
+
+    /// Sets `addresses` aside for the Service `key`. Returns those that were, and are not any more.
+    mutating func reserve(_ addresses: [IPAddress], for key: ObjectKey, sharing: Sharing) -> [IPAddress] {
+        let old = entries[key]
+        var new = old ?? Entry(held: [], sharing: sharing, since: .last)
+        new.reserved = addresses
+        return replace(old, by: new, of: key)
+    }
+
+    /// Ends the reservation of the Service `key`, if it has one. Returns the addresses that are given up thereby.
+    mutating func endReservation(of key: ObjectKey) -> [IPAddress] {
+        guard let old = entries[key], !old.reserved.isEmpty else { return [] }
+        var new = old
+        new.reserved = []
+        return replace(old, by: new, of: key)
+    }
+
+    /// Forgets the Service `key`. Returns what it gave up.
+    mutating func remove(_ key: ObjectKey) -> [IPAddress] {
+        guard let old = entries[key] else { return [] }
+        return replace(old, by: Entry(held: [], sharing: old.sharing, since: .last), of: key)
+    }
+
+    private mutating func replace(_ old: Entry?, by new: Entry, of key: ObjectKey) -> [IPAddress] {
+        let before = old.map(Self.addresses) ?? []
+        let after = Self.addresses(new)
+        for address in before { leave(address, key, old?.sharing.key ?? "") }
+        for address in after { enter(address, key, new.sharing.key) }
+        entries[key] = after.isEmpty ? nil : new
+        return old?.sharing == new.sharing ? before.filter { !after.contains($0) } : before
+    }
+
+    /// The addresses that Services have left since the last call, if only to have them again on other terms: no other
+    /// host can have taken them yet.
+    mutating func takeVacated() -> [IPAddress] {
+        defer { vacated = [] }
+        return vacated
+    }
+
+    private static func addresses(_ entry: Entry) -> [IPAddress] {
+        entry.reserved.isEmpty ? entry.held : entry.held + entry.reserved.filter { !entry.held.contains($0) }
+    }
+
+    private mutating func enter(_ address: IPAddress, _ key: ObjectKey, _ sharingKey: String) {
+        if occupants[address] == nil, let pool = poolIndex(of: address) { usedCounts[pool][address.family] += 1 }
+        let others = occupants(of: address)
+        occupants[address] = others.isEmpty ? [key] : others.filter { $0 < key } + [key] + others.filter { $0 > key }
+        if !sharingKey.isEmpty { shared[sharingKey, default: [:]][address, default: 0] += 1 }
+    }
+
+    private mutating func leave(_ address: IPAddress, _ key: ObjectKey, _ sharingKey: String) {
+        if !sharingKey.isEmpty, let count = shared[sharingKey]?[address] {
+            shared[sharingKey]?[address] = count > 1 ? count - 1 : nil
+            if shared[sharingKey]?.isEmpty == true { shared[sharingKey] = nil }
+        }
+        occupants[address]?.removeAll { $0 == key }
+        guard occupants[address]?.isEmpty == true else { return }
+        occupants[address] = nil
+        vacated.append(address)
+        guard let pool = poolIndex(of: address) else { return }
+        usedCounts[pool][address.family] -= 1
+        makeFindable(address)
+    }
+
+    /// The pool that may give `address`; nil if the address is in a former network.
+    private func poolIndex(of address: IPAddress) -> Int? {
+        pools.index(holding: address).flatMap { pools.pools[$0].gives(address) ? $0 : nil }
+    }
+
+    /// Counts anew with the pools that are now in force.
+    mutating func adopt(_ pools: Pools) {
+        self.pools = pools
+        usedCounts = Array(repeating: FamilyCounts(), count: pools.pools.count)
+        capacities = pools.pools.map(\.capacity)
+        let places = pools.pools.enumerated().map { ($1.allocation == nil ? 1 : 0, $1.allocation?.order ?? 0, $0) }
+        order = places.sorted(by: <).map(\.2)
+        spread()
+        for address in occupants.keys {
+            if let pool = poolIndex(of: address) { usedCounts[pool][address.family] += 1 }
+        }
+    }
+
+    /// Adopts the networks that the nodes are in from now on. Returns whether that changes what can be given.
+    mutating func adopt(_ subnets: Subnets) -> Bool {
+        guard subnets != self.subnets else { return false }
+        self.subnets = subnets
+        let before = spans
+        spread()
+        return spans != before
+    }
+
+    /// Computes anew which addresses can be given.
+    private mutating func spread() {
+        spans = pools.pools.map { pool in
+            pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.parts)
+        }
+        cursors = spans.map { $0.map(\.first.rawValue) }
+    }
+
+    /// Whether a node can answer for addresses of `family` of the pool at `index`.
+    func isInReach(poolAt index: Int, of family: AddressFamily) -> Bool {
+        spans[index].contains { $0.family == family }
+    }
+
+    /// Adopts the addresses that are never given from now on. A Service that has one of them keeps its entry. Returns
+    /// those that may be given again, ascending.
+    mutating func adopt(_ obstacles: Obstacles) -> [IPAddress] {
+        let freed = self.obstacles.byAddress.keys.filter { obstacles[$0] == nil }.sorted()
+        self.obstacles = obstacles
+        for address in freed where occupants[address] == nil { makeFindable(address) }
+        return freed
+    }
+
+    private mutating func makeFindable(_ address: IPAddress) {
+        guard let pool = poolIndex(of: address) else { return }
+        for (index, range) in spans[pool].enumerated() where range.contains(address) {
+            cursors[pool][index] = min(cursors[pool][index], address.rawValue)
+        }
+    }
+
+    /// The first free address of `family` in the pool at `index` that no Service is remembered to have had and that
+    /// `suits`; nil if there is none. The search ends as soon as `suits` returns nil.
+    mutating func firstFree(
+        inPoolAt index: Int, of family: AddressFamily, where suits: (IPAddress) -> Bool?
+    ) -> IPAddress? {
+        let pool = pools.pools[index]
+        for (rangeIndex, range) in spans[index].enumerated() where range.family == family {
+            var candidate = cursors[index][rangeIndex]
+            var isFirst = true
+            while candidate <= range.last.rawValue {
+                let address = IPAddress(family, rawValue: candidate)
+                if isVacant(address), pool.contains(address), !bindings.isRemembered(address) {
+                    if isFirst { cursors[index][rangeIndex] = candidate }
+                    isFirst = false
+                    guard let isRight = suits(address) else { return nil }
+                    if isRight { return address }
+                }
+                guard candidate < .max else { break }
+                candidate += 1
+            }
+            if isFirst { cursors[index][rangeIndex] = candidate }
+        }
+        return nil
+    }
+
+    private func isVacant(_ address: IPAddress) -> Bool { occupants[address] == nil && obstacles[address] == nil }
+
+    /// The free addresses of `family` in the pool at `index` that Services are remembered to have had, the longest
+    /// unused first.
+    func remembered(inPoolAt index: Int, of family: AddressFamily) -> [IPAddress] {
+        bindings.longestUnused.filter { $0.family == family && mayGive($0, fromPoolAt: index) }
+    }
+
+    private func mayGive(_ address: IPAddress, fromPoolAt index: Int) -> Bool {
+        isVacant(address) && pools.pools[index].gives(address) && spans[index].contains { $0.contains(address) }
+    }
+
+    /// The addresses that are given next, at most `limit`. The pools and families take turns, so that none waits for
+    /// the thousands of another. Other hosts may have some of them.
+    mutating func nextAddresses(limit: Int) -> [IPAddress] {
+        // Sorted by pools once: a cluster may remember thousands, and have hundreds of pools.
+        let remembered = Dictionary(grouping: bindings.longestUnused) { pools.index(holding: $0) }
+        var groups: [[IPAddress]] = []
+        for index in pools.pools.indices where pools.pools[index].isProbed {
+            for family in [AddressFamily.ipv4, .ipv6] {
+                var group: [IPAddress] = []
+                _ = firstFree(inPoolAt: index, of: family) { address in
+                    guard group.count < limit else { return nil }
+                    group.append(address)
+                    return false
+                }
+                let former = (remembered[index] ?? []).filter {
+                    $0.family == family && mayGive($0, fromPoolAt: index)
+                }
+                groups += [group, former].filter { !$0.isEmpty }
+            }
+        }
+        var found: [IPAddress] = []
+        for place in 0..<(groups.map(\.count).max() ?? 0) {
+            for group in groups where place < group.count { found.append(group[place]) }
+            if found.count >= limit { break }
+        }
+        return Array(found.prefix(limit))
+    }
+
+    // MARK: Former addresses
+
+    /// The Service `key` has lost `address`.
+    mutating func remember(_ address: IPAddress, of key: ObjectKey) {
+        bindings.release(address, by: key)
+        findForgotten()
+    }
+
+    /// The Service `key` has `address`. Returns whether it has come back.
+    mutating func restore(_ address: IPAddress, to key: ObjectKey) -> Bool { bindings.remove(address, of: key) }
+
+    /// Takes over what another daemon remembers, as far as the Services have not got it back.
+    mutating func recall(_ others: [Bindings.Binding]) {
+        bindings.merge(others.filter { occupants[$0.address]?.contains($0.service) != true })
+    }
+
+    /// Ages the bindings by `hours`.
+    mutating func age(by hours: Int) {
+        bindings.age(by: hours)
+        findForgotten()
+    }
+
+    /// Forgets all bindings.
+    mutating func forgetBindings() {
+        bindings = Bindings()
+        spread()
+    }
+
+    /// An address whose last binding was forgotten is given like any other.
+    private mutating func findForgotten() {
+        for address in bindings.forgotten { makeFindable(address) }
+        bindings.forgotten = []
+    }
+
+    // MARK: Conflicts
+
+    /// The first Service by name, apart from `key`, that has `address` and cannot share it on the terms `sharing`.
+    func rival(of key: ObjectKey, at address: IPAddress, sharing: Sharing) -> ObjectKey? {
+        guard let others = occupants[address], others.count > 1 || !others.contains(key) else { return nil }
+        return others.filter { other in
+            other != key && entries[other].map { !$0.sharing.isCompatible(with: sharing) } ?? false
+        }.min()
+    }
+
+    /// The same Service, with the reason of the conflict and what would help.
+    func occupant(of address: IPAddress, besides key: ObjectKey, sharing: Sharing) -> Occupant? {
+        guard let other = rival(of: key, at: address, sharing: sharing), let entry = entries[other],
+            let conflict = sharing.conflict(with: entry.sharing)
+        else { return nil }
+        return Occupant(service: other, conflict: conflict, finalizers: entry.finalizers)
+    }
+
+    /// The Service that had `address` first, if `key` has it too and the two may not share it; nil if `key` may keep
+    /// it.
+    func elder(of key: ObjectKey, at address: IPAddress) -> ObjectKey? {
+        guard let mine = entries[key], let others = occupants[address], others.count > 1 else { return nil }
+        return others.filter { other in
+            guard other != key, let theirs = entries[other], theirs.held.contains(address),
+                !theirs.sharing.isCompatible(with: mine.sharing)
+            else { return false }
+            return (theirs.since, other) < (mine.since, key)
+        }.min()
+    }
+
+    /// Until when the Services `key` and `other` may keep an address together that they may not share: one of them has
+    /// just changed its terms, and the other may follow. nil if that time is over.
+    func graceEnd(of key: ObjectKey, beside other: ObjectKey, at now: Instant) -> Instant? {
+        let changedAt = [key, other].compactMap { entries[$0]?.termsChangedAt }.max()
+        return changedAt.map { $0.advanced(by: Self.sharingGrace) }.flatMap { $0 > now ? $0 : nil }
+    }
+
+    /// The addresses of the Services with this sharing key, in no order.
+    func sharedAddresses(of sharingKey: String) -> [IPAddress] { shared[sharingKey].map { Array($0.keys) } ?? [] }
+
+    /// The addresses that `key` could share on the terms `sharing`, in no order.
+    func sharableAddresses(for key: ObjectKey, sharing: Sharing) -> [IPAddress] {
+        sharedAddresses(of: sharing.key).filter { rival(of: key, at: $0, sharing: sharing) == nil }
+    }
+}
+
+extension AddressBook {
+    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    var violations: [String] {
+        var fresh = AddressBook()
+        fresh.subnets = subnets
+        fresh.obstacles = obstacles
+        fresh.adopt(pools)
+        for (key, entry) in entries {
+            for address in Self.addresses(entry) { fresh.enter(address, key, entry.sharing.key) }
+        }
+        var violations: [String] = []
+        if occupants != fresh.occupants { violations.append("the occupants of an address are not those that have it") }
+        if shared != fresh.shared { violations.append("the addresses of a sharing key are not those of its Services") }
+        if usedCounts != fresh.usedCounts {
+            violations.append("\(usedCounts) addresses count as used, not \(fresh.usedCounts)")
+        }
+        for (pool, ranges) in spans.enumerated() {
+            for (range, cursor) in zip(ranges, cursors[pool]) {
+                let first = (range.first.rawValue..<cursor).first { value in
+                    let address = IPAddress(range.family, rawValue: value)
+                    return isVacant(address) && pools.pools[pool].contains(address) && !bindings.isRemembered(address)
+                }
+                if let first {
+                    violations.append("\(IPAddress(range.family, rawValue: first)) is free and never found")
+                }
+            }
+        }
+        return violations
+    }
+}

@@ -1,0 +1,259 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Which addresses will do for a Service.
+extension Allocator {
+    /// Chooses the addresses for `request` of the Service `key`, all of one pool, in the order of its families. `kept`
+    /// are addresses of one pool that it has and keeps. The others are those that it asks for; else the first of the
+    /// pool that it asks for, or has something of; else the first of the pools with auto-assign, those with
+    /// `serviceAllocation` before others.
+    mutating func choose(
+        for request: Request, keeping kept: [IPAddress] = [], of key: ObjectKey
+    ) throws(AllocationFailure) -> [IPAddress] {
+        var unproven: [IPAddress] = []
+        for address in request.addresses where !kept.contains(address) {
+            do throws(AllocationFailure) {
+                try check(address, for: request, of: key)
+            } catch {
+                guard case .unproven = error else { throw error }
+                unproven.append(address)
+            }
+        }
+        guard unproven.isEmpty else { throw .unproven(unproven) }
+        let given = kept + request.addresses.filter { asked in !kept.contains { $0.family == asked.family } }
+        if let first = given.first, let index = pools.pools.firstIndex(where: { $0.contains(first) }) {
+            if let stray = given.first(where: { !pools.pools[index].contains($0) }) {
+                throw .notInPool(stray, pools.pools[index].name)
+            }
+            return try choose(inPoolAt: index, for: request, beside: given, of: key)
+        }
+        if let name = request.pool {
+            guard let index = pools.pools.firstIndex(where: { $0.isCalled(name) }) else { throw .unknownPool(name) }
+            guard request.mayUse(pools.pools[index]) else { throw .notForService(name) }
+            return try choose(inPoolAt: index, for: request, beside: [], of: key)
+        }
+        return try chooseAnywhere(for: request, of: key)
+    }
+
+    private mutating func chooseAnywhere(
+        for request: Request, of key: ObjectKey
+    ) throws(AllocationFailure) -> [IPAddress] {
+        var hasFamilies = false
+        var half: [IPAddress]?
+        var networkless: AllocationFailure?
+        var unreached: AllocationFailure?
+        var isReached = false
+        var barred: AllocationFailure?
+        var isFull = false
+        var closed: AllocationFailure?
+        var awaited: AllocationFailure?
+        for index in book.order where pools.pools[index].isAutoAssigned {
+            let pool = pools.pools[index]
+            guard request.mayUse(pool) else {
+                closed = closed ?? .notForService(pool.name)
+                continue
+            }
+            hasFamilies =
+                hasFamilies || request.families.allSatisfy(pool.mayHave)
+            let found: [IPAddress]
+            do throws(AllocationFailure) {
+                found = try choose(inPoolAt: index, for: request, beside: [], of: key)
+            } catch {
+                switch error {
+                case .unproven, .unleased(_, on: _, isUnanswered: false): throw error
+                case .forwarded where error.isBrief: throw error
+                case .unleased, .forwarded: awaited = awaited ?? error
+                case .noNetwork: networkless = networkless ?? error
+                case .outOfReach: unreached = unreached ?? error
+                case .exhausted(_, _, let reasons):
+                    let hasAll = request.families.allSatisfy { book.isInReach(poolAt: index, of: $0) }
+                    isReached = isReached || hasAll
+                    if reasons.isEmpty { isFull = isFull || hasAll } else { barred = barred ?? error }
+                default: break
+                }
+                continue
+            }
+            if found.count == request.families.count { return found }
+            // Prefer the primary family, then the earlier pool.
+            if half?.first?.family != request.families.first,
+                half == nil || found.first?.family == request.families.first
+            {
+                half = found
+            }
+        }
+        if let half { return half }
+        if let awaited { throw awaited }
+        if let networkless { throw networkless }
+        if let unreached, !isReached { throw unreached }
+        if hasFamilies, let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
+        if let barred, !isFull { throw barred }
+        throw hasFamilies ? .exhausted(nil, request.families, barred: []) : closed ?? .noPool(request.families)
+    }
+
+    /// Completes `given` with the first address of this pool for each family of `request` that is missing.
+    private mutating func choose(
+        inPoolAt index: Int, for request: Request, beside given: [IPAddress], of key: ObjectKey
+    ) throws(AllocationFailure) -> [IPAddress] {
+        var lacking: [AddressFamily] = []
+        var found: [IPAddress] = []
+        var unproven: [IPAddress] = []
+        for family in request.families {
+            if let address = given.first(where: { $0.family == family }) {
+                found.append(address)
+                continue
+            }
+            switch first(inPoolAt: index, of: family, for: request, of: key) {
+            case .found(let address): found.append(address)
+            case .unproven(let address): unproven.append(address)
+            case .unleased(let isUnanswered):
+                guard request.isSecondOptional, isUnanswered else {
+                    throw .unleased(pools.pools[index].name, on: dhcpLeases.interface, isUnanswered: isUnanswered)
+                }
+                lacking.append(family)
+            case .forwarded(let port):
+                guard request.isSecondOptional, port.isStuck else { throw .forwarded(port) }
+                lacking.append(family)
+            case .nothing: lacking.append(family)
+            }
+        }
+        // If a family that is needed has no address left, a probe for the other family would not help.
+        guard unproven.isEmpty || !lacking.isEmpty && !request.isSecondOptional else { throw .unproven(unproven) }
+        guard lacking.isEmpty || request.isSecondOptional && !found.isEmpty else {
+            let pool = pools.pools[index]
+            if lacking.contains(.ipv6), let hosts = pool.hosts.first(where: { $0.network == nil }) {
+                throw .noNetwork(pool.name, hosts)
+            }
+            if let range = pool.ranges.first(where: { range in
+                lacking.contains(range.family) && !book.isInReach(poolAt: index, of: range.family)
+            }) {
+                throw .outOfReach(range.description, pool: pool.name)
+            }
+            if let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
+            for family in lacking {
+                let reasons = whyAllAreBarred(inPoolAt: index, of: family)
+                guard reasons.isEmpty else { throw .exhausted(pool.name, [family], barred: reasons) }
+            }
+            throw .exhausted(pool.name, lacking, barred: [])
+        }
+        return found
+    }
+
+    /// Why each address of `family` in a pool without a free one is not given; empty if Services have some of them.
+    private func whyAllAreBarred(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
+        let pool = pools.pools[index]
+        let obstacles = book.obstacles.inside(pool).filter { $0.address.family == family }
+        let held = obstacles.count { $0.obstacle.isFinal && !book.occupants(of: $0.address).isEmpty }
+        guard book.usedCounts[index][family] == held else { return [] }
+        let used = conflictDetection.used.filter {
+            $0.address.family == family && pool.contains($0.address) && book.obstacles[$0.address] == nil
+        }
+        // A range with one of these in its middle has enough other reasons.
+        let ends = pool.ranges.filter { $0.family == family }.flatMap { [$0.first, $0.last] }
+        var reasons: [AllocationFailure] = obstacles.map { .barred($0.address, $0.obstacle) }
+        reasons += used.map { .usedElsewhere($0.address, by: $0.station) }
+        reasons += Set(ends).filter { !pool.gives($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
+        return reasons
+    }
+
+    /// Whether the Service `key` may have `address`, which it asks for.
+    func check(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
+        if let hosts = pools.formerHosts(of: address) { throw .otherNetwork(address, hosts) }
+        let pool: Pool = try request.pool(for: address, in: pools)
+        guard request.mayUse(pool) else { throw .notForService(pool.name) }
+        if let obstacle = book.obstacles[address] { throw .barred(address, obstacle) }
+        if let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)
+            ?? assignments.swaps.promises.occupant(of: address, besides: key, sharing: request.sharing)
+        {
+            throw .inUse(address, by: occupant)
+        }
+        if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+            throw .forwarded(port)
+        }
+        guard pool.announcementProtocol == .bgp || book.subnets.contains(address) else {
+            throw .outOfReach(address.description, pool: pool.name)
+        }
+        guard pool.isProbed, book.occupants(of: address).isEmpty, !conflictDetection.isFree(address) else { return }
+        if let station = conflictDetection.user(of: address) { throw .usedElsewhere(address, by: station) }
+        throw .unproven([address])
+    }
+
+    /// The addresses that the Service `key` had before and may have again, for the families of `request` that are not
+    /// in `kept`, the addresses that it has. All are of one pool.
+    func former(
+        for request: Request, of key: ObjectKey, beside kept: [IPAddress]
+    ) throws(AllocationFailure) -> [IPAddress] {
+        var found: [IPAddress] = []
+        for address in book.bindings.addresses(of: key) where request.allows(address, in: pools) {
+            let others = kept + found
+            guard let pool = pools.pool(holding: address), !pool.isLeased || address.family == .ipv6,
+                pool.isAutoAssigned || request.pool != nil,
+                others.allSatisfy({ $0.family != address.family && pool.contains($0) })
+            else { continue }
+            do throws(AllocationFailure) {
+                try check(address, for: request, of: key)
+                found.append(address)
+            } catch {
+                if error.isBrief { throw error }
+            }
+        }
+        return found
+    }
+
+    /// The result of a search for an address.
+    private enum Search {
+        case found(IPAddress)
+        /// This address will do if no other host uses it, which is not known yet.
+        case unproven(IPAddress)
+        /// No DHCP server has given one yet.
+        case unleased(isUnanswered: Bool)
+        /// The only free addresses have forwards such as this one.
+        case forwarded(ForwardedPort)
+        case nothing
+    }
+
+    /// The first address of a pool that can be shared, or else is free. Addresses that no Service is remembered to have
+    /// had come first, then the longest unused.
+    private mutating func first(
+        inPoolAt index: Int, of family: AddressFamily, for request: Request, of key: ObjectKey
+    ) -> Search {
+        let pool = pools.pools[index]
+        let place = { (address: IPAddress) -> (Int, UInt128) in
+            (pool.ranges.firstIndex { $0.contains(address) } ?? .max, address.rawValue)
+        }
+        var unproven: [IPAddress] = []
+        var forwarded: ForwardedPort?
+        let (conflictDetection, forwardedPorts) = (conflictDetection, forwardedPorts)
+        let promises = assignments.swaps.promises
+        let isProven = { (address: IPAddress) -> Bool in
+            guard promises.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
+            if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+                forwarded = forwarded ?? port
+                return false
+            }
+            guard pool.isProbed, !conflictDetection.isFree(address) else { return true }
+            if conflictDetection.user(of: address) == nil { unproven.append(address) }
+            return false
+        }
+        let shared = book.sharableAddresses(for: key, sharing: request.sharing)
+            .filter { $0.family == family && pool.contains($0) && !pool.isLeaving($0) }
+            .filter { (try? check($0, for: request, of: key)) != nil }
+            .min { place($0) < place($1) }
+        if let shared { return .found(shared) }
+        if pool.isLeased, family == .ipv4 {
+            switch lease(of: pool.name, for: request, of: key) {
+            case .has(let address):
+                return isProven(address) ? .found(address) : forwarded.map(Search.forwarded) ?? .unproven(address)
+            case .awaited: return .unleased(isUnanswered: false)
+            case .refused: return .unleased(isUnanswered: true)
+            }
+        }
+        let free = book.firstFree(inPoolAt: index, of: family) { address in
+            isProven(address) ? true : unproven.count < ConflictDetection.aheadLimit ? false : nil
+        }
+        if let free { return .found(free) }
+        if let address = unproven.first, sparesRemembered { return .unproven(address) }
+        if let address = book.remembered(inPoolAt: index, of: family).first(where: isProven) { return .found(address) }
+        return unproven.first.map(Search.unproven) ?? forwarded.map(Search.forwarded) ?? .nothing
+    }
+}

@@ -1,0 +1,66 @@
+import ClusterState
+import KubeWatch
+
+/// What the leader does about statuses that another controller writes: see `Disputes`.
+extension Allocator {
+    /// Queues the Services whose other controller may have fallen silent.
+    mutating func resumeDisputes(of cluster: Cluster, in turn: inout Turn) {
+        let (tried, stood) = assignments.disputes.next(at: turn.now)
+        for key in tried { assignments.queue.append(key) }
+        guard let stood, let service = cluster.services[stood] else { return }
+        tellAllocated(standing(of: service).holdings.current, to: service, in: &turn)
+    }
+
+    /// Handles a status that lbd has not written with the current pools.
+    mutating func replaceForeign(_ service: Service, in turn: inout Turn) {
+        let key = service.metadata.key
+        switch assignments.disputes.advice(for: key, wishing: service.wish(in: pools), at: turn.now) {
+        case .replace:
+            let isFirst = !assignments.disputes.isKnown(key)
+            give(service, in: &turn)
+            if isFirst, assignments.pending[key] != nil { tellBearer(of: service, in: &turn) }
+        case .leave(let isNews):
+            assignments.reasons[key] = .foreignStatus
+            guard isNews else { return }
+            let message = foreignMessage(service)
+            turn.record(.warning, .foreignStatus, message, service: key)
+            turn.tell(service, .warning, "ForeignStatus", message)
+        }
+    }
+
+    /// Whether the status of `service` has the address of a node, as k3s's ServiceLB writes it.
+    func hasNodeAddress(_ service: Service) -> Bool {
+        service.ingressAddresses.contains { if case .node = book.obstacles[$0] { true } else { false } }
+    }
+
+    private func foreignMessage(_ service: Service) -> String {
+        let written = service.ingress.map { entry in
+            switch entry {
+            case .ip(let text), .proxy(let text), .hostname(let text): text
+            }
+        }.joined(separator: ", ")
+        let culprit =
+            hasNodeAddress(service)
+            ? "these are node addresses, so it is probably k3s ServiceLB. Disable it on every k3s server with "
+                + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again"
+            : "another load balancer controller is running (k3s ServiceLB, MetalLB or a cloud provider's). Stop it"
+        let deed = written.isEmpty ? "clears" : "puts \(written) back into"
+        return
+            "another controller \(deed) the status of \"\(service.metadata.key)\": \(culprit), or separate the two: "
+            + "set the same class in the Service's spec.loadBalancerClass and in kubernetes.loadBalancerClass in "
+            + "lbd.yaml. Until then lbd leaves this Service alone; it gets its address back a few minutes after the "
+            + "other controller is gone"
+    }
+
+    /// Reports why `service` gets another address than the one that it has.
+    private mutating func tellBearer(of service: Service, in turn: inout Turn) {
+        for address in service.ingressAddresses {
+            guard let obstacle = book.obstacles[address], obstacle.isFinal else { continue }
+            let key = service.metadata.key
+            let text = "\(address) is \(obstacle): \"\(key)\" gets another address"
+            guard assignments.failures.updateValue(text, forKey: key) != text else { return }
+            turn.record(.warning, .addressBarred, text, service: key, address: address)
+            return turn.tell(service, .warning, "AddressConflict", text)
+        }
+    }
+}

@@ -1,0 +1,80 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// How Services follow the networks of their pools: see `Renumbering`.
+extension Allocator {
+    // MARK: The successor of an address
+
+    /// The address that replaces one of `service` in a network that is deprecated or gone. It is the one with the same
+    /// host part; if that is taken, one to which Services have moved that shared the old address. It is of the same
+    /// pool as `kept`, the addresses that `service` keeps.
+    mutating func heir(
+        for request: Request, of service: Service, beside kept: [IPAddress]
+    ) throws(AllocationFailure) -> IPAddress? {
+        let key = service.metadata.key
+        let holdings = standing(of: service).holdings
+        for old in holdings.former + holdings.gone {
+            let sharers = book.occupants(of: old).filter { $0 != key }
+            let theirs = sharers.compactMap { book.entries[$0] }.flatMap { $0.held + $0.reserved }
+            for heir in [pools.successor(of: old)].compactMap({ $0 }) + theirs
+            where heir.family == old.family && request.allows(heir, in: pools) {
+                guard let pool = pools.pool(holding: heir), kept.allSatisfy(pool.contains) else { continue }
+                do throws(AllocationFailure) {
+                    try check(heir, for: request, of: key)
+                    return heir
+                } catch {
+                    if error.isBrief { throw error }
+                }
+            }
+        }
+        return nil
+    }
+
+    // MARK: Former addresses
+
+    /// The former addresses that stay in the status of a Service behind its `current` ones, while they can be answered
+    /// for.
+    func remnants(of holdings: Holdings, beside current: [IPAddress], for request: Request, at now: Instant)
+        -> [IPAddress]
+    {
+        let former = holdings.former.filter { !dhcpLeases.isOver($0, at: now) }
+        let old = (former + holdings.gone.filter { !isOver($0, at: now) }).filter {
+            request.families.contains($0.family)
+        }
+        return Array(old.filter { !current.contains($0) }.prefix(Renumbering.formerLimit))
+    }
+
+    /// Whether a Service keeps one of `holdings` whose network is gone, and waits for that network or for a successor.
+    func isWaiting(_ holdings: Holdings, for request: Request, at now: Instant) -> Bool {
+        let asked = request.addresses.first { $0.family == .ipv6 }
+        return request.families.contains(.ipv6)
+            && holdings.gone.contains { address in
+                let pool = pools.pool(hosting: address)
+                return !isOver(address, at: now) && (asked == nil || asked == address)
+                    && (request.pool.map { pool?.isCalled($0) == true } ?? true)
+            }
+    }
+
+    /// Whether to give up `address`, whose network this node is not in: there is a successor, and for a while no live
+    /// node has been in the network.
+    private func isOver(_ address: IPAddress, at now: Instant) -> Bool {
+        guard pools.successor(of: address) != nil else { return false }
+        let isMissed = renumbering.changedAt.map { $0.advanced(by: Renumbering.patience) <= now } ?? true
+        return isMissed && !isReached(address)
+    }
+
+    /// Whether a live node is in the network of `address`.
+    func isReached(_ address: IPAddress) -> Bool {
+        renumbering.networks.contains { !$0.isAnywhere && $0.reaches(address) }
+    }
+
+    /// Schedules another look at the addresses in `gone` that may have to be given up later.
+    mutating func review(_ gone: [IPAddress], at now: Instant) {
+        guard gone.contains(where: { pools.successor(of: $0) != nil && !isOver($0, at: now) }) else { return }
+        let changedAt = renumbering.changedAt ?? now
+        let due = changedAt.advanced(by: Renumbering.patience)
+        renumbering.reviewDue = .earlier(
+            renumbering.reviewDue, due > now ? due : now.advanced(by: Renumbering.patience))
+    }
+}

@@ -1,0 +1,192 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// How Services swap addresses: see `Swaps`.
+extension Allocator {
+    /// How often a plan is tried again without the Services that cannot take part.
+    private static let roundLimit = 64
+    /// For how many Services a new leader completes swaps. A restored backup can have thousands that look the same.
+    private static let resumeLimit = 64
+
+    /// A Service that may take part in a swap.
+    private struct Move {
+        var service: Service
+        var request: Request
+        /// The addresses that it has and must give up.
+        var leaving: [IPAddress]
+        /// Whether it has released an address already.
+        var hasReleased: Bool
+        /// The addresses that it will have.
+        var target: [IPAddress] = []
+        /// Those of them that have yet to be probed.
+        var unproven: [IPAddress] = []
+
+        var key: ObjectKey { service.metadata.key }
+    }
+
+    /// Plans the swaps, once everything else is decided. If no Service of them can move, the fewest that make room for
+    /// one release their addresses.
+    mutating func planSwaps(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        guard assignments.swaps.isStale, assignments.queue.isEmpty, outbox.statusCount < Outbox.statusLimit,
+            assignments.swaps.promises.entries.keys.allSatisfy({ assignments.pending[$0] == nil })
+        else { return }
+        assignments.swaps.isStale = false
+        let moves = plan(for: assignments.swaps.waiting, of: cluster, isResuming: false)
+        promise(moves)
+        // A probe takes seconds, which no Service should spend without an address.
+        guard moves.allSatisfy(\.unproven.isEmpty) else { return }
+        let blocked = moves.map { move in (move: move, rivals: self.rivals(of: move)) }
+        guard let (first, rivals) = blocked.min(by: { $0.rivals.count < $1.rivals.count }) else { return }
+        for move in moves where rivals.contains(move.key) && outbox.statusCount < Outbox.statusLimit {
+            release(first.target, of: move.service, to: first.key, in: &turn)
+            let pool = move.leaving.first.flatMap(pools.pool(holding:))
+            sendStatus(of: move.service, noting: pool, through: &outbox, in: &turn)
+        }
+    }
+
+    /// Promises the addresses of swaps that an earlier leader has begun, before any other Service can get them.
+    mutating func resumeSwaps(of cluster: Cluster) {
+        guard cluster.services.values.contains(where: { settings.serves($0) && $0.lacksNotedAddress }) else { return }
+        promise(plan(for: Set(cluster.services.keys), of: cluster, isResuming: true))
+    }
+
+    /// Queues the Services that wait for `address`, which may be available now.
+    mutating func wakeServices(waitingFor address: IPAddress) {
+        for key in assignments.swaps.promises.occupants(of: address) { assignments.queue.append(key) }
+        if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
+    }
+
+    /// The Services that have addresses of the target of `move` and cannot share them.
+    private func rivals(of move: Move, where counts: (IPAddress) -> Bool = { _ in true }) -> Set<ObjectKey> {
+        Set(move.target.filter(counts).flatMap(book.occupants)).filter { other in
+            other != move.key && book.entries[other]?.sharing.isCompatible(with: move.request.sharing) == false
+        }
+    }
+
+    /// Has `service` release those of `addresses` that it has. It keeps an address of the other family.
+    private mutating func release(
+        _ addresses: [IPAddress], of service: Service, to heir: ObjectKey, in turn: inout Turn
+    ) {
+        let key = service.metadata.key
+        let held = standing(of: service).addresses
+        // If the server rejects the write, other swaps go first.
+        assignments.swaps.reconsider(key)
+        write(held.filter { !addresses.contains($0) }, news: [], to: service)
+        let released = held.filter(addresses.contains).map(\.description).joined(separator: ", ")
+        let text = "\"\(key)\" releases \(released) to \"\(heir)\", so that they can swap addresses"
+        turn.record(.info, .addressFreed, text, service: key)
+        turn.tell(service, .normal, "SwappingAddresses", text)
+    }
+
+    /// Replaces the promises by the targets of `moves`.
+    private mutating func promise(_ moves: [Move]) {
+        let old = assignments.swaps.promises
+        var new = AddressBook()
+        for move in moves {
+            _ = new.reserve(move.target, for: move.key, sharing: move.request.sharing)
+            for address in move.unproven { conflictDetection.want(address) }
+        }
+        assignments.swaps.promises = new
+        for address in Set(old.addresses).union(new.addresses).sorted()
+        where old.occupants(of: address) != new.occupants(of: address) {
+            wakeServices(waitingFor: address)
+        }
+    }
+
+    // MARK: Planning
+
+    /// Those of the Services `keys` that all get what they ask for if they move together, with their targets.
+    private func plan(for keys: Set<ObjectKey>, of cluster: Cluster, isResuming: Bool) -> [Move] {
+        let swaps = assignments.swaps
+        let all = keys.sorted().compactMap { cluster.services[$0].flatMap { move(of: $0, isResuming: isResuming) } }
+        let resumed = all.filter { $0.hasReleased && !swaps.includes($0.key) }
+        let surplus = Set(resumed.dropFirst(Self.resumeLimit).map(\.key))
+        // Services that accept any address of a pool choose last. A promised address stays promised.
+        let rank = { (move: Move) in
+            (move.request.addresses.isEmpty ? 1 : 0, swaps.includes(move.key) ? 0 : 1, move.key)
+        }
+        var moves = all.filter { !surplus.contains($0.key) }.sorted { rank($0) < rank($1) }
+        for _ in 0..<Self.roundLimit where !moves.isEmpty {
+            let needed = needed(among: moves)
+            let rest = needed.count < moves.count ? needed : satisfied(among: moves)
+            if rest.count == moves.count { return rest }
+            moves = rest
+        }
+        return []
+    }
+
+    /// nil if `service` has what it asks for, or has no address and is not in the middle of a swap.
+    private func move(of service: Service, isResuming: Bool) -> Move? {
+        let standing = standing(of: service)
+        guard settings.serves(service), !service.isBeingDeleted, standing != .foreign,
+            case .success(let request) = service.wish(in: pools),
+            !request.isMet(by: standing.holdings.current, in: pools)
+        else { return nil }
+        let leaving = standing.holdings.current.filter { !request.allows($0, in: pools) }
+        let hasReleased = service.lacksNotedAddress && (isResuming || assignments.swaps.includes(service.metadata.key))
+        guard hasReleased || !leaving.isEmpty else { return nil }
+        return Move(service: service, request: request, leaving: leaving, hasReleased: hasReleased)
+    }
+
+    /// Leaves out the Services whose addresses none of the others wants: they are in no cycle.
+    private func needed(among moves: [Move]) -> [Move] {
+        let asked = Set(moves.flatMap(\.request.addresses))
+        let open = moves.map(\.request).filter { $0.addresses.count < $0.families.count }
+        let kinds = Dictionary(open.map { (WaitingList.Group($0), $0) }) { first, _ in first }.values
+        return moves.filter { move in
+            move.hasReleased
+                || move.leaving.contains { address in
+                    asked.contains(address) || kinds.contains { $0.allows(address, in: pools) }
+                }
+        }
+    }
+
+    /// Lets all Services move in a copy. Returns those that get what they ask for, with their targets.
+    private func satisfied(among moves: [Move]) -> [Move] {
+        var copy = self
+        copy.assignments = Assignments()
+        // A forward is removed once its Service has released the address.
+        copy.forwardedPorts = ForwardedPorts()
+        for move in moves {
+            let kept = move.service.ingressAddresses.filter { !move.leaving.contains($0) }
+            _ = copy.book.remove(move.key)
+            _ = copy.book.reserve(kept, for: move.key, sharing: move.request.sharing)
+        }
+        for address in copy.book.takeVacated() { copy.conflictDetection.release(address, at: .zero) }
+        return moves.compactMap { move in
+            // A leased address belongs to the name in which it was leased.
+            guard let move = copy.attempt(move), rivals(of: move, where: isLeased).isEmpty else { return nil }
+            return move
+        }
+    }
+
+    private func isLeased(_ address: IPAddress) -> Bool {
+        address.family == .ipv4 && pools.pool(holding: address)?.isLeased == true
+    }
+
+    /// Reserves the target of `move`, as if probes found no other host; nil if there is none.
+    private mutating func attempt(_ move: Move) -> Move? {
+        var move = move
+        move.unproven = []
+        for _ in 0...move.request.families.count {
+            do throws(AllocationFailure) {
+                move.target = try choose(for: move.request, preferringThoseOf: move.service)
+                _ = book.reserve(move.target, for: move.key, sharing: move.request.sharing)
+                return move
+            } catch {
+                guard case .unproven(let addresses) = error else { return nil }
+                move.unproven += addresses
+                for address in addresses { conflictDetection.release(address, at: .zero) }
+            }
+        }
+        return nil
+    }
+}
+
+extension Service {
+    /// Whether lbd has noted a pool although an address is missing, as in the middle of a swap.
+    fileprivate var lacksNotedAddress: Bool {
+        annotations[Service.poolAnnotation] != nil && ingress.count < families.count
+    }
+}

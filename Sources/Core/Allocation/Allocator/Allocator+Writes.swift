@@ -1,0 +1,165 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// How the Allocator's writes end. A status whose outcome is not known keeps its addresses reserved until a list of the
+/// Services shows it.
+extension Allocator {
+    /// Takes how a write has ended. `cluster` gets the new version of a Service.
+    mutating func finished(
+        _ sent: Outbox.Sent, _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
+    ) {
+        switch (sent.errand, sent.write) {
+        case (.controllerLease, _):
+            leadership.finished(sent, outcome, in: &turn)
+        case (.bindings, _):
+            bindingsLease.finished(sent, outcome, at: turn.now)
+        case (.relist, _):
+            listed(sent, outcome, of: cluster, in: &turn)
+        case (.forwardsList, _):
+            forwardedPorts.listed(outcome)
+            if !outcome.isDone { pauseLists(in: &turn) }
+        case (.status(let key), .serviceStatus(let base, let ingress, let pool, let lease)):
+            statusWritten(key, base: base, ingress: ingress, (pool, lease), outcome, to: &cluster, in: &turn)
+        default:
+            break
+        }
+    }
+
+    private mutating func statusWritten(
+        _ key: ObjectKey, base: ObjectMeta, ingress: [String], _ origin: (pool: String?, lease: String?),
+        _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
+    ) {
+        // A newer version of the Service may have settled the write already, and another may have been sent since.
+        guard let pending = assignments.pending[key], pending.base == base else { return }
+        switch outcome {
+        case .done(let metadata?):
+            accept(ingress, origin, metadata, base: base, to: &cluster, in: &turn)
+            assignments.succeeded()
+            if let service = cluster.services[key] { settle(service, in: &turn) }
+        case .done(nil), .unanswered:
+            // Counted from now: the Shell may have been stopped for a while before the write left.
+            guard !mutations.contains(.forgetsReservations) else { return retract(key, in: &turn) }
+            let until = turn.now.advanced(by: leadership.writeLimit)
+            assignments.wait(for: key, .unanswered(until: until))
+        case .conflict:
+            giveUp(book.endReservation(of: key), in: &turn)
+            assignments.wait(for: key, .outdated(since: turn.now))
+        case .busy(let after):
+            // The reservation stays: a server that answers 5xx may have written all the same.
+            assignments.pending[key] = nil
+            assignments.pause(for: after, in: &turn)
+            assignments.queue.append(key)
+        case .forbidden:
+            retract(key, in: &turn)
+            assignments.pause(for: nil, in: &turn)
+            assignments.queue.append(key)
+        case .rejected, .notFound:
+            retract(key, in: &turn)
+            assignments.putOff(key, in: &turn)
+        }
+    }
+
+    /// Ends a write that did not happen.
+    private mutating func retract(_ key: ObjectKey, in turn: inout Turn) {
+        assignments.pending[key] = nil
+        giveUp(book.endReservation(of: key), in: &turn)
+    }
+
+    /// Applies a successful write to the known version of the Service, unless the watch has shown a newer one.
+    private mutating func accept(
+        _ ingress: [String], _ origin: (pool: String?, lease: String?), _ metadata: ObjectMeta, base: ObjectMeta,
+        to cluster: inout Cluster, in turn: inout Turn
+    ) {
+        guard let old = cluster.services[base.key], old.metadata.resourceVersion == base.resourceVersion else { return }
+        var new = old
+        new.metadata = metadata
+        new.ingress = ingress.map { .ip($0) }
+        new.annotations[Service.poolAnnotation] = origin.pool
+        if let lease = origin.lease { new.annotations[Service.leaseAnnotation] = lease }
+        guard cluster.update(new) else { return }
+        turn.changes.insert(.services)
+        count(new, insteadOf: old)
+        enter(new, old: old, in: &turn)
+    }
+
+    /// The outcome of the last write to `service` is known: this version shows it.
+    mutating func settle(_ service: Service, in turn: inout Turn) {
+        let key = service.metadata.key
+        let pending = assignments.pending.removeValue(forKey: key)
+        giveUp(book.endReservation(of: key), in: &turn)
+        if isLeader { assignments.queue.append(key) }
+        guard let pending, !pending.addresses.isEmpty,
+            service.ingress == pending.addresses.map({ .ip($0.description) })
+        else { return }
+        assignments.failures[key] = nil
+        if pending.replacesForeign {
+            assignments.disputes.replaced(key, wishing: service.wish(in: pools), at: turn.now)
+        }
+        if !assignments.disputes.isScout(key) { tellAllocated(pending.news, to: service, in: &turn) }
+    }
+
+    // MARK: The list of the Services
+
+    /// Whether a new leader or a feature waits for a list of the Services.
+    var needsList: Bool { leadership.needsList || listWantedAt != nil }
+
+    /// Asks for the quorum lists that are due: of the Leases for the `forwardedPorts`, and of the Services for a new
+    /// leader, for a feature while the server `isReachable`, or to learn what became of writes.
+    mutating func relist(isReachable: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+        if let relistPause, turn.now < relistPause { return }
+        relistPause = nil
+        if isLeader { forwardedPorts.list(through: &outbox, in: &turn) }
+        let isDue = isLeader && assignments.listDue.map { $0 <= turn.now } ?? false
+        guard !outbox.isRelisting, leadership.needsList || isDue || listWantedAt != nil && isReachable else { return }
+        outbox.send(.relist(.service), for: .relist, in: &turn)
+    }
+
+    private mutating func pauseLists(in turn: inout Turn) {
+        relistPause = turn.now.advanced(by: turn.rng.jittered(.seconds(1), by: 0.2))
+    }
+
+    /// The list has ended; `cluster` has what it showed.
+    private mutating func listed(_ sent: Outbox.Sent, _ outcome: Outcome, of cluster: Cluster, in turn: inout Turn) {
+        guard outcome.isDone else { return pauseLists(in: &turn) }
+        if let listWantedAt, listWantedAt <= sent.sentAt {
+            (self.listWantedAt, listedAt) = (nil, sent.sentAt)
+            turn.changes.insert(.services)
+        }
+        for key in assignments.settled(byListSentAt: sent.sentAt) {
+            if let service = cluster.services[key] { settle(service, in: &turn) }
+        }
+        if leadership.listed(sentAt: sent.sentAt) {
+            // A Service may have come and gone unseen.
+            forwardedPorts.doubt()
+            queueAll(cluster)
+        }
+        assignments.planList(notBefore: turn.now.advanced(by: .seconds(1)))
+    }
+
+    // MARK: Slow writes
+
+    /// How long a status write may take before that is reported: longer than it takes to find a dead connection.
+    private static let slowness = Duration.seconds(6)
+    /// How late the check may come. A daemon that is later than this was stopped, and the answer may be waiting for it.
+    private static let lateness = Duration.seconds(1)
+
+    /// When the oldest write counts as slow; nil if none is under way, or slow writes are known already.
+    func slowWriteDue(among outbox: Outbox) -> Instant? {
+        guard isLeader, !leadership.hasSlowWrites else { return nil }
+        return outbox.oldestStatus?.sentAt.advanced(by: Self.slowness)
+    }
+
+    /// Reports the first slow write in a leader's term, and has the Lease say that writes may be slow.
+    mutating func noteSlowWrite(among outbox: Outbox, in turn: inout Turn) {
+        guard let due = slowWriteDue(among: outbox), due <= turn.now, due.duration(to: turn.now) < Self.lateness,
+            let key = outbox.oldestStatus?.key
+        else { return }
+        leadership.noteSlowWrite()
+        turn.record(
+            .warning, .slowWrite,
+            "the API server takes longer than \(Self.slowness.components.seconds) s to write the status of \"\(key)\": an "
+                + "admission webhook may be slow or unreachable (kubectl get "
+                + "mutatingwebhookconfigurations,validatingwebhookconfigurations)", service: key)
+    }
+}

@@ -1,0 +1,117 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The addresses that Services had and lost: to another controller, by a deletion, by asking for something else. Each
+/// comes back to its Service as long as nobody else needs it, as a released binding of a DHCP server does (RFC 2131
+/// section 4.3.1).
+struct Bindings: Hashable {
+    /// How long a binding is remembered, in hours in which daemons ran: 30 days.
+    private static let lifetimeHours = 720
+    /// The most bindings that are remembered. The oldest are forgotten first.
+    static let limit = 1_024
+    /// The longest text form, in bytes. An object's annotations may have 256 KiB (Kubernetes documentation,
+    /// Annotations).
+    private static let textLimit = 131_072
+
+    /// An address that a Service had.
+    struct Binding: Hashable {
+        var address: IPAddress
+        var service: ObjectKey
+        /// The hours since it was lost.
+        var hours = 0
+    }
+
+    /// In the order in which they were lost.
+    private(set) var all: [Binding] = []
+    /// How many Services are remembered at each address.
+    private var counts: [IPAddress: Int] = [:]
+    /// The addresses whose last binding was forgotten. The reader empties this.
+    var forgotten: [IPAddress] = []
+
+    /// Whether a Service is remembered to have had `address`.
+    func isRemembered(_ address: IPAddress) -> Bool { counts[address] != nil }
+
+    /// The addresses that `service` had, the last one first.
+    func addresses(of service: ObjectKey) -> [IPAddress] {
+        all.lazy.filter { $0.service == service }.map(\.address).reversed()
+    }
+
+    /// All addresses, each once, the longest unused first.
+    var longestUnused: [IPAddress] {
+        var known: Set<IPAddress> = []
+        return all.reversed().map(\.address).filter { known.insert($0).inserted }.reversed()
+    }
+
+    /// `service` has lost `address`.
+    mutating func release(_ address: IPAddress, by service: ObjectKey) {
+        _ = remove(address, of: service)
+        insert(Binding(address: address, service: service), at: all.count)
+        if all.count > Self.limit { uncount(all.removeFirst()) }
+    }
+
+    /// `service` has `address` again. Returns whether it was remembered to have had it.
+    mutating func remove(_ address: IPAddress, of service: ObjectKey) -> Bool {
+        guard isRemembered(address),
+            let index = all.firstIndex(where: { $0.address == address && $0.service == service })
+        else { return false }
+        uncount(all.remove(at: index))
+        return true
+    }
+
+    /// Ages the bindings by `hours`, and forgets those that are too old.
+    mutating func age(by hours: Int) {
+        for index in all.indices { all[index].hours += hours }
+        let expired = all.filter { $0.hours > Self.lifetimeHours }
+        all.removeAll { $0.hours > Self.lifetimeHours }
+        for binding in expired { uncount(binding) }
+    }
+
+    /// Adds those of `others` that are not known here, as if they had been lost before all that are.
+    mutating func merge(_ others: [Binding]) {
+        let known = Set(all.map { Binding(address: $0.address, service: $0.service) })
+        for binding in others.reversed() where all.count < Self.limit {
+            guard !known.contains(Binding(address: binding.address, service: binding.service)) else { continue }
+            insert(binding, at: 0)
+        }
+    }
+
+    private mutating func insert(_ binding: Binding, at index: Int) {
+        all.insert(binding, at: index)
+        counts[binding.address, default: 0] += 1
+    }
+
+    private mutating func uncount(_ binding: Binding) {
+        let count = (counts[binding.address] ?? 0) - 1
+        counts[binding.address] = count > 0 ? count : nil
+        if count <= 0 { forgotten.append(binding.address) }
+    }
+}
+
+// MARK: As text
+
+extension Bindings {
+    /// `ADDRESS NAMESPACE/NAME HOURS`, joined by commas, the last one first.
+    var text: String {
+        var words: [String] = []
+        var length = 0
+        for binding in all.reversed() {
+            let word = "\(binding.address) \(binding.service) \(binding.hours)"
+            length += word.utf8.count + 1
+            guard length <= Self.textLimit else { break }
+            words.append(word)
+        }
+        return words.joined(separator: ",")
+    }
+
+    /// The bindings in `text`, in the order in which they were lost. What cannot be read is left out.
+    static func bindings(in text: String) -> [Binding] {
+        text.split(separator: ",").prefix(limit).reversed().compactMap { word in
+            let fields = word.split(separator: " ")
+            guard fields.count >= 3, let address = IPAddress(fields[0]), let service = ObjectKey(fields[1]),
+                let hours = Int(fields[2]), (0...lifetimeHours).contains(hours)
+            else { return nil }
+            return Binding(address: address, service: service, hours: hours)
+        }
+    }
+}

@@ -1,0 +1,151 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The Services whose status another controller writes too.
+///
+/// lbd replaces the status of another controller once. If it comes back, lbd leaves the Service alone, and tests now
+/// and then whether the other controller has fallen silent: it replaces one status, each time another Service's, less
+/// and less often. If that one stands, lbd replaces the others too.
+struct Disputes {
+    /// How long a replaced status has to stand until the other controller counts as silent.
+    static let probation = Duration.seconds(10)
+    /// How long the first pause before a test is. The pause doubles each time.
+    static let firstPause = Duration.seconds(30)
+    /// The same after an interruption, with which the other controller may have ended.
+    private static let pauseAfterInterruption = Duration.seconds(5)
+    /// The longest pause.
+    static let longestPause = Duration.seconds(600)
+    /// How long the other controller has to be silent until its next write begins a new dispute.
+    private static let memory = Duration.seconds(1_800)
+
+    private enum Stage: Hashable {
+        /// lbd's status has stood there since `at`.
+        case replaced(at: Instant)
+        case leftAlone
+        /// It is to be replaced once more.
+        case tried
+    }
+
+    private struct Dispute {
+        var wish: Wish
+        var stage: Stage
+        var isTold = false
+    }
+
+    private var disputes: [ObjectKey: Dispute] = [:]
+    /// The Services that are left alone, in the order in which they are tried.
+    private var leftAlone = KeyQueue()
+    /// The Service whose status is replaced in the current test.
+    private var scout: ObjectKey?
+    private var pause = firstPause
+    private var returnedAt: Instant?
+    /// When the next test begins, or the current one ends.
+    private(set) var dueAt: Instant?
+
+    /// How many Services are left to another controller.
+    var leftAloneCount: Int { leftAlone.count + (scout == nil ? 0 : 1) }
+
+    /// Whether the Service `key` is used for the current test: its address is reported only after that.
+    func isScout(_ key: ObjectKey) -> Bool { scout == key }
+
+    /// Whether the status of the Service `key` was replaced before.
+    func isKnown(_ key: ObjectKey) -> Bool { disputes[key] != nil }
+
+    /// What to do about a status that is not lbd's.
+    enum Advice: Hashable {
+        case replace
+        /// Leave it alone; `isNews` says whether to report that.
+        case leave(isNews: Bool)
+    }
+
+    /// What to do about the status of the Service `key`, which another controller wrote. If the Service asks for
+    /// something else by now, it gets that.
+    mutating func advice(for key: ObjectKey, wishing wish: Wish, at now: Instant) -> Advice {
+        guard var dispute = disputes[key], dispute.wish == wish else {
+            remove(key)
+            return .replace
+        }
+        switch dispute.stage {
+        case .tried:
+            return .replace
+        case .leftAlone:
+            return .leave(isNews: false)
+        case .replaced(let at):
+            guard at.duration(to: now) < Self.memory else {
+                remove(key)
+                return .replace
+            }
+            let isNews = !dispute.isTold
+            dispute.isTold = true
+            disputes[key] = dispute
+            leave(key, at: now)
+            return .leave(isNews: isNews)
+        }
+    }
+
+    /// The status of the Service `key`, which another controller wrote, has been replaced.
+    mutating func replaced(_ key: ObjectKey, wishing wish: Wish, at now: Instant) {
+        let isTold = disputes[key]?.isTold ?? false
+        disputes[key] = Dispute(wish: wish, stage: .replaced(at: now), isTold: isTold)
+        leftAlone.remove(key)
+    }
+
+    /// The status of the Service `key` is lbd's, or empty: there is nothing to leave alone.
+    mutating func end(_ key: ObjectKey) {
+        guard let dispute = disputes[key] else { return }
+        if case .replaced = dispute.stage { return }
+        remove(key)
+    }
+
+    /// Forgets the Service `key`.
+    mutating func remove(_ key: ObjectKey) {
+        guard disputes.removeValue(forKey: key) != nil else { return }
+        leftAlone.remove(key)
+        if scout == key { scout = nil }
+    }
+
+    private mutating func leave(_ key: ObjectKey, at now: Instant) {
+        if returnedAt.map({ $0.duration(to: now) > Self.memory }) ?? true { pause = Self.firstPause }
+        returnedAt = now
+        disputes[key]?.stage = .leftAlone
+        leftAlone.append(key)
+        guard scout == key || scout == nil && dueAt == nil else { return }
+        scout = nil
+        dueAt = now.advanced(by: pause)
+    }
+
+    /// The API server is back after an interruption, perhaps without the other writer: k3s's ServiceLB ends with k3s.
+    mutating func hasten(at now: Instant) {
+        guard scout == nil, !leftAlone.isEmpty else { return }
+        pause = Self.firstPause
+        dueAt = .earlier(dueAt, now.advanced(by: Self.pauseAfterInterruption))
+    }
+
+    /// The Services whose status is to be replaced now; and the one whose status has stood the test, so that its
+    /// address may be reported.
+    mutating func next(at now: Instant) -> (tried: [ObjectKey], stood: ObjectKey?) {
+        guard let due = dueAt, due <= now else { return ([], nil) }
+        dueAt = nil
+        if let key = scout {
+            guard case .replaced(let at) = disputes[key]?.stage else {
+                // It could not be replaced.
+                leave(key, at: now)
+                return ([], nil)
+            }
+            dueAt = at.advanced(by: Self.probation)
+            guard at.advanced(by: Self.probation) <= now else { return ([], nil) }
+            dueAt = nil
+            scout = nil
+            let others = leftAlone.popAll()
+            for other in others { disputes[other]?.stage = .tried }
+            return (others, key)
+        }
+        guard let key = leftAlone.popFirst() else { return ([], nil) }
+        scout = key
+        disputes[key]?.stage = .tried
+        pause = min(pause * 2, Self.longestPause)
+        dueAt = now.advanced(by: Self.probation)
+        return ([key], nil)
+    }
+}

@@ -1,0 +1,27 @@
+import ClusterState
+import Wire
+
+/// How Services follow the networks that the router advertises. When a network is deprecated (RFC 4862 section 5.5.4),
+/// a Service gets an address in the preferred network, and keeps the old one beside it until the old network is gone
+/// (RFC 4192).
+struct Renumbering {
+    /// How long after the last change of this node's networks a network that was never deprecated counts as gone. After
+    /// a link is back, several routers take their time to advertise theirs.
+    static let patience = Duration.seconds(10)
+    /// How many former addresses a Service keeps beside its own.
+    static let formerLimit = 2
+
+    /// When the networks that pools follow changed last.
+    var changedAt: Instant?
+    /// The networks of the live nodes.
+    var networks: [Presence] = []
+    /// When to look again at the addresses whose network is gone.
+    var reviewDue: Instant?
+
+    /// Whether to look now at the addresses whose network is gone. The due time is then over.
+    mutating func takeReview(at now: Instant) -> Bool {
+        guard let due = reviewDue, due <= now else { return false }
+        reviewDue = nil
+        return true
+    }
+}

@@ -1,0 +1,39 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// What the pools alone say about a request, whatever addresses are in use.
+extension Request {
+    /// The pool that has the requested `address`.
+    func pool(for address: IPAddress, in pools: Pools) throws(AllocationFailure) -> Pool {
+        guard let holder = pools.pool(holding: address) else {
+            if let pool = pools.pools.first(where: { $0.ranges.contains { $0.contains(address) } }) {
+                throw .barred(address, .buggy(pool: pool.name))
+            }
+            throw .inNoPool(address, isLeasing: address.family == .ipv4 && pools.pools.contains(where: \.isLeased))
+        }
+        if let name = pool, !holder.isCalled(name) { throw .notInPool(address, name) }
+        return holder
+    }
+
+    fileprivate func check(in pools: Pools) throws(AllocationFailure) {
+        // The network of a pool that follows an interface is known only on a node.
+        for address in addresses where pools.pool(hosting: address) == nil { _ = try pool(for: address, in: pools) }
+        if let name = pool, !pools.pools.contains(where: { $0.isCalled(name) }) { throw .unknownPool(name) }
+    }
+}
+
+extension Service {
+    /// For `lbd check`: why `pools` cannot give the Service what it requests, and what lbd would ignore.
+    package func objections(to pools: Pools) -> [String] {
+        var found: [String]
+        switch wish(in: pools) {
+        case .failure(let error): found = ["\(error.cause): \(error.cure)"]
+        case .success(let request):
+            found = Array(remarks(on: request))
+            do throws(AllocationFailure) { try request.check(in: pools) } catch { found.append("\(error)") }
+        }
+        // Flux or Helm has yet to fill in a variable.
+        return found.filter { !$0.contains { "${".contains($0) } }
+    }
+}

@@ -1,0 +1,209 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Why a Service's request is not valid.
+enum RequestError: Error, Hashable {
+    case twoWishes(String, String)
+    case badAddress(String)
+    case tooManyAddresses(String)
+    case wrongFamily(String, [AddressFamily])
+
+    /// What is wrong.
+    var cause: String {
+        switch self {
+        case .twoWishes(let field, let annotation):
+            "spec.loadBalancerIP asks for \(field) and the annotation loadBalancerIPs for \(annotation)"
+        case .badAddress(let text):
+            "\"\(text)\" is not an IP address"
+        case .tooManyAddresses(let text):
+            "the annotation loadBalancerIPs names more than one address per family: \"\(text)\""
+        case .wrongFamily(let text, let families):
+            "\"\(text)\" contains no \(families.map(\.rawValue).joined(separator: " or ")) address"
+        }
+    }
+
+    /// What would help.
+    var cure: String {
+        switch self {
+        case .twoWishes: "use one of them"
+        case .badAddress: "correct spec.loadBalancerIP or the annotation loadBalancerIPs"
+        case .tooManyAddresses: "keep one of each family, and create a Service for each other address"
+        case .wrongFamily: "check the Service's spec.ipFamilies"
+        }
+    }
+}
+
+/// What a Service asks for.
+struct Request: Hashable {
+    /// The only addresses that will do, one a family at most: those of spec.loadBalancerIP and the annotation
+    /// `loadBalancerIPs`. If there is neither, those that annotations of kube-vip or Cilium name, if a pool holds them.
+    var addresses: [IPAddress] = []
+    /// The one pool that will do: the annotation `address-pool`.
+    var pool: String?
+    /// The families that it needs an address of, the primary one first. All addresses are of one pool.
+    var families: [AddressFamily]
+    /// Whether one of two families will do, while there is nothing of the other.
+    var isSecondOptional: Bool
+    /// On what terms the address may be shared.
+    var sharing: Sharing
+    /// The Service's UID.
+    var uid: String
+    /// The pools whose `serviceAllocation` is for other Services.
+    var closedPools: Set<String> = []
+    /// The pools of which that is not known yet: the Service keeps an address of theirs, and gets no new one.
+    var doubtfulPools: Set<String> = []
+    /// The parts of the request that are ignored, and why.
+    var unheeded: [Unheeded] = []
+
+    /// A part of a Service's request that is ignored.
+    enum Unheeded: Hashable, CustomStringConvertible {
+        /// 0.0.0.0 or ::, by which kube-vip is asked for an address of a DHCP server. It is heeded if there is a pool
+        /// of that kind.
+        case anyAddress(String)
+        /// An annotation of another load balancer names something that is in no pool, or no address.
+        case inNoPool(String, annotation: String)
+        case misspelt(Service.MisspeltAnnotation)
+
+        /// What is ignored, and what happens instead.
+        var description: String {
+            switch self {
+            case .anyAddress(let text):
+                "\(text) is not a specific address: the Service gets one from a pool"
+            case .inNoPool(let text, let annotation):
+                "the annotation \(annotation) asks for \(text), which is in no pool: the Service gets another address "
+                    + "until you add this one to a pool"
+            case .misspelt(let annotation):
+                "the annotation \(annotation.written) is not known: did you mean metallb.io/\(annotation.meant)?"
+            }
+        }
+    }
+
+    /// What `service` asks for, given these pools.
+    init(_ service: Service, in pools: Pools) throws(RequestError) {
+        families = service.families
+        isSecondOptional = families.count > 1 && service.ipFamilyPolicy == .preferDual
+        pool = service.annotation(Annotation.pool)
+        sharing = Sharing(service)
+        uid = service.metadata.uid
+        unheeded = service.misspeltAnnotations.map(Unheeded.misspelt)
+        for index in pools.pools.indices {
+            guard let allocation = pools.pools[index].allocation else { continue }
+            let name = pools.pools[index].name
+            switch allocation.admits(service) {
+            case true?: break
+            case false?: closedPools.insert(name)
+            case nil: doubtfulPools.insert(name)
+            }
+        }
+        let field = service.loadBalancerIP.flatMap(Service.trimmed)
+        let annotation = service.annotation(Annotation.addresses)
+        for text in [field, annotation].compactMap({ $0 }) {
+            let named = try read(text)
+            guard addresses.allSatisfy({ old in named.allSatisfy { $0.family != old.family || $0 == old } }) else {
+                throw .twoWishes(field ?? "", annotation ?? "")
+            }
+            addresses += named.filter { !addresses.contains($0) }
+        }
+        if addresses.isEmpty { heedOthers(service, in: pools) }
+        if pool == nil, addresses.isEmpty, let leasing = pools.pools.first(where: \.isLeased) {
+            let others = unheeded.filter { if case .anyAddress = $0 { false } else { true } }
+            if others.count < unheeded.count { (pool, unheeded) = (leasing.name, others) }
+        }
+        let wanted = families.compactMap { family in addresses.first { $0.family == family } }
+        if wanted.isEmpty, !addresses.isEmpty, let text = field ?? annotation { throw .wrongFamily(text, families) }
+        addresses = wanted
+    }
+
+    /// The addresses in `text`, at most one of either family, with commas or white space in between.
+    private mutating func read(_ text: String) throws(RequestError) -> [IPAddress] {
+        var found: [IPAddress] = []
+        for word in Self.words(in: text) {
+            guard let address = IPAddress(word) else { throw .badAddress(word) }
+            guard address.rawValue != 0 else {
+                unheeded.append(.anyAddress(word))
+                continue
+            }
+            guard !found.contains(address) else { continue }
+            guard !found.contains(where: { $0.family == address.family }) else { throw .tooManyAddresses(text) }
+            found.append(address)
+        }
+        return found
+    }
+
+    /// Takes the addresses that annotations of other load balancers name, for people who move from those to lbd; if
+    /// there are none, those in spec.externalIPs.
+    private mutating func heedOthers(_ service: Service, in pools: Pools) {
+        for annotation in Annotation.othersAddresses {
+            guard let text = service.text(ofAnnotation: annotation) else { continue }
+            for word in Self.words(in: text) {
+                guard let address = IPAddress(word), pools.pool(holding: address) != nil else {
+                    let isAny = IPAddress(word)?.rawValue == 0
+                    let remark = isAny ? Unheeded.anyAddress(word) : .inNoPool(word, annotation: annotation)
+                    if !unheeded.contains(remark) { unheeded.append(remark) }
+                    continue
+                }
+                addresses.append(address)
+            }
+            return
+        }
+        // The controllers of Gateways write there which address they want.
+        for address in service.externalIPs.compactMap({ IPAddress($0) })
+        where pools.pool(holding: address) != nil && !addresses.contains(where: { $0.family == address.family }) {
+            addresses.append(address)
+        }
+    }
+
+    private static func words(in text: String) -> [String] {
+        text.split { $0 == "," || $0.isWhitespace }.map(String.init)
+    }
+
+    /// Whether `address` may be one of the Service's.
+    func allows(_ address: IPAddress, in pools: Pools) -> Bool {
+        guard families.contains(address.family), let holder = pools.pool(holding: address),
+            !holder.isLeaving(address), !closedPools.contains(holder.name)
+        else { return false }
+        if let asked = addresses.first(where: { $0.family == address.family }) { return address == asked }
+        return pool.map(holder.isCalled) ?? true
+    }
+
+    /// Whether the Service may get a new address of `pool`.
+    func mayUse(_ pool: Pool) -> Bool { !closedPools.contains(pool.name) && !doubtfulPools.contains(pool.name) }
+
+    /// Whether the Service may get an address of `pool` that it does not name.
+    func isOffered(_ pool: Pool) -> Bool {
+        mayUse(pool)
+            && (self.pool.map(pool.isCalled) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
+    }
+
+    /// Whether a Service that has `held`, an address a family at most, has what it asks for.
+    func isMet(by held: [IPAddress], in pools: Pools) -> Bool {
+        let isEnough = held.count == families.count || isSecondOptional && !held.isEmpty
+        return isEnough && held.allSatisfy { allows($0, in: pools) }
+            && Set(held.map { pools.pool(holding: $0)?.name }).count <= 1
+            && addresses.allSatisfy(held.contains)
+    }
+}
+
+/// What a Service asks for, valid or not. It is compared to see whether the Service has changed it.
+typealias Wish = Result<Request, RequestError>
+
+extension Service {
+    /// The most remarks about one Service: each becomes an Event.
+    private static let remarkLimit = 8
+
+    /// What is ignored of its `request` and of its annotations for lbd.
+    func remarks(on request: Request?) -> ArraySlice<String> {
+        let unheeded = request?.unheeded.map(\.description) ?? []
+        return (unheeded + Spelling.unknownAnnotations(annotations.keys)).prefix(Self.remarkLimit)
+    }
+
+    /// What it asks for, given these pools.
+    func wish(in pools: Pools) -> Wish {
+        do throws(RequestError) {
+            return .success(try Request(self, in: pools))
+        } catch {
+            return .failure(error)
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Services that wait for each other's addresses.
+///
+/// Two statuses cannot be written at once, and two Services must never have one address. So one Service of a cycle
+/// releases its address, and each of the others moves as soon as the write before it has succeeded. Meanwhile the
+/// addresses are promised, so that no other Service gets them. The first Service keeps its pool annotation: by that, a
+/// new leader finds the swap and completes it.
+struct Swaps {
+    /// The Services that have addresses and wait for others that are taken, and those that wait for promised ones.
+    private(set) var waiting: Set<ObjectKey> = []
+    /// The addresses that the Services of the current swaps will have, as reservations.
+    var promises = AddressBook()
+    /// Whether to plan anew.
+    var isStale = false
+
+    /// Whether the Service `key` takes part in a swap.
+    func includes(_ key: ObjectKey) -> Bool { promises.entries[key] != nil }
+
+    /// The Service `key` did not get what it asks for. `isBlocked`: it has addresses, and other Services have those.
+    mutating func noteFailure(of key: ObjectKey, isBlocked: Bool) {
+        guard isBlocked || includes(key) else { return }
+        waiting.insert(key)
+        isStale = true
+    }
+
+    /// A decision about the Service `key` begins, or it is gone.
+    mutating func reconsider(_ key: ObjectKey) {
+        waiting.remove(key)
+        if includes(key) { isStale = true }
+    }
+}

@@ -1,0 +1,134 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The Services that got no address, grouped by what would help them, so that one freed address does not wake all.
+struct WaitingList {
+    /// What its members wait for.
+    enum Group: Hashable, Comparable {
+        /// These very addresses, and any of these other families.
+        case addresses([IPAddress], beside: [AddressFamily])
+        /// Any address of each of these families, of one pool or (empty) of those with auto-assign, free or shared
+        /// under a key. The `closed` pools, ascending, are for other Services.
+        case pool(String, [AddressFamily], sharingKey: String, closed: [String])
+
+        init(_ request: Request) {
+            if request.addresses.isEmpty {
+                self = .pool(
+                    request.pool ?? "", request.families, sharingKey: request.sharing.key,
+                    closed: request.closedPools.union(request.doubtfulPools).sorted())
+            } else {
+                let others = request.families.filter { family in !request.addresses.contains { $0.family == family } }
+                self = .addresses(request.addresses, beside: others)
+            }
+        }
+
+        /// Whether all members would get the same answer. Those that share differ by their ports, and those of two
+        /// families by what they have already.
+        var isUniform: Bool {
+            if case .pool(_, let families, sharingKey: "", _) = self { families.count == 1 } else { false }
+        }
+
+        /// Whether the address `freed`, of `pool`, may help.
+        fileprivate func isHelped(by freed: IPAddress, of pool: Pool) -> Bool {
+            switch self {
+            case .addresses(let addresses, beside: let others):
+                addresses.contains(freed) || others.contains(freed.family)
+            case .pool(let name, let families, _, let closed):
+                families.contains(freed.family) && (name.isEmpty || pool.isCalled(name)) && !closed.contains(pool.name)
+            }
+        }
+
+        private static func joined(_ parts: [String]) -> String { parts.joined(separator: ",") }
+
+        /// Groups that ask for certain addresses come first.
+        private var order: (Int, String, String, String, String) {
+            switch self {
+            case .addresses(let addresses, beside: let others):
+                (0, Self.joined(addresses.map(\.description)), Self.joined(others.map(\.rawValue)), "", "")
+            case .pool(let name, let families, let sharingKey, let closed):
+                (1, name, Self.joined(families.map(\.rawValue)), sharingKey, Self.joined(closed))
+            }
+        }
+
+        static func < (left: Group, right: Group) -> Bool { left.order < right.order }
+    }
+
+    private var queues: [Group: KeyQueue] = [:]
+    private var groups: [ObjectKey: Group] = [:]
+    private var helped: Set<Group> = []
+    /// The Service that was last tried alone for its group. If it got no address after all, it keeps its place.
+    private var lastTried: ObjectKey?
+
+    var count: Int { groups.count }
+
+    mutating func insert(_ key: ObjectKey, waitingFor group: Group) {
+        guard groups[key] != group else { return }
+        remove(key)
+        groups[key] = group
+        if key == lastTried {
+            queues[group, default: KeyQueue()].prepend(key)
+        } else {
+            queues[group, default: KeyQueue()].append(key)
+        }
+    }
+
+    mutating func remove(_ key: ObjectKey) {
+        guard let group = groups.removeValue(forKey: key) else { return }
+        queues[group]?.remove(key)
+        if queues[group]?.isEmpty == true { queues[group] = nil }
+    }
+
+    /// Notes that `address` has been given up, wholly or by one of its sharers.
+    mutating func freed(_ address: IPAddress, of pool: Pool) {
+        for group in queues.keys where group.isHelped(by: address, of: pool) { helped.insert(group) }
+    }
+
+    /// Notes that those with this sharing key that ask for no certain address may be helped.
+    mutating func help(sharing key: String) {
+        for group in queues.keys {
+            if case .pool(_, _, sharingKey: key, _) = group { helped.insert(group) }
+        }
+    }
+
+    /// Notes that any of those that wait may be helped.
+    mutating func helpAll() { helped.formUnion(queues.keys) }
+
+    /// Takes out the Services to try next: of a uniform group the first, of any other all. Empty if nothing has changed
+    /// for the better.
+    mutating func popHelped() -> [ObjectKey] {
+        while let group = helped.min() {
+            helped.remove(group)
+            let keys = group.isUniform ? queues[group]?.popFirst().map { [$0] } : queues[group]?.popAll()
+            if queues[group]?.isEmpty == true { queues[group] = nil }
+            guard let keys, !keys.isEmpty else { continue }
+            for key in keys { groups[key] = nil }
+            lastTried = group.isUniform ? keys.first : nil
+            return keys
+        }
+        return []
+    }
+
+    /// Notes that a member of `group` got an address, so that the next of its kind may have one too.
+    mutating func succeeded(_ group: Group) {
+        if queues[group] != nil { helped.insert(group) }
+    }
+
+    mutating func removeAll() {
+        self = WaitingList()
+    }
+}
+
+extension WaitingList {
+    /// Whatever would let a Service wait for ever. Always empty.
+    var violations: [String] {
+        var violations: [String] = []
+        if queues.values.reduce(0, { $0 + $1.count }) != groups.count {
+            violations.append("\(groups.count) Services wait, and not as many are in the queues")
+        }
+        if !queues.values.allSatisfy(\.isComplete) {
+            violations.append("a Service that waits has no place in its queue")
+        }
+        return violations
+    }
+}

@@ -1,0 +1,100 @@
+import ClusterState
+import DHCP
+import KubeWatch
+import Wire
+
+/// How the leader gets addresses from a DHCP server: see `DHCPLeases`.
+extension Allocator {
+    /// Whether there is a lease for a Service.
+    enum LeaseState {
+        case has(IPAddress)
+        /// It was asked for.
+        case awaited
+        /// No server offers one.
+        case refused
+    }
+
+    /// The lease of `pool` for the Service `key`: that of all who share by its key, unless another of them keeps it
+    /// from that address. One that is not there is asked for.
+    mutating func lease(of pool: String, for request: Request, of key: ObjectKey) -> LeaseState {
+        let shared = request.sharing.key.isEmpty ? [] : ["key:\(request.sharing.key)"]
+        for holder in shared + [dhcpLeases.ownHolder(of: key)] {
+            guard let address = dhcpLeases.entries[holder]?.address else {
+                dhcpLeases.ask(for: key, as: holder, pool: pool)
+                return dhcpLeases.entries[holder]?.isUnanswered == true ? .refused : .awaited
+            }
+            if book.rival(of: key, at: address, sharing: request.sharing) == nil { return .has(address) }
+        }
+        return .refused
+    }
+
+    /// Keeps the leases of the addresses that `service` has, also those that an earlier leader has got.
+    mutating func keepLeases(_ holdings: Holdings, of service: Service, in turn: inout Turn) {
+        for address in holdings.current where !mutations.contains(.abandonsLeases) {
+            keepLease(of: address, for: service)
+        }
+        for address in holdings.former where address.family == .ipv4 {
+            if let pool = pools.pool(holding: address), pool.isLeased {
+                dhcpLeases.noteFormer(address, of: pool.name, at: turn.now)
+            }
+        }
+        // An address that is over leaves the status even if no other one can be given yet. A write of the successor
+        // replaces this one.
+        let former = holdings.former.filter { !dhcpLeases.isOver($0, at: turn.now) }
+        guard former.count < holdings.former.count else { return }
+        assignments.pending[service.metadata.key] = Assignments.Pending(
+            base: service.metadata, addresses: holdings.current + former + holdings.gone, news: [],
+            replacesForeign: false)
+    }
+
+    /// Keeps the lease of `address`, which `service` has, if it is one.
+    mutating func keepLease(of address: IPAddress, for service: Service) {
+        guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
+        let key = service.metadata.key
+        let holder = dhcpLeases.holder(of: address) ?? service.text(ofAnnotation: Service.leaseAnnotation)
+        dhcpLeases.ask(for: key, as: holder ?? key.description, pool: pool.name, of: address)
+    }
+
+    /// Gives back the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
+    mutating func releaseLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
+        guard isLeader, forwardedPorts.isComplete else { return false }
+        var hasChanged = keepForwardedLeases()
+        let forwarded = Set(forwardedPorts.all.compactMap { dhcpLeases.holder(of: $0.address) ?? $0.lease })
+        let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
+        let hasReleased = dhcpLeases.release(keeping: forwarded, in: &turn) { key, entry in
+            guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted else {
+                return false
+            }
+            let held = service.ingressAddresses.filter { $0.family == .ipv4 && pools.pool(holding: $0) != nil }
+            if let address = entry.address, held.contains(address) { return true }
+            return held.allSatisfy(former.contains) && Self.mayLease(for: service, in: pools)
+        }
+        for address in former.sorted() where dhcpLeases.isOver(address, at: turn.now) {
+            let keys = book.occupants(of: address)
+            if keys.isEmpty {
+                dhcpLeases.forget(address)
+                hasChanged = true
+            }
+            for key in keys { assignments.queue.append(key) }
+        }
+        return hasChanged || hasReleased
+    }
+
+    /// Whether a leased address would be what `service` asks for.
+    private static func mayLease(for service: Service, in pools: Pools) -> Bool {
+        guard case .success(let request) = service.wish(in: pools), request.families.contains(.ipv4),
+            !request.addresses.contains(where: { $0.family == .ipv4 })
+        else { return false }
+        return pools.pools.contains { pool in
+            pool.isLeased && !request.closedPools.contains(pool.name) && pool.isCalled(request.pool ?? pool.name)
+        }
+    }
+
+    /// Notes what became of a lease. Returns whether the leased addresses are others now.
+    mutating func noteLease(_ report: DHCP.Client.Report, in turn: inout Turn) -> Bool {
+        let services = dhcpLeases.note(report, in: &turn)
+        if case .granted(_, let address, _, _) = report { conflictDetection.reconsider(.v4(address), at: turn.now) }
+        if isLeader { for key in services.sorted() { assignments.queue.append(key) } }
+        return !services.isEmpty
+    }
+}

@@ -1,0 +1,319 @@
+import ARP
+import ClusterState
+internal import Crypto
+import DHCP
+import KubeWatch
+import Wire
+
+/// The leases that a DHCP server gives to Services. The leader asks for them, each in the name of its Service. Another
+/// leader asks in the same names, and gets the same addresses. While the API server is away, nobody leads: then each
+/// node renews the leases of the addresses that it answers for. So does a node at whose address another host appears,
+/// for a short time, to learn whose address it is.
+struct DHCPLeases {
+    /// How long a lease that no Service needs is kept: charts delete Services and create them anew.
+    private static let patience = Duration.seconds(10)
+    /// How long an address is answered for beside its successor if it is not known how long its lease lasts.
+    private static let formerTime = Duration.seconds(600)
+
+    /// Whose name a lease is in: `NAMESPACE/NAME` of a Service, `NAMESPACE/NAME/NAMESPACE` if the router knows another
+    /// one by the name alone, or `key:KEY` for all that share an address by this key.
+    typealias Holder = String
+
+    /// One lease.
+    struct Entry {
+        var identity: DHCP.Identity
+        /// The pool that it is for.
+        var pool: String
+        /// The address that the server has given.
+        var address: IPAddress?
+        /// Until when.
+        var until: Instant?
+        /// No server offers one.
+        var isUnanswered = false
+        /// The server has refused `address`, and not given one since.
+        var isRefused = false
+        /// The Services that have asked for it.
+        var services: Set<ObjectKey>
+    }
+
+    private(set) var entries: [Holder: Entry] = [:]
+    private var holders: [MACAddress: Holder] = [:]
+    /// The addresses that a server has replaced by others, with their pools, and until when they are answered for.
+    private(set) var former: [IPAddress: (pool: String, until: Instant)] = [:]
+    /// What tells this cluster from others in one network.
+    var clusterID = ""
+    private(set) var place: DHCP.Place?
+    /// The name of the interface there.
+    private(set) var interface: String?
+    /// The names that other devices have at the router.
+    private var takenNames: Set<String> = []
+    private var requests: [DHCP.Client.Event] = []
+    private var isInNodesName = false
+    private var reviewDue: Instant?
+    /// The pools that the leases were last compared with.
+    private var pools: [Pool] = []
+    private(set) var history = LeaseHistory()
+    private var hasAbandoned = false
+    var gateway = GatewayWatch()
+    var disputes = LeaseDisputes()
+
+    /// Whether there is nothing to keep or to give back.
+    var isEmpty: Bool { entries.isEmpty && history.isEmpty }
+
+    var nextDeadlines: [Instant?] { [reviewDue, gateway.dueAt] + disputes.nextDeadlines }
+
+    private func identity(of holder: Holder, named name: String) -> DHCP.Identity {
+        DHCP.Identity(digest: SHA256.digest(Array("\(clusterID)\n\(holder)".utf8)), hostName: name)
+    }
+
+    /// Asks at this place, an interface of this `name`, from now on.
+    mutating func use(_ new: DHCP.Place?, name: String?, in turn: inout Turn) {
+        interface = name
+        guard new != place else { return }
+        place = new
+        turn.emit(.dhcp(.use(new)))
+    }
+
+    /// Asks for a lease for the Service `key` in the name of `holder`, if possible of `address`.
+    mutating func ask(for key: ObjectKey, as holder: Holder, pool: String, of address: IPAddress? = nil) {
+        if entries[holder] != nil {
+            entries[holder]?.services.insert(key)
+            return
+        }
+        let isLong = holder == Self.longHolder(of: key)
+        var identity = identity(of: holder, named: isLong ? "\(key.name)-\(key.namespace)" : key.name)
+        identity.checksName = holder == key.description
+        var entry = Entry(identity: identity, pool: pool, services: [key])
+        entry.address = address
+        entries[holder] = entry
+        holders[identity.hardwareAddress] = holder
+        var wish: IPv4Address?
+        if case .v4(let address)? = address { wish = address }
+        requests.append(.lease(identity, of: wish))
+    }
+
+    /// Hands the new requests to the DHCP client.
+    mutating func sendRequests(in turn: inout Turn) {
+        for request in requests { turn.emit(.dhcp(request)) }
+        requests = []
+    }
+
+    /// In whose name the Service `key` asks for a lease of its own. Two devices of one name would take it from each
+    /// other in the router's list, so the second one's has its namespace too.
+    func ownHolder(of key: ObjectKey) -> Holder {
+        let (short, long) = (key.description, Self.longHolder(of: key))
+        if entries[short] != nil { return short }
+        let isTaken = takenNames.contains(key.name) || entries.values.contains { $0.identity.hostName == key.name }
+        return entries[long] != nil || isTaken ? long : short
+    }
+
+    private static func longHolder(of key: ObjectKey) -> Holder { "\(key)/\(key.namespace)" }
+
+    /// Whose name `address` is leased in; nil if it is not.
+    func holder(of address: IPAddress) -> Holder? { entries.first { $0.value.address == address }?.key }
+
+    /// Whether this node holds the lease of `address`, or of its successor.
+    func includes(_ address: IPAddress) -> Bool { former[address] != nil || holder(of: address) != nil }
+
+    /// Whether the server has refused `address`, or replaced it by another.
+    func isLost(_ address: IPAddress) -> Bool {
+        former[address] != nil || entries.values.contains { $0.address == address && $0.isRefused }
+    }
+
+    /// Has the server asked whether `address` is still ours, unless that was done lately. `station` claims it.
+    mutating func dispute(_ address: IPAddress, claimedBy station: MACAddress?, at now: Instant) {
+        guard disputes.begin(address, claimedBy: station, at: now), let holder = holder(of: address) else { return }
+        if let entry = entries[holder] { requests.append(.verify(entry.identity)) }
+    }
+
+    /// Takes what became of a question by ARP. A gateway that was away may have lost its leases.
+    mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) {
+        guard gateway.hear(report, at: now) else { return }
+        requests += entries.sorted { $0.key < $1.key }.map { .verify($0.value.identity) }
+    }
+
+    /// Notes a report. Returns the Services that it is about; empty if nothing has changed.
+    mutating func note(_ report: DHCP.Client.Report, in turn: inout Turn) -> Set<ObjectKey> {
+        switch report {
+        case .nameTaken(let identity):
+            takenNames.insert(identity.hostName)
+            let holder = holders.removeValue(forKey: identity.hardwareAddress)
+            return holder.flatMap { entries.removeValue(forKey: $0) }?.services ?? []
+        case .refused(let identity):
+            guard let holder = holders[identity.hardwareAddress], let address = entries[holder]?.address else {
+                return []
+            }
+            entries[holder]?.isRefused = true
+            disputes.lookForHost(at: address, now: turn.now)
+            return []
+        case .unanswered(let identity):
+            guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
+            entry.isUnanswered = true
+            entries[holder] = entry
+            return entry.address == nil ? entry.services : []
+        case .granted(let identity, let granted, until: let until, isInOwnName: let isInOwnName):
+            guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
+            if !isInOwnName, !isInNodesName {
+                isInNodesName = true
+                turn.record(
+                    .notice, .leasedInNodesName,
+                    "the DHCP server answers only requests with this node's own MAC address: a switch or access point "
+                        + "drops those with another MAC address, so the router may list Services under this node"
+                )
+            }
+            let address = IPAddress.v4(granted)
+            let isNew = entry.address != address
+            if isNew, let old = entry.address {
+                former[old] = (entry.pool, entry.until ?? turn.now.advanced(by: Self.formerTime))
+                reviewDue = .earlier(reviewDue, former[old]?.until)
+                disputes.lookForHost(at: old, now: turn.now)
+            }
+            disputes.confirm(address, at: turn.now)
+            former[address] = nil
+            entry.address = address
+            entry.until = until
+            entry.isUnanswered = false
+            entry.isRefused = false
+            entries[holder] = entry
+            return isNew ? entry.services : []
+        }
+    }
+
+    /// Notes that a Service has `address` beside its present one, because an earlier leader moved it.
+    mutating func noteFormer(_ address: IPAddress, of pool: String, at now: Instant) {
+        guard former[address] == nil else { return }
+        let until = now.advanced(by: Self.formerTime)
+        former[address] = (pool, until)
+        reviewDue = .earlier(reviewDue, until)
+        disputes.lookForHost(at: address, now: now)
+    }
+
+    /// `address` of `pool` is another host's: its Services lose it now, whether they have another one or not.
+    mutating func surrender(_ address: IPAddress, of pool: String, at now: Instant) {
+        if let holder = holder(of: address) { entries[holder]?.address = nil }
+        former[address] = (pool, now)
+    }
+
+    /// Another host uses `address`: the server is told, and asked for another. Returns whether it was leased.
+    mutating func decline(_ address: IPAddress, in turn: inout Turn) -> Bool {
+        guard let holder = holder(of: address), let identity = entries[holder]?.identity else { return false }
+        entries[holder]?.address = nil
+        turn.emit(.dhcp(.decline(identity)))
+        return true
+    }
+
+    /// Follows the pools and the Services, if they have changed. Returns whether either has.
+    mutating func follow(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
+        let isChanged = new.pools != pools || turn.changes.contains(.services)
+        pools = new.pools
+        guard isChanged else { return false }
+        history.follow(cluster, leasedFrom: new, at: turn.now)
+        review(at: turn.now)
+        return true
+    }
+
+    /// Gives the leases of a pool that was renamed to the first leased pool. Returns whether there were any.
+    mutating func moveToPresentPools() -> Bool {
+        let names = pools.filter(\.isLeased).map(\.name)
+        guard let heir = names.first else { return false }
+        let moved = entries.filter { !names.contains($0.value.pool) }.keys
+        let movedFormer = former.filter { !names.contains($0.value.pool) }.keys
+        for holder in moved { entries[holder]?.pool = heir }
+        for address in movedFormer { former[address]?.pool = heir }
+        return !moved.isEmpty || !movedFormer.isEmpty
+    }
+
+    /// Looks soon whether leases are still needed.
+    mutating func review(at now: Instant) {
+        guard !entries.isEmpty || history.hasEnded else { return }
+        reviewDue = .earlier(reviewDue, now.advanced(by: Self.patience))
+    }
+
+    /// Gives back the leases that no Service needs, if it is time to look. Returns whether there was one, or an address
+    /// that a server has replaced is over.
+    mutating func release(
+        keeping kept: Set<Holder>, in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
+    ) -> Bool {
+        guard let due = reviewDue, due <= turn.now else { return false }
+        takenNames = []
+        // The leader before this one may have ended before it gave these back.
+        for (holder, address) in history.takeEnded(at: turn.now) where entries[holder] == nil {
+            let identity = identity(of: holder, named: "")
+            requests += [.lease(identity, of: address), .release(identity)]
+        }
+        var hasChanged = false
+        for (holder, entry) in entries.sorted(by: { $0.key < $1.key }) where !kept.contains(holder) {
+            let services = entry.services.filter { isNeeded($0, entry) }
+            entries[holder]?.services = services
+            guard services.isEmpty else { continue }
+            hasChanged = true
+            entries[holder] = nil
+            holders[entry.identity.hardwareAddress] = nil
+            history.forget(holder)
+            turn.emit(.dhcp(.release(entry.identity)))
+        }
+        let now = turn.now
+        reviewDue = former.values.map(\.until).filter { $0 > now }.min()
+        return hasChanged || former.values.contains { $0.until <= now }
+    }
+
+    /// Forgets an address that a server has replaced, once no Service has it.
+    mutating func forget(_ address: IPAddress) { former[address] = nil }
+
+    /// Whether `address`, which a server has replaced, is to be given up now.
+    func isOver(_ address: IPAddress, at now: Instant) -> Bool { former[address].map { $0.until <= now } ?? false }
+
+    /// Leaves the leases of all but these Services to other nodes.
+    mutating func abandon(allBut keys: Set<ObjectKey>, in turn: inout Turn) {
+        for (holder, entry) in entries.filter({ $0.value.services.isDisjoint(with: keys) }).sorted(by: {
+            $0.key < $1.key
+        }) {
+            entries[holder] = nil
+            holders[entry.identity.hardwareAddress] = nil
+            hasAbandoned = true
+            turn.emit(.dhcp(.forget(entry.identity)))
+        }
+    }
+
+    /// Another node goes on with the leases.
+    mutating func abandon(in turn: inout Turn) {
+        if !entries.isEmpty || !former.isEmpty { hasAbandoned = true }
+        former = [:]
+        gateway = GatewayWatch()
+        guard !entries.isEmpty else { return }
+        entries = [:]
+        holders = [:]
+        requests = []
+        if !history.hasEnded { reviewDue = nil }
+        turn.emit(.dhcp(.forgetAll))
+    }
+
+    /// Whether leases were left to other nodes since the last call. The Services tell their addresses from then on.
+    mutating func takeAbandoned() -> Bool {
+        defer { hasAbandoned = false }
+        return hasAbandoned
+    }
+
+    /// Adds what this node knows as the leader to the addresses that the Services have, by pool. An address that a
+    /// Service has stays in the pool that `held` names, which may be about to replace the one that it was leased for.
+    func completing(_ held: [String: Set<IPAddress>]) -> [String: LeasedAddresses] {
+        func pools(of address: IPAddress, otherwise pool: String) -> [String] {
+            let names = held.filter { $0.value.contains(address) }.keys
+            return names.isEmpty ? [pool] : Array(names)
+        }
+        var leased = held.mapValues { LeasedAddresses(current: $0) }
+        for entry in entries.values {
+            guard let address = entry.address else { continue }
+            for pool in pools(of: address, otherwise: entry.pool) {
+                leased[pool, default: LeasedAddresses()].current.insert(address)
+            }
+        }
+        for (address, old) in former {
+            for pool in pools(of: address, otherwise: old.pool) {
+                leased[pool, default: LeasedAddresses()].current.remove(address)
+                leased[pool, default: LeasedAddresses()].former.insert(address)
+            }
+        }
+        return leased
+    }
+}

@@ -1,0 +1,82 @@
+import ClusterState
+import Wire
+
+/// The leased addresses that may be another host's. Either a host was seen, and the router is asked; or the router has
+/// refused the address, and a host is looked for.
+struct LeaseDisputes {
+    /// How long the router's answer is awaited before the address is defended: enough for two requests.
+    private static let patience = Duration.seconds(8)
+    /// How long until the router is asked about the same address again.
+    private static let lifetime = Duration.seconds(30)
+    /// How many addresses are asked for by ARP at once, and how long until the next ones are.
+    private static let searchLimit = 8
+    private static let searchPause = Duration.milliseconds(500)
+
+    private struct Dispute {
+        var station: MACAddress?
+        /// Until when the router's answer is awaited; nil once that has been acted on.
+        var openUntil: Instant?
+        var isConfirmed = false
+        var endsAt: Instant
+    }
+
+    private var disputes: [IPAddress: Dispute] = [:]
+    private var searches: Set<IPAddress> = []
+    private var searchAt = Instant.zero
+
+    /// Whether the router was asked about no address lately.
+    var isEmpty: Bool { disputes.isEmpty }
+
+    /// The addresses that it was asked about, in no order.
+    var addresses: [IPAddress] { Array(disputes.keys) }
+
+    var nextDeadlines: [Instant?] {
+        disputes.values.map { $0.openUntil ?? $0.endsAt } + [searches.isEmpty ? nil : searchAt]
+    }
+
+    /// `station`, if it is known, uses `address`. Returns whether to ask the router.
+    mutating func begin(_ address: IPAddress, claimedBy station: MACAddress?, at now: Instant) -> Bool {
+        guard disputes[address] == nil else { return false }
+        disputes[address] = Dispute(
+            station: station, openUntil: now.advanced(by: Self.patience), endsAt: now.advanced(by: Self.lifetime))
+        return true
+    }
+
+    /// Whether the router's answer about `address` is awaited.
+    func isOpen(_ address: IPAddress) -> Bool { disputes[address]?.openUntil != nil }
+
+    /// The router has given or renewed `address`.
+    mutating func confirm(_ address: IPAddress, at now: Instant) {
+        guard disputes[address]?.isConfirmed == false else { return }
+        disputes[address]?.isConfirmed = true
+        disputes[address]?.openUntil = now
+    }
+
+    /// `address` was left to the other host.
+    mutating func end(_ address: IPAddress) { disputes[address] = nil }
+
+    /// The addresses that the router has just confirmed, or said nothing about in time, ascending.
+    mutating func takeSettled(at now: Instant) -> [(address: IPAddress, station: MACAddress?, isConfirmed: Bool)] {
+        guard !disputes.isEmpty else { return [] }
+        let settled = disputes.filter { $0.value.openUntil.map { $0 <= now } ?? false }.sorted { $0.key < $1.key }
+        for (address, _) in settled { disputes[address]?.openUntil = nil }
+        disputes = disputes.filter { now < $0.value.endsAt }
+        return settled.map { ($0.key, $0.value.station, $0.value.isConfirmed) }
+    }
+
+    /// Has `address` asked for by ARP soon: the host that has it may send nothing by itself.
+    mutating func lookForHost(at address: IPAddress, now: Instant) {
+        // A deadline has to lie ahead to count.
+        if searches.isEmpty { searchAt = max(searchAt, now.advanced(by: .milliseconds(1))) }
+        searches.insert(address)
+    }
+
+    /// The addresses to ask for now, ascending.
+    mutating func takeSearches(at now: Instant) -> [IPAddress] {
+        guard !searches.isEmpty, searchAt <= now else { return [] }
+        let next = Array(searches.sorted().prefix(Self.searchLimit))
+        searches.subtract(next)
+        searchAt = now.advanced(by: Self.searchPause)
+        return next
+    }
+}

@@ -1,0 +1,92 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// Stores the bindings in the Lease `lbd-bindings`, which nobody holds, so that they outlast leaders and daemons. The
+/// leader writes it, and only after a change: renewals would wear out the API server's disk.
+struct BindingsLease {
+    /// How long changes wait for others to be written with them.
+    private static let delay = Duration.seconds(2)
+    /// How long after a write the next one may leave.
+    private static let pause = Duration.seconds(10)
+    /// How long after a write that failed the next one may leave.
+    private static let retryPause = Duration.seconds(60)
+    /// How often the bindings age.
+    private static let ageing = Duration.seconds(3_600 * Int64(ageingHours))
+    static let ageingHours = 6
+
+    private let key: ObjectKey
+    private var lease: Lease?
+    private var isWriting = false
+    private var agesAt = Instant.zero.advanced(by: ageing)
+    /// When to compare the Lease with the bindings; nil while nothing has changed.
+    private var changeDue: Instant?
+    private var writableAt = Instant.zero
+
+    init(_ settings: Settings) {
+        key = ObjectKey(namespace: settings.leaseNamespace, name: Lease.historyName)
+    }
+
+    /// Whether `key` is that of this Lease.
+    func concerns(_ key: ObjectKey) -> Bool { key == self.key }
+
+    /// Takes the Lease as the watch shows it. Returns what it says, if that is news.
+    mutating func observe(_ new: Lease) -> String? {
+        if let lease, new.metadata.isOlder(than: lease.metadata) { return nil }
+        defer { lease = new }
+        return new.addresses == lease?.addresses ? nil : new.addresses
+    }
+
+    /// The Lease was deleted, which is how people have all bindings forgotten.
+    mutating func vanished() {
+        lease = nil
+        changeDue = nil
+    }
+
+    /// The bindings have changed.
+    mutating func note(at now: Instant) {
+        if changeDue == nil { changeDue = now.advanced(by: Self.delay) }
+    }
+
+    /// Whether the bindings age now. If so, the next time is scheduled.
+    mutating func takeAgeing(at now: Instant) -> Bool {
+        guard agesAt <= now else { return false }
+        agesAt = now.advanced(by: Self.ageing)
+        return true
+    }
+
+    /// Whether the leader is to write the bindings now.
+    func isDue(at now: Instant) -> Bool {
+        !isWriting && writableAt <= now && changeDue.map { $0 <= now } ?? false
+    }
+
+    /// Writes `text`, unless the Lease says that already.
+    mutating func write(_ text: String, through outbox: inout Outbox, in turn: inout Turn) {
+        changeDue = nil
+        guard text != lease?.addresses ?? "" else { return }
+        isWriting = true
+        writableAt = turn.now.advanced(by: Self.pause)
+        var new = lease ?? Lease(metadata: ObjectMeta(key: key), durationSeconds: 1)
+        new.addresses = text
+        outbox.send(lease == nil ? .createLease(new) : .updateLease(new, acquiring: false), for: .bindings, in: &turn)
+    }
+
+    mutating func finished(_ sent: Outbox.Sent, _ outcome: Outcome, at now: Instant) {
+        isWriting = false
+        guard case .done(let metadata) = outcome else {
+            // The watch will show the newest version.
+            writableAt = now.advanced(by: Self.retryPause)
+            return note(at: now)
+        }
+        guard var written = sent.write?.lease, let metadata else { return }
+        if let lease, metadata.isOlder(than: lease.metadata) { return }
+        written.metadata = metadata
+        lease = written
+    }
+
+    /// When `takeAgeing` or, for the leader, `isDue` may have something to say.
+    func nextDeadlines(isLeader: Bool) -> [Instant] {
+        guard isLeader, !isWriting, let changeDue else { return [agesAt] }
+        return [agesAt, max(changeDue, writableAt)]
+    }
+}

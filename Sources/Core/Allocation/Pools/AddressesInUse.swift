@@ -1,0 +1,61 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The addresses that Services have of the pools in force, to see what other pools would do to them.
+struct AddressesInUse {
+    /// An address of a Service.
+    struct Use: Hashable, CustomStringConvertible {
+        var service: ObjectKey
+        var address: IPAddress
+        /// Whether some node can announce it. Otherwise its Service loses nothing with it.
+        var isProtected: Bool
+
+        var description: String { "\(address) of the Service \"\(service)\"" }
+
+        /// Why pools without this address are refused, and the way out.
+        var refusal: String {
+            "\(self) would no longer be in any pool: keep it in one until the Service has another address (annotate it "
+                + "with metallb.io/address-pool or metallb.io/loadBalancerIPs), or delete the Service"
+        }
+    }
+
+    private let pools: Pools
+    /// In no order.
+    private var uses: [Use] = []
+
+    /// The addresses of `services` in the `book`, also those that are being written. `subnets` are the networks of the
+    /// nodes; nil unless all are known.
+    init(by services: [Service], in book: AddressBook, subnets: Subnets?) {
+        pools = book.pools
+        for service in services {
+            let key = service.metadata.key
+            let held = Standing(of: service, in: pools, beside: book.obstacles).addresses
+            for address in held + (book.entries[key]?.reserved ?? []) {
+                let pool = pools.pool(holding: address)
+                let isRouted = pool?.advertisements.isEmpty == false && !pools.peers.isEmpty
+                let isOnLink = pool?.announcementProtocol != .bgp && subnets?.contains(address) != false
+                uses.append(Use(service: key, address: address, isProtected: isRouted || isOnLink))
+            }
+        }
+    }
+
+    /// Those that none of the `new` pools holds, ascending by Service.
+    func orphans(of new: Pools) -> [Use] {
+        uses.filter { new.index(holding: $0.address) == nil }
+            .sorted { ($0.service, $0.address) < ($1.service, $1.address) }
+    }
+
+    /// The first of those that is protected, and of a pool that stays beside IPAddressPools.
+    func firstStaying(orphanOf new: Pools) -> Use? {
+        orphans(of: new).first { $0.isProtected && pools.pool(holding: $0.address)?.staysBesideResources == true }
+    }
+
+    /// The first that no node would announce any more with the `new` pools, for want of an L2Advertisement.
+    func firstMuted(by new: Pools) -> Use? {
+        uses.lazy.filter { use in
+            use.isProtected && pools.pool(holding: use.address)?.l2Advertisements.isEmpty == false
+                && new.pool(holding: use.address)?.l2Advertisements.isEmpty == true
+        }.min { $0.service < $1.service }
+    }
+}

@@ -1,0 +1,39 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The pools in force that no advertisement is for.
+struct UnadvertisedPools {
+    /// How long that may last until it is reported: people apply one object after the other.
+    private static let grace = Duration.seconds(10)
+
+    private var dueAt: [String: Instant] = [:]
+    private var told: Set<String> = []
+
+    /// Notes the `pools` that have come into force.
+    mutating func note(_ pools: Pools, at now: Instant) {
+        let names = Set(pools.pools.filter { !$0.isAnnounced }.map(\.name))
+        told.formIntersection(names)
+        dueAt = dueAt.filter { names.contains($0.key) }
+        for name in names.subtracting(told) where dueAt[name] == nil { dueAt[name] = now.advanced(by: Self.grace) }
+    }
+
+    /// Reports the pools whose time is over; also in Kubernetes Events, for those among these `objects`.
+    mutating func tell(on objects: [String: ObjectMeta], in turn: inout Turn) {
+        for name in dueAt.filter({ $0.value <= turn.now }).keys.sorted() {
+            dueAt[name] = nil
+            told.insert(name)
+            guard let object = objects[name] else { continue }
+            let message = "No L2Advertisement or BGPAdvertisement selects this pool, so its addresses are not announced"
+            turn.tell(
+                EventRecord(
+                    kind: .ipAddressPool, object: object, level: .warning, reason: "NotAdvertised", message: message))
+        }
+    }
+
+    var nextDeadline: Instant? { dueAt.values.min() }
+
+    var problems: [String] {
+        told.sorted().map { "no L2Advertisement selects the pool \"\($0)\", so its addresses are not announced" }
+    }
+}

@@ -1,0 +1,203 @@
+import ClusterState
+import KubeWatch
+import Membership
+import Wire
+
+/// What `lbd status` says about the assignment of one Service.
+package struct AssignmentStatus: Sendable {
+    /// The Service.
+    package let service: Service
+    /// The addresses that lbd has given it.
+    package let assigned: Holdings
+    /// Why it has no address, or not what it asks for.
+    package let problem: String?
+    /// The same for a Service without any address of lbd's.
+    package let outage: Overview.Outage?
+    /// The first of its settings that lbd ignores.
+    package let warning: String?
+}
+
+/// Why Services have no address, for `lbd status` and `lbd doctor`. It only reads.
+extension AddressController {
+    /// How long a new Service may wait for its address: a DHCP lease and an ARP probe take some seconds each.
+    private static let assignmentTime = Duration.seconds(20)
+    /// The same for a Service that lbd takes over once the load balancer of its class has ignored it.
+    private static let takeoverTime = Duration.seconds(60)
+
+    /// A Service, what it has, and what it asks for; nil if that is not valid.
+    private typealias Case = (service: Service, standing: Standing, request: Request?)
+
+    /// The status of each Service that lbd serves, ascending. `waitTime` says how long one has been without an address.
+    package func assignmentStatuses(
+        waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: Nodes, at now: Instant
+    ) -> [AssignmentStatus] {
+        let cases = state.cluster.services.keys.sorted().compactMap { key -> Case? in
+            guard let service = state.cluster.services[key], state.settings.serves(service) else { return nil }
+            return (service, allocator.standing(of: service), try? service.wish(in: pools).get())
+        }
+        // Most Services have what they ask for, and there may be thousands. Only the others get a trial decision.
+        let open = state.lifecycle.isCurrent || isLeader ? cases.filter { !isSatisfied($0) }.map(\.service) : []
+        let failures = allocator.reasons(for: open, at: now)
+        let isMetalLBAnnouncing = isMetalLBAnnouncing(state, nodes)
+        return cases.map { one in
+            let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
+            var failure = failures[one.service.metadata.key]
+            // Only the leader knows that it leaves a status to another controller. On the other nodes the trial ends
+            // with a wait for a lease or a probe.
+            switch failure {
+            case .unproven, .unleased(_, on: _, isUnanswered: false):
+                if one.standing == .foreign, !isNew { failure = nil }
+            default: break
+            }
+            let problem = reservedAddressProblem(of: one.service) ?? assignmentProblem(of: one, failure)
+            let outage = (one.standing.addresses.isEmpty ? problem : nil).flatMap {
+                unassignedOutage(
+                    of: one.service, failure, problem: $0, isNew: isNew, isMetalLBAnnouncing: isMetalLBAnnouncing)
+            }
+            return AssignmentStatus(
+                service: one.service, assigned: one.standing.holdings, problem: problem, outage: outage,
+                warning: one.service.remarks(on: one.request).first)
+        }
+    }
+
+    /// Whether the Service has what it asks for, and has it alone.
+    private func isSatisfied(_ one: Case) -> Bool {
+        guard case .holds(let holdings) = one.standing, holdings.former.isEmpty, holdings.gone.isEmpty,
+            one.request?.isMet(by: holdings.current, in: allocator.pools) == true
+        else { return false }
+        return holdings.current.allSatisfy {
+            allocator.book.occupants(of: $0).count == 1 && allocator.book.obstacles[$0] == nil
+        }
+    }
+
+    /// Says that a node or a gateway has an address of `service` too.
+    private func reservedAddressProblem(of service: Service) -> String? {
+        for address in service.ingressAddresses {
+            if let obstacle = allocator.book.obstacles[address], obstacle.isMistake {
+                return "\(address) is \(obstacle)"
+            }
+        }
+        return nil
+    }
+
+    /// Why the Service has no address, or not what it asks for; `reason` is that of the last decision about it.
+    private func assignmentProblem(of one: Case, _ reason: AllocationFailure?) -> String? {
+        guard allocator.hasPools else { return "there are no pools yet" }
+        let (service, standing) = (one.service, one.standing)
+        // Another node is in the address's network, though this one is not.
+        if standing.holdings.gone.contains(where: allocator.isReached) { return nil }
+        if standing == .vacant, service.isBeingDeleted { return "it is being deleted" }
+        if let reason { return reason.description }
+        if standing == .foreign {
+            return "lbd did not assign its address: another controller did, or its pool was removed"
+        }
+        if let request = one.request, request.isMet(by: standing.holdings.current, in: allocator.pools) { return nil }
+        if allocator.isYielding, let controller = allocator.metalLB.controller {
+            return "MetalLB's controller (pod \(controller)) assigns the addresses, and has not assigned it one"
+        }
+        guard let leader = allocator.leadership.holder else { return "there is no leader yet to assign it an address" }
+        guard leader != allocator.settings.nodeName else { return "it is about to get an address" }
+        return "the leader, node \"\(leader)\", has not assigned it an address yet: `lbd status` there may show why"
+    }
+
+    /// The outage of a Service that has no address of lbd's. `reason` is that of the last decision about it, and
+    /// `problem` what the status says.
+    private func unassignedOutage(
+        of service: Service, _ reason: AllocationFailure?, problem: String, isNew: Bool, isMetalLBAnnouncing: Bool
+    ) -> Overview.Outage? {
+        let key = service.metadata.key
+        // The advice has the cure.
+        let cause = reason.flatMap { $0.description == problem ? $0.cause : nil } ?? problem
+        if !service.ingress.isEmpty {
+            guard !allocator.isYielding, !isMetalLBAnnouncing else { return nil }
+            if allocator.hasPools, reason == nil || reason == .foreignStatus {
+                let advice = AllocationFailure.foreignStatus.remedy(for: key)
+                let held = "its status has node addresses, so k3s's ServiceLB probably holds it"
+                return .init(.foreignStatus, cause: allocator.hasNodeAddress(service) ? held : cause, advice: advice)
+            }
+        }
+        let state: Overview.Outage.State = isNew ? .pending : .down
+        switch reason {
+        case let failure?:
+            let advice = failure.remedy(for: key)
+            let outage: Overview.Outage =
+                switch failure {
+                // Only the leader knows whether its requests go unanswered, or another controller clears the status.
+                case .unleased(let pool, on: _, isUnanswered: false) where !isNew:
+                    .init(
+                        .noLease,
+                        cause: "no DHCP server has given it an address for the pool \"\(pool)\", or another "
+                            + "controller clears its status",
+                        advice: "lbd doctor on the leader says which. \(advice)")
+                case .unleased(_, on: _, let isUnanswered):
+                    .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
+                case _ where failure.isBrief: .init(.noAddress, state, cause: cause, advice: advice)
+                default: .init(.noAddress, cause: cause, advice: advice)
+                }
+            return outage
+        case nil where allocator.isYielding:
+            let advice = Advice("See MetalLB's Events:", key.kubectl("describe"))
+            return .init(.noAddress, state, cause: problem, advice: advice)
+        case nil where allocator.pools.pools.isEmpty:
+            let advice = Advice("Create an IPAddressPool and an L2Advertisement, or run:", "sudo lbd enroll --dhcp")
+            return .init(.noAddress, cause: problem, advice: advice)
+        case nil where allocator.leadership.holder == nil:
+            let advice = "Check that a node with lbd reaches the API server, and has no `allocate: never` in lbd.yaml."
+            return .init(.noAddress, state, cause: problem, advice: advice)
+        case nil:
+            let advice = Advice("Run lbd doctor on the leader, or see the Service's Events:", key.kubectl("describe"))
+            return .init(.noAddress, state, cause: problem, advice: advice)
+        }
+    }
+
+    // MARK: Services of other load balancers
+
+    /// The Services of type LoadBalancer that lbd does not serve, ascending.
+    package func ignoredServiceOverviews(waitTime: (ObjectKey) -> Duration?, _ state: ObservedState) -> [Overview.Other] {
+        state.cluster.services.values.filter { $0.isLoadBalancer && !state.settings.serves($0) }
+            .sorted { $0.metadata.key < $1.metadata.key }.map { service in
+                let key = service.metadata.key
+                return Overview.Other(
+                    namespace: key.namespace, name: key.name, addresses: service.ingressAddresses.map(\.description),
+                    reason: reasonForIgnoring(service, state.settings),
+                    outage: outage(ofIgnored: service, waitTime: waitTime(key), state.settings))
+            }
+    }
+
+    /// Why lbd leaves `service` to another load balancer, and how to change that.
+    private func reasonForIgnoring(_ service: Service, _ settings: Settings) -> String {
+        guard let other = service.loadBalancerClass else {
+            let served = settings.loadBalancerClass ?? ""
+            return "it has no loadBalancerClass, and lbd.yaml limits lbd to the class \(served)"
+        }
+        guard settings.mayTakeOver(service) else {
+            return
+                "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
+                + "\(other) in lbd.yaml"
+        }
+        return service.ingressAddresses.allSatisfy(allocator.pools.isOurs)
+            ? "its loadBalancerClass is \(other): lbd takes it over if that load balancer does not serve it"
+            : "its loadBalancerClass is \(other), and its address is in no pool: lbd takes it over once a pool "
+                + "contains the address"
+    }
+
+    /// The outage of a Service that lbd leaves to others; nil if another load balancer has given it an address.
+    private func outage(ofIgnored service: Service, waitTime: Duration?, _ settings: Settings) -> Overview.Outage? {
+        guard service.ingress.isEmpty, !service.isBeingDeleted else { return nil }
+        let key = service.metadata.key
+        let what = service.loadBalancerClass.map { "its loadBalancerClass is \($0)" } ?? "it has no loadBalancerClass"
+        guard !settings.mayTakeOver(service) else {
+            return .init(
+                .otherClass, waitTime ?? Self.takeoverTime < Self.takeoverTime ? .pending : .down,
+                cause: "\(what), and neither that load balancer nor lbd has given it an address yet",
+                advice: Advice("lbd takes it over after 30 s. If it does not, see the Events:", key.kubectl("describe"))
+            )
+        }
+        let own = settings.loadBalancerClass.map { "with loadBalancerClass \($0)" } ?? "without a loadBalancerClass"
+        let setting = service.loadBalancerClass.map { "set kubernetes.loadBalancerClass to \($0) in" }
+        return .init(
+            .otherClass, cause: "\(what), so lbd ignores it, and no other load balancer has given it an address",
+            advice: "Start the load balancer that it is meant for, or recreate the Service \(own). To switch lbd over "
+                + "to such Services instead, \(setting ?? "remove kubernetes.loadBalancerClass from") lbd.yaml.")
+    }
+}

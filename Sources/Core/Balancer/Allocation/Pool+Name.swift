@@ -1,8 +1,0 @@
-extension Pool {
-    /// Whether a Service that asks for the pool `name` means this one. A DHCP pool has two names, since an
-    /// IPAddressPool may take its own: see `Pools.adding`.
-    func isCalled(_ name: String) -> Bool {
-        guard self.name != name else { return true }
-        return isLeased && (self.name == name + Pools.leasedSuffix || name == self.name + Pools.leasedSuffix)
-    }
-}

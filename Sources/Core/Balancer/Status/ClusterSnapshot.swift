@@ -1,0 +1,69 @@
+import ARP
+import Allocation
+import KubeWatch
+import Layer2
+import Membership
+import Wire
+
+/// The cluster as the features see it, at the end of one turn.
+final class ClusterSnapshot: ClusterView {
+    private let parts: StatusReporter
+    let leases: [String: Lease]
+    let announced: Set<IPAddress>
+
+    init(_ parts: StatusReporter, leases: [String: Lease], announced: Set<IPAddress>) {
+        (self.parts, self.leases, self.announced) = (parts, leases, announced)
+    }
+
+    var nodeName: String { parts.state.settings.nodeName }
+    var phase: DaemonPhase { parts.state.lifecycle.phase }
+    var isUpToDate: Bool { parts.nodes.isViewCurrent(parts.state) }
+    var isRefused: Bool { parts.state.cluster.isRefused || isOutdated }
+    var isOutdated: Bool { parts.nodes.freshness.isOutdated }
+    var confirmedAt: Instant? { isUpToDate ? parts.nodes.lastWatchEventAt : nil }
+    var servicesListedAt: Instant? { parts.allocation.servicesListedAt }
+    var hasPools: Bool { parts.allocation.hasPools }
+    var isLeader: Bool { parts.allocation.isLeader }
+    var leader: String? { parts.allocation.leader }
+    var services: ServedServices {
+        ServedServices(
+            all: parts.state.cluster.services, settings: parts.state.settings, count: parts.allocation.serviceCount)
+    }
+    var routing: Routing {
+        let cluster = parts.state.cluster
+        return Routing(services: cluster.services, slices: cluster.slices, routes: cluster.routes)
+    }
+    var routes: WebRoutes? { Kind.routes.allSatisfy(parts.state.cluster.wasTried) ? parts.state.cluster.routes : nil }
+    var forbiddenRoutes: [Kind] { Kind.routes.filter(parts.state.cluster.forbiddenKinds.contains) }
+    var nodes: [String: [IPAddress]] { parts.state.cluster.nodes.mapValues(\.internalAddresses) }
+    var nodeObjects: [String: Node] { parts.state.cluster.nodes }
+    var liveNodes: Set<String> { Set(parts.nodes.live.byName.keys) }
+    var hosts: [String: HostState] { parts.nodes.reported.hosts }
+    var isUnplugged: Bool { parts.nodes.reported.isUnplugged }
+    var participants: Set<String> { parts.nodes.reported.participants }
+    var isCutOff: Bool { parts.nodes.reported.isCutOff }
+    var gossipPort: UInt16 { parts.nodes.reported.port }
+    var hasKubeProxy: Bool { parts.nodes.reported.hasKubeProxy }
+    var isKubeProxyHealthy: Bool { parts.nodes.dataPath.isHealthy == true }
+    var interfaces: [UInt32: Resolver.Station] { parts.state.networks.stations }
+    var networks: [Prefix] { parts.state.networks.all.map(\.prefix) }
+    var gateways: [UInt32: Set<IPAddress>] { parts.state.gateways.byInterface }
+
+    func services(annotatedWith keys: [String]) -> [Service] {
+        parts.state.cluster.services.values.filter { service in
+            keys.contains { service.annotations[$0] != nil } && parts.state.settings.serves(service)
+        }
+    }
+
+    func addresses(of service: Service) -> [IPAddress] { parts.allocation.addresses(of: service).current }
+    func exclusiveSince(_ service: Service) -> Instant? { parts.allocation.portsExclusiveSince(for: service) }
+    func isLayer2(_ address: IPAddress) -> Bool { parts.allocation.usesLayer2(address) }
+    func owns(_ address: IPAddress) -> Bool { parts.layer2.isAnnouncing(address) }
+    func isShared(_ address: IPAddress) -> Bool { parts.layer2.isShared(address) }
+
+    func isServiceAddress(_ address: IPAddress) -> Bool {
+        parts.allocation.isAssigned(address) || parts.allocation.isInAddressHistory(address)
+    }
+
+    func interface(near address: IPAddress) -> UInt32? { parts.state.networks.neighbouringInterface(of: address) }
+}

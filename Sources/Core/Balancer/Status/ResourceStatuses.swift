@@ -1,0 +1,216 @@
+import Allocation
+internal import Crypto
+import KubeWatch
+import Wire
+
+/// What `kubectl get` shows of MetalLB's custom resources: how full each IPAddressPool is, and which nodes answer for a
+/// Service (ServiceL2Status) or announce it to routers (ServiceBGPStatus). The leader writes all of that, so that
+/// nothing stays behind when a node dies.
+///
+/// It is for people to read and comes after all other writes: at most 20 a second, and none while Services get
+/// addresses.
+struct ResourceStatuses {
+    /// How long to wait after the first change, since others mostly follow.
+    private static let settlingTime = Duration.seconds(1)
+    /// The time between two writes, or two looks at many Services.
+    private static let interval = Duration.milliseconds(50)
+    /// How many Services are compared in one go.
+    static let comparisonLimit = 100
+    /// How long to wait after a write that the server did not take.
+    private static let pause = Duration.seconds(30)
+
+    /// Names a ServiceL2Status or ServiceBGPStatus.
+    private struct ID: Hashable {
+        var kind: Kind
+        var name: String
+    }
+
+    /// What the server has, by Service.
+    private var known: [ObjectKey: [ID: ServiceAnnouncement]] = [:]
+    private var services: [ID: ObjectKey] = [:]
+    /// The Services to compare with what the server has.
+    private var queue = KeyQueue()
+    /// What was last written for each pool.
+    private var pools: [String: PoolStatus] = [:]
+    private var underWay = 0
+    private var dueAt: Instant?
+    private(set) var isActive = false
+
+    private static func id(of announcement: ServiceAnnouncement) -> ID {
+        ID(kind: announcement.kind, name: announcement.metadata.key.name)
+    }
+
+    // MARK: What the server has
+
+    /// Applies a change of the ServiceL2Statuses or ServiceBGPStatuses.
+    mutating func apply(_ change: Change, at now: Instant) {
+        switch change {
+        case .upserted(.announcement(let status)): observe(status, at: now)
+        case .deleted(let kind, let key) where Kind.announcements.contains(kind): remove(kind, key.name, at: now)
+        // All Services are compared with what is there now.
+        case .synced(let kind) where Kind.announcements.contains(kind): end()
+        default: break
+        }
+    }
+
+    mutating func observe(_ announcement: ServiceAnnouncement, at now: Instant) {
+        let id = Self.id(of: announcement)
+        remove(id)
+        known[announcement.service, default: [:]][id] = announcement
+        services[id] = announcement.service
+        look(at: announcement.service, now: now)
+    }
+
+    mutating func remove(_ kind: Kind, _ name: String, at now: Instant) {
+        guard let service = remove(ID(kind: kind, name: name)) else { return }
+        look(at: service, now: now)
+    }
+
+    @discardableResult
+    private mutating func remove(_ id: ID) -> ObjectKey? {
+        guard let service = services.removeValue(forKey: id) else { return nil }
+        known[service]?[id] = nil
+        if known[service]?.isEmpty == true { known[service] = nil }
+        return service
+    }
+
+    // MARK: When to write
+
+    /// This node leads, and there are custom resources.
+    mutating func begin(with services: some Sequence<ObjectKey>, at now: Instant) {
+        isActive = true
+        pools = [:]
+        for key in services { queue.append(key) }
+        for key in known.keys.sorted() { queue.append(key) }
+        dueAt = now.advanced(by: Self.settlingTime)
+    }
+
+    mutating func end() {
+        isActive = false
+        queue.removeAll()
+        dueAt = nil
+    }
+
+    /// The nodes of the Service `key` may be others.
+    mutating func look(at key: ObjectKey, now: Instant) {
+        guard isActive else { return }
+        queue.append(key)
+        schedule(now)
+    }
+
+    /// The pools may be fuller or emptier.
+    mutating func schedule(_ now: Instant) {
+        if isActive, dueAt == nil { dueAt = now.advanced(by: Self.settlingTime) }
+    }
+
+    /// Whether `write` has something to do.
+    func isDue(at now: Instant) -> Bool { underWay == 0 && dueAt.map { $0 <= now } ?? false }
+
+    var nextDeadline: Instant? { underWay == 0 ? dueAt : nil }
+
+    // MARK: What to write
+
+    /// On the leader, writes the statuses that have changed, if that is due.
+    mutating func writeIfDue(
+        _ state: ObservedState, _ allocation: AddressController, reporter: @autoclosure () -> StatusReporter,
+        through outbox: inout Outbox, in turn: inout Turn
+    ) {
+        guard !state.lifecycle.isLeaving, allocation.holdsLeaderLease, allocation.poolObjectNamespace != nil else {
+            if isActive { end() }
+            return
+        }
+        if !isActive {
+            begin(with: state.cluster.services.keys.sorted(), at: turn.now)
+            for kind in Kind.announcements where !state.cluster.isListed(kind) {
+                outbox.send(.relist(kind), for: .firstList, in: &turn)
+            }
+        }
+        guard isDue(at: turn.now), outbox.statusCount == 0 else { return }
+        // There are none while MetalLB's controller assigns the addresses, and writes this itself.
+        let pools = allocation.poolStatuses.compactMap { name, status in
+            allocation.poolObjects[name].map { ($0.key, status) }
+        }
+        guard !write(pools, through: &outbox, in: &turn) else { return }
+        let (kinds, reporter) = (Kind.announcements.filter(state.cluster.isLive), reporter())
+        for _ in 0..<Self.comparisonLimit {
+            guard let key = takeNext() else { return }
+            let wanted = reporter.wantedResourceStatuses(of: key).filter { kinds.contains($0.kind) }
+            write(wanted, for: key, through: &outbox, in: &turn)
+        }
+    }
+
+    /// Writes the first of `pools` whose status has changed. Returns whether there was one.
+    mutating func write(
+        _ pools: [(key: ObjectKey, status: PoolStatus)], through outbox: inout Outbox, in turn: inout Turn
+    ) -> Bool {
+        dueAt = turn.now.advanced(by: Self.interval)
+        guard let (key, status) = pools.first(where: { self.pools[$0.key.name] != $0.status }) else { return false }
+        self.pools[key.name] = status
+        send(.poolStatus(key, status), for: nil, through: &outbox, in: &turn)
+        return true
+    }
+
+    /// The next Service to compare; nil if there is none, or a write is under way.
+    mutating func takeNext() -> ObjectKey? {
+        guard underWay == 0 else { return nil }
+        let key = queue.popFirst()
+        if key == nil { dueAt = nil }
+        return key
+    }
+
+    /// Writes what is `wanted` for the Service `key`, if the server has something else.
+    mutating func write(
+        _ wanted: [ServiceAnnouncement], for key: ObjectKey, through outbox: inout Outbox, in turn: inout Turn
+    ) {
+        for write in writes(for: wanted, insteadOf: known[key] ?? [:]) {
+            send(write, for: key, through: &outbox, in: &turn)
+        }
+    }
+
+    private func writes(for wanted: [ServiceAnnouncement], insteadOf known: [ID: ServiceAnnouncement]) -> [Write] {
+        var old = known
+        var writes: [Write] = []
+        for announcement in wanted {
+            // The status of a new one follows once the watch has shown it.
+            guard let there = old.removeValue(forKey: Self.id(of: announcement)) else {
+                writes.append(.createAnnouncement(announcement))
+                continue
+            }
+            if there.node != announcement.node || there.places != announcement.places {
+                writes.append(.announcementStatus(announcement))
+            }
+        }
+        return writes + old.values.sorted { $0.metadata.key < $1.metadata.key }.map(Write.deleteAnnouncement)
+    }
+
+    private mutating func send(
+        _ write: Write, for service: ObjectKey?, through outbox: inout Outbox, in turn: inout Turn
+    ) {
+        underWay += 1
+        outbox.send(write, for: .resourceStatus(of: service), in: &turn)
+    }
+
+    /// A write for `service`, or for a pool, has ended.
+    mutating func finished(_ service: ObjectKey?, _ outcome: Outcome, at now: Instant) {
+        underWay -= 1
+        guard isActive else { return }
+        switch outcome {
+        case .done, .conflict, .notFound: break
+        case .forbidden, .rejected, .busy, .unanswered:
+            if let service { queue.append(service) } else { pools = [:] }
+            dueAt = now.advanced(by: Self.pause)
+        }
+    }
+}
+
+extension ServiceAnnouncement {
+    /// One in `namespace` that says that `node` announces `service`. Its name follows from that, so that it is never
+    /// made twice.
+    init(_ kind: Kind, in namespace: String, of service: ObjectKey, by node: String, places: Set<String>) {
+        let digest = SHA256.digest("\(service)@\(node)".utf8).prefix(8)
+        let digits = digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        let key = ObjectKey(namespace: namespace, name: (kind == .serviceL2Status ? "l2-" : "bgp-") + digits)
+        self.init(
+            kind: kind, metadata: ObjectMeta(key: key), service: service, node: node, places: places.sorted())
+    }
+}

@@ -1,0 +1,88 @@
+import Allocation
+import KubeWatch
+import Layer2
+import Membership
+import Wire
+
+/// Why clients cannot reach a Service that has an address: for `lbd status`, `lbd doctor` and the Event `NotAnnounced`.
+extension StatusReporter {
+    /// The other nodes whose pods get no traffic.
+    var downNodes: Set<String> {
+        let (hosts, objects, isCurrent) = (nodes.hosts.states, state.cluster.nodes, nodes.isViewCurrent(state))
+        return Set(objects.keys).union(hosts.keys).subtracting([state.nodeName]).filter {
+            NodeCondition(hosts[$0], objects[$0], isCurrent: isCurrent).isDown
+        }
+    }
+
+    /// Records a Warning Event for each Service in `entries` that is still not announced.
+    func recordNotAnnouncedEvents(for entries: [Unserved.Entry], in turn: inout Turn) {
+        let down = downNodes
+        var reported: Set<ObjectKey> = []
+        for entry in entries {
+            guard let service = state.cluster.services[entry.service], !service.isBeingDeleted,
+                allocation.addresses(of: service).current.contains(entry.address),
+                let reason = unservedReason(of: service, at: addressOverview(entry.address, at: turn.now), down: down),
+                reported.insert(entry.service).inserted
+            else { continue }
+            let text = "\(entry.address) is unreachable: \(reason). \(reason.advice(for: service))"
+            turn.tell(service, .warning, "NotAnnounced", text)
+        }
+    }
+
+    /// The outage of `service` because of `reason`. `cause` is its description, perhaps with the address.
+    func outage(of service: Service, _ reason: Hindrance, cause: String) -> Overview.Outage {
+        let advice = reason.advice(for: service)
+        guard case .nodesDown(let nodes) = reason else {
+            return .init(reason == .noEndpoint ? .noEndpoints : .notAnnounced, cause: cause, advice: advice)
+        }
+        var outage = Overview.Outage(.nodeDown, cause: cause, advice: advice)
+        outage.nodes = nodes.sorted()
+        return outage
+    }
+
+    /// Why traffic to `shown`, an address of `service`, does not reach its endpoints; nil if it does, as far as this
+    /// node knows. `down` are the `downNodes`.
+    func unservedReason(of service: Service, at shown: Overview.Address, down: Set<String>) -> Hindrance? {
+        let isAnnounced = shown.owner != nil || !shown.advertisers.isEmpty
+        guard state.lifecycle.isCurrent else { return isAnnounced ? nil : .unheard }
+        guard let address = IPAddress(shown.address) else { return nil }
+        guard !layer2.isWithdrawn(address) else { return .contested }
+        let key = service.metadata.key
+        let own: TrafficNodes
+        do throws(Hindrance) {
+            // Also if the address is announced: that may be for another Service that shares it.
+            own = try state.cluster.backends(of: key).trafficNodes(for: service)
+        } catch {
+            let idle = down.isEmpty ? [] : state.cluster.endpointNodes(of: key)
+            return !idle.isEmpty && idle.isSubset(of: down) ? .nodesDown(idle) : error
+        }
+        guard !allocation.isMetalLBAnnouncing(state, nodes) else { return nil }
+        if case .only(let names) = own, names.isDisjoint(with: nodes.live.byName.keys) {
+            return names.isDisjoint(with: down) ? .noDaemon(names) : .nodesDown(names.intersection(down))
+        }
+        guard isAnnounced else { return reasonForNoCandidate(of: key, at: address, servedBy: own) }
+        if let owner = shown.owner {
+            let isAstray = !own.includes(owner) && allocation.assignees(of: address).count > 1
+            return isAstray ? .ownerWithoutEndpoint(owner) : nil
+        }
+        // The sessions of other nodes are not known here.
+        return shown.advertisers == [state.nodeName] && bgp.upCount == 0 ? .noSession(state.nodeName) : nil
+    }
+
+    /// Why no node announces `address` of the Service `key`, by the rules of the election; nil if one could.
+    private func reasonForNoCandidate(of key: ObjectKey, at address: IPAddress, servedBy own: TrafficNodes) -> Hindrance? {
+        if let pool = allocation.pools.pool(holding: address), !pool.isAnnounced {
+            return .noAdvertisement(pool: pool.name)
+        }
+        guard allocation.bgpPool(of: address) != nil else { return layer2.candidates(for: address, state, nodes, allocation)?.hindrance }
+        let services = allocation.readyServices(at: address, state)
+        do throws(Hindrance) {
+            _ = try Speaker.electSpeakers(
+                for: address, of: services.map(\.key) + [key],
+                among: TrafficNodes.shared(by: services.map(\.nodes)) ?? own, state, nodes, allocation)
+            return nil
+        } catch {
+            return error
+        }
+    }
+}

@@ -1,0 +1,137 @@
+import KubeWatch
+import Wire
+
+/// Why a write was sent, and so which part of the Balancer hears how it ended.
+package enum Errand: Hashable, Sendable {
+    /// The Lease `lbd-controller`.
+    case controllerLease
+    /// This node's own Lease.
+    case nodeLease
+    /// A quorum list of the Services.
+    case relist
+    /// A quorum list of the Leases.
+    case leaseList
+    /// The same for the `ForwardedPorts`.
+    case forwardsList
+    /// The status of a Service.
+    case status(ObjectKey)
+    /// The Lease `lbd-bindings`.
+    case bindings
+    /// One of the `FeatureLeases`.
+    case feature
+    /// The Secret of the gossip.
+    case secret
+    /// A Kubernetes Event.
+    case event
+    /// The list of a kind that is watched only on request.
+    case firstList
+    /// A ServiceL2Status or ServiceBGPStatus of this Service; nil for the status of an IPAddressPool.
+    case resourceStatus(of: ObjectKey?)
+}
+
+/// The writes under way. Nothing is queued: a write is decided only when it can leave at once, so it is never out of
+/// date.
+package struct Outbox: Sendable {
+    /// The most Service statuses under way at once. Together with the Events there are at most 64 writes, besides at
+    /// most one of each Lease and of the Secret, and a list of the Services and one of the Leases.
+    package static let statusLimit = 48
+    /// The most Kubernetes Events under way at once.
+    private static let eventLimit = 16
+    /// The same while statuses are under way: addresses come first, and the server's time is limited.
+    private static let eventLimitBesideStatuses = 1
+
+    /// A write under way.
+    package struct Sent: Sendable {
+        package internal(set) var errand: Errand
+        /// Nil for a Secret, whose content this part of the daemon never sees.
+        package internal(set) var write: Write?
+        package internal(set) var sentAt: Instant
+    }
+
+    private var lastID: UInt64 = 0
+    private var underWay: [WriteID: Sent] = [:]
+    package private(set) var statusCount = 0
+    private var eventCount = 0
+    package private(set) var isRelisting = false
+
+    /// Whether one more Event may leave.
+    var hasRoomForEvent: Bool {
+        eventCount < (statusCount > 0 ? Self.eventLimitBesideStatuses : Self.eventLimit)
+    }
+
+    /// The write of a Service's status that has been under way for longest.
+    package var oldestStatus: (key: ObjectKey, sentAt: Instant)? {
+        guard statusCount > 0 else { return nil }
+        var oldest: (id: WriteID, key: ObjectKey, sentAt: Instant)?
+        for (id, sent) in underWay {
+            guard case .status(let key) = sent.errand, oldest.map({ id < $0.id }) ?? true else { continue }
+            oldest = (id, key, sent.sentAt)
+        }
+        return oldest.map { ($0.key, $0.sentAt) }
+    }
+
+    package mutating func send(_ write: Write, for errand: Errand, in turn: inout Turn) {
+        turn.emit(.write(begin(errand, write, at: turn.now), write))
+    }
+
+    /// Asks for the Secret `key` to be created.
+    mutating func createSecret(_ key: ObjectKey, in turn: inout Turn) {
+        turn.emit(.createSecret(begin(.secret, nil, at: turn.now), key))
+    }
+
+    private mutating func begin(_ errand: Errand, _ write: Write?, at now: Instant) -> WriteID {
+        lastID += 1
+        let id = WriteID(lastID)
+        underWay[id] = Sent(errand: errand, write: write, sentAt: now)
+        count(errand, by: 1)
+        return id
+    }
+
+    /// The write `id`, which has ended; nil for one that is not under way.
+    mutating func finish(_ id: WriteID) -> Sent? {
+        guard let sent = underWay.removeValue(forKey: id) else { return nil }
+        count(sent.errand, by: -1)
+        return sent
+    }
+
+    private mutating func count(_ errand: Errand, by step: Int) {
+        switch errand {
+        case .status: statusCount += step
+        case .event: eventCount += step
+        case .relist: isRelisting = step > 0
+        case .controllerLease, .nodeLease, .leaseList, .forwardsList, .bindings, .feature, .secret, .firstList,
+            .resourceStatus:
+            break
+        }
+    }
+}
+
+extension Outbox {
+    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    package var violations: [String] {
+        let statuses = underWay.values.count { if case .status = $0.errand { true } else { false } }
+        var violations: [String] = []
+        if statuses != statusCount { violations.append("\(statusCount) statuses count as under way, not \(statuses)") }
+        if statuses > Self.statusLimit { violations.append("\(statuses) statuses are under way") }
+        if underWay.values.count(where: { $0.errand == .event }) != eventCount {
+            violations.append("\(eventCount) Events count as under way")
+        }
+        return violations
+    }
+}
+
+extension Outcome {
+    package var isDone: Bool {
+        if case .done = self { true } else { false }
+    }
+}
+
+extension Write {
+    /// The Lease that the write creates or updates.
+    package var lease: Lease? {
+        switch self {
+        case .createLease(let lease), .updateLease(let lease, _): lease
+        default: nil
+        }
+    }
+}

@@ -1,0 +1,28 @@
+import KubeWatch
+
+/// How to fix an outage.
+package struct Advice: CustomStringConvertible, Sendable {
+    /// Whole sentences. The last one ends with a colon if a command follows.
+    var text: String
+    var command: String?
+
+    package init(_ text: String, _ command: String? = nil) {
+        self.text = text
+        self.command = command
+    }
+
+    package init(nodesDown nodes: Set<String>) { self.init(Overview.Outage(nodesDown: nodes).advice) }
+
+    package var description: String { command.map { "\(text) \($0)" } ?? text }
+}
+
+extension Overview.Outage {
+    package init(_ kind: Kind, _ state: State = .down, cause: String, advice: Advice) {
+        self.init(kind, state, cause: cause, advice: advice.text, command: advice.command)
+    }
+}
+
+extension ObjectKey {
+    /// The command that applies `verb` to the Service with this key.
+    package func kubectl(_ verb: String) -> String { "kubectl -n \(namespace) \(verb) service \(name)" }
+}

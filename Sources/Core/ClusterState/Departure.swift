@@ -1,0 +1,50 @@
+import Wire
+
+/// The hand-over at SIGTERM: this node gives up its Leases, so that the others take over at once, and answers until
+/// they do.
+package struct Departure: Sendable {
+    /// How long to wait until the API server and the gossip group have heard of it.
+    package static let limit = Duration.seconds(2)
+    /// How long the others may take to announce after this node's Lease is gone.
+    static let grace = Duration.milliseconds(50)
+    /// How long MetalLB's speakers may take to announce after they have heard the farewell of this node.
+    package static let speakerGrace = Duration.milliseconds(300)
+    /// How long to wait, in all, for the leader's Lease to be released.
+    static let releaseLimit = Duration.milliseconds(2_500)
+    /// How long to stay while another node fetches connections. lbd(8) promises an end within 5 s.
+    package static let donationLimit = Duration.milliseconds(4_500)
+    /// How long the last messages get if the handover has used up `releaseLimit`.
+    static let endGrace = Duration.milliseconds(400)
+    /// How long the others get to bypass this node's pods before the shutdown of its host goes on.
+    static let shutdownGrace = Duration.milliseconds(500)
+
+    package let startedAt: Instant
+    /// Whether the host is shutting down, not just the daemon.
+    package var isShutdown = false
+    /// When this node's Lease was gone, or was given up on.
+    package var leftAt: Instant?
+    /// When this node said farewell to the gossip group while it still answered.
+    package var farewellAt: Instant?
+    /// When the handover was complete, or was given up on.
+    package var handedOverAt: Instant?
+
+    /// A shutdown that begins at `startedAt`.
+    package init(startedAt: Instant, isShutdown: Bool) { (self.startedAt, self.isShutdown) = (startedAt, isShutdown) }
+
+    /// When to stop answering.
+    package var silenceAt: Instant { (leftAt ?? startedAt.advanced(by: Self.limit)).advanced(by: Self.grace) }
+
+    /// The earliest time for the farewell.
+    package var earliestEnd: Instant { startedAt.advanced(by: isShutdown ? Self.shutdownGrace : .zero) }
+
+    /// When to end even if the last messages are still under way.
+    package var latestEnd: Instant {
+        max(startedAt.advanced(by: Self.releaseLimit), (handedOverAt ?? startedAt).advanced(by: Self.endGrace))
+    }
+
+    /// When there is something to do.
+    var deadlines: [Instant] {
+        [silenceAt, earliestEnd, latestEnd] + [Self.limit, Self.donationLimit].map(startedAt.advanced(by:))
+            + (farewellAt.map { [$0.advanced(by: Self.speakerGrace)] } ?? [])
+    }
+}

@@ -1,0 +1,52 @@
+public import ARP
+public import BGP
+public import Wire
+
+/// What a daemon leaves to the next one on the node, which follows at once (SIGUSR1: a restart, an upgrade). With it no
+/// request goes unanswered until the new daemon has heard from the API server.
+public struct RestartHandover: Hashable, Sendable {
+    /// How long the handover is valid. Other nodes that hear no beats leave the addresses alone for longer, until this
+    /// node's Lease has expired.
+    package static let limit = Duration.seconds(10)
+
+    /// How long the other nodes are asked, by the beats, to wait for the next daemon.
+    package static let gap = Duration.seconds(5)
+
+    /// The addresses that the daemon answered for, ascending.
+    public var claims: [ScopedAddress]
+    /// How often each of these addresses had been taken over, where that is known.
+    public var epochs: [IPAddress: UInt64]
+    /// What was announced to routers; nil if there were none.
+    public var routed: Routed?
+    /// The addresses whose clients were shared out among nodes.
+    public var shares: [IPAddress: Share] = [:]
+    /// The BFD sessions that were up, by the router's address; the shell knows them.
+    public var watches: [IPAddress: BFD.Handover] = [:]
+    /// When the daemon ended, on the boot clock.
+    public var leftAt: Instant
+
+    /// What is left at `leftAt`.
+    public init(claims: [ScopedAddress], epochs: [IPAddress: UInt64] = [:], routed: Routed? = nil, leftAt: Instant) {
+        self.claims = claims
+        self.epochs = epochs
+        self.routed = routed
+        self.leftAt = leftAt
+    }
+
+    /// What was announced to routers, and what decides which routers those are. The rest is in the pools.
+    public struct Routed: Hashable, Sendable {
+        /// The addresses that were announced, ascending.
+        public var addresses: [IPAddress]
+        /// The node's labels.
+        public var labels: [String: String]
+        /// The node's own addresses in Kubernetes (InternalIP), in its order.
+        public var nodeAddresses: [IPAddress]
+
+        /// These addresses, by a node like this.
+        public init(addresses: [IPAddress], labels: [String: String], nodeAddresses: [IPAddress]) {
+            self.addresses = addresses
+            self.labels = labels
+            self.nodeAddresses = nodeAddresses
+        }
+    }
+}

@@ -1,0 +1,40 @@
+import NetLink
+import Wire
+
+/// The gateways in this node's routing tables.
+package struct Gateways: Sendable {
+    /// How often they are looked up: nothing reports a new default route.
+    private static let period = Duration.seconds(60)
+    /// How long after a change of an interface they are looked up: its routes come a little later.
+    private static let delay = Duration.seconds(2)
+
+    /// By interface index. One that is gone stays until another replaces it, since it may come back.
+    package private(set) var byInterface: [UInt32: Set<IPAddress>] = [:]
+    /// The gateways that the kernel reaches by another interface than their own.
+    private(set) var detours: [Gateway] = []
+    /// When they are looked up next.
+    private(set) var nextLookupAt: Instant?
+
+    /// Their addresses, ascending.
+    package var addresses: [IPAddress] { Set(byInterface.values.joined()).sorted() }
+
+    mutating func scheduleEarlyLookup(at now: Instant) { nextLookupAt = now.advanced(by: Self.delay) }
+
+    /// Has the gateways on these `interfaces` looked up, if that is due. Returns whether it was.
+    mutating func lookUpIfDue(on interfaces: @autoclosure () -> [UInt32], in turn: inout Turn) -> Bool {
+        guard let due = nextLookupAt, due <= turn.now else { return false }
+        nextLookupAt = turn.now.advanced(by: Self.period)
+        turn.emit(.network(.findGateways(on: interfaces())))
+        return true
+    }
+
+    /// Stores the gateways that were found on some interfaces. Returns whether an address has changed.
+    mutating func update(_ gateways: [Gateway]) -> Bool {
+        let before = byInterface
+        detours = gateways.filter { $0.detour != nil }
+        for (index, group) in Dictionary(grouping: gateways, by: \.interfaceIndex) {
+            byInterface[index] = Set(group.map { .v4($0.address) })
+        }
+        return byInterface != before
+    }
+}

@@ -1,0 +1,144 @@
+import KubeWatch
+import NetLink
+import Wire
+
+/// The facts that the other parts decide by: the API objects, this node's networks and its health checks.
+package struct ObservedState: Sendable {
+    /// From lbd.yaml.
+    package let settings: Settings
+    /// The bugs that a simulation has planted.
+    package let mutations: Mutation
+    /// Whether this daemon is starting, serving or stopping.
+    package private(set) var lifecycle = Knowledge.starting(offlineAt: nil)
+    /// The objects that the watches have delivered.
+    package var cluster = Cluster()
+    /// This node's interfaces and their subnets.
+    package private(set) var networks = LocalNetworks()
+    /// The gateways on these interfaces.
+    package private(set) var gateways = Gateways()
+    /// The virtual IPs from lbd.yaml, with the results of their checks.
+    package private(set) var hostAddresses: HostAddresses
+    /// The addresses and DHCP leases from when this node last had the cluster's state. Empty while it has that.
+    package private(set) var lastKnown = Saved()
+
+    /// The state before the first event.
+    package init(_ settings: Settings, mutations: Mutation) {
+        (self.settings, self.mutations) = (settings, mutations)
+        hostAddresses = HostAddresses(settings.hostAddresses)
+    }
+
+    /// This node's name.
+    package var nodeName: String { settings.nodeName }
+
+    /// The InternalIPs of this node's Node object.
+    package var nodeAddresses: [IPAddress] { cluster.nodes[nodeName]?.internalAddresses ?? [] }
+
+    /// Whether all lists have been complete once, and the watches on Services and endpoints are alive.
+    package var areServicesWatched: Bool { lifecycle.isCurrent && cluster.isLive(.service) && cluster.isLive(.endpointSlice) }
+
+    /// When something may be due although no event comes.
+    package var nextDeadlines: [Instant?] {
+        [lifecycle.serverDeadline, gateways.nextLookupAt] + (lifecycle.departure?.deadlines ?? [])
+    }
+
+    // MARK: The lifecycle
+
+    /// Moves on in the lifecycle. `saved` is what to go by while the cluster's state is not known.
+    package mutating func setLifecycle(_ new: Knowledge, fallingBackOn saved: Saved? = nil) {
+        lifecycle = new
+        if new.isCurrent { lastKnown = Saved() }
+        if let saved { (lastKnown.remembered, lastKnown.leases) = (saved.remembered, saved.leases) }
+    }
+
+    /// Begins the graceful shutdown, or stores its progress.
+    package mutating func setShutdown(_ shutdown: Departure) { lifecycle.leave(shutdown) }
+
+    /// Starts or stops serving `lastKnown`, if that is due: see `OfflineStart`. Returns whether it did either.
+    package mutating func updateOfflineMode(in turn: inout Turn) -> Bool {
+        let count = lastKnown.remembered.count
+        guard !lifecycle.isCurrent, count > 0,
+            lifecycle.followServer(isSilent: cluster.isSilent || cluster.isWithheld, at: turn.now)
+        else { return false }
+        if lifecycle.isOffline {
+            turn.record(
+                .warning, .startedOffline,
+                "\(offlineCause): serving the last known state, \(count) address\(count == 1 ? "" : "es")",
+                node: nodeName)
+        }
+        return true
+    }
+
+    /// Why this node serves the last known state.
+    package var offlineCause: String {
+        cluster.isWithheld
+            ? "the API server has refused access since lbd started"
+            : "the API server has been unreachable since lbd started"
+    }
+
+    /// The Services that last had `address`; nil unless this node serves the last known state.
+    package func offlineServices(at address: IPAddress) -> [ObjectKey]? {
+        lifecycle.isOffline ? lastKnown.remembered[address] : nil
+    }
+
+    // MARK: The network
+
+    /// Stores this node's interfaces. Returns the previous ones; nil if nothing has changed.
+    package mutating func updateLinks(_ links: [Link], in turn: inout Turn) -> LocalNetworks? {
+        let (old, new) = (networks, LocalNetworks(links))
+        guard new != old && !mutations.contains(.ignoresLinks) || !old.isKnown else { return nil }
+        networks = new
+        gateways.scheduleEarlyLookup(at: turn.now)
+        turn.changes.insert(.networks)
+        turn.markNodes()
+        turn.markAll()
+        return old
+    }
+
+    /// Has the gateways looked up, if that is due. Returns whether it was.
+    package mutating func lookUpGatewaysIfDue(in turn: inout Turn) -> Bool {
+        gateways.lookUpIfDue(on: networks.interfaces, in: &turn)
+    }
+
+    /// Stores the result of a lookup. Returns whether a gateway's address has changed.
+    package mutating func updateGateways(_ found: [Gateway], in turn: inout Turn) -> Bool {
+        guard gateways.update(found) else { return false }
+        turn.changes.insert(.networks)
+        turn.markNodes()
+        return true
+    }
+
+    /// Says that replies to clients leave by the wrong interface; nil if they do not.
+    package var routingProblem: String? {
+        for gateway in gateways.detours where !networks.isNear(.v4(gateway.address), by: gateway.detour ?? "") {
+            let name = networks.name(of: gateway.interfaceIndex) ?? "another interface"
+            return
+                "packets for the network of \(name) leave this node through \(gateway.detour ?? ""), so clients there "
+                + "get no replies and lbd prefers other nodes: a VPN may have taken over the route (`ip route get "
+                + "\(gateway.address)`; `tailscale set --accept-routes=false`)"
+        }
+        return nil
+    }
+
+    // MARK: Host addresses
+
+    /// Counts the checks of these addresses as passed: the previous daemon announced them until just now.
+    package mutating func assumeChecksPass(for claims: [ScopedAddress]) {
+        for claim in claims { hostAddresses.inherit(claim.address) }
+    }
+
+    /// Stores the result of a health check. If its verdict is new, logs it, marks its addresses and returns true.
+    package mutating func recordHealthCheck(_ result: CheckResult, entry: Int, in turn: inout Turn) -> Bool {
+        let addresses = hostAddresses.note(result, of: entry)
+        guard let first = addresses.first else { return false }
+        let check = "the check for " + addresses.map(\.description).joined(separator: " and ")
+        if result.verdict == .passes {
+            turn.record(.notice, .checkPassed, "\(check) passes", address: first, node: nodeName)
+        } else {
+            let state = result.verdict == .fails ? "fails" : "does not pass yet"
+            let text = "\(check) \(state): \(result.reason ?? "reason unknown")"
+            turn.record(.warning, .checkFailed, text, address: first, node: nodeName)
+        }
+        turn.mark(addresses)
+        return true
+    }
+}

@@ -1,0 +1,69 @@
+import ARP
+import ClusterState
+import KubeWatch
+import Wire
+
+/// The addresses that this node answers for.
+struct Announcer {
+    private(set) var current: [IPAddress: Announcement] = [:]
+    var backlog = Backlog()
+    var shares = Shares()
+    /// The addresses of stalled owners that this node answers ARP or NDP for.
+    var proxies: [IPAddress: Proxy] = [:]
+    /// How many addresses this node answers for, and for how many it carries clients.
+    var servedCount: Int { current.count + shares.carrying.count }
+    private var tally = ServiceTally()
+    /// The number of Services that are announced.
+    var serviceCount: Int { tally.count }
+    /// The number of addresses answered for on each interface.
+    private(set) var countByInterface: [UInt32: Int] = [:]
+    /// The interfaces on which beats are sent.
+    private var beating: [UInt32] = []
+    /// Since when each address is answered for.
+    private(set) var since: [IPAddress: Instant] = [:]
+
+    /// Sets the announcement of `address`; nil for none. Returns the interfaces on which to release and to take it.
+    mutating func set(
+        _ new: Announcement?, for address: IPAddress, at now: Instant
+    ) -> (released: [UInt32], taken: [UInt32]) {
+        let old = current[address]
+        current[address] = new
+        since[address] = new == nil ? nil : since[address] ?? now
+        tally.replace(old?.services ?? [], by: new?.services ?? [])
+        let (before, after) = (old?.interfaces ?? [], new?.interfaces ?? [])
+        let released = before.filter { !after.contains($0) }
+        let taken = after.filter { !before.contains($0) }
+        for index in released {
+            let count = (countByInterface[index] ?? 0) - 1
+            countByInterface[index] = count > 0 ? count : nil
+        }
+        for index in taken { countByInterface[index, default: 0] += 1 }
+        return (released, taken)
+    }
+
+    /// Sends beats on the interfaces on which addresses are answered for. After the last address is released they go on
+    /// where it was: they tell the others that none is left. `others` are further interfaces.
+    mutating func beat(alsoOn others: [UInt32], in turn: inout Turn) {
+        let interfaces = Set(shares.carrying + others).union(countByInterface.keys).sorted()
+        guard !interfaces.isEmpty, interfaces != beating else { return }
+        beating = interfaces
+        turn.emit(.beat(on: interfaces))
+    }
+}
+
+extension Announcer {
+    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    var violations: [String] {
+        let interfaces = current.values.flatMap(\.interfaces)
+        let counts = Dictionary(interfaces.map { ($0, 1) }, uniquingKeysWith: +)
+        var violations: [String] = []
+        if counts != countByInterface { violations.append("\(countByInterface) addresses are counted, not \(counts)") }
+        if Set(current.values.flatMap(\.services)).count != serviceCount {
+            violations.append("\(serviceCount) Services count as announced")
+        }
+        if Set(current.keys) != Set(since.keys) {
+            violations.append("an address is answered for since an unknown time")
+        }
+        return violations
+    }
+}

@@ -1,0 +1,169 @@
+import Allocation
+import ClusterState
+import Wire
+
+/// Other hosts at the addresses that this node answers for, or is about to: from the first probe to the defence (RFC
+/// 5227). An address that the leader gives to a Service was probed by it before: see `ConflictDetection`.
+struct Conflicts {
+    /// How long after a probe that has shown nothing the next one follows.
+    private static let failedPause = Duration.seconds(1)
+    /// How long after another host was found at an address it is probed again.
+    private static let usedPause = Duration.seconds(10)
+    /// The same for an address that was withdrawn.
+    private static let withdrawnPause = Duration.seconds(300)
+    /// How often an address may be defended: DEFEND_INTERVAL (section 1.1).
+    private static let defendInterval = Duration.seconds(10)
+    /// How long another host's last claim is reported.
+    private static let claimLifetime = Duration.seconds(3_600)
+    /// How long a node needs at most to find out whether another host uses the address that it has taken.
+    private static let probation = Duration.seconds(8)
+    /// How long an address may be without an owner until another host may have taken it.
+    private static let vacancyLimit = Duration.seconds(5)
+
+    /// Most addresses have none: no host was seen there, and there is no reason to look.
+    private enum State: Hashable {
+        /// Another node answers for it, or did `until` lately. That is as good as a probe.
+        case elsewhere(since: Instant, until: Instant?)
+        /// A probe is under way (section 2.1). The one before has found `user`.
+        case probing(user: MACAddress?)
+        /// A probe has found `user`, or nothing could be found out. The next one may leave at `until`; nil for now.
+        case waiting(user: MACAddress?, until: Instant?)
+        /// A probe has found no host.
+        case free
+        /// This node answers for it, and so does `user`, or another node's lbd (section 2.4).
+        case contested(user: MACAddress?, defendedAt: Instant?, until: Instant)
+        /// No node answers for it, and this one probes it now and then (section 2.4 (b)).
+        case withdrawn(probeAt: Instant)
+
+        var deadline: Instant? {
+            switch self {
+            case .waiting(_, let until): until
+            case .contested(_, _, let due), .withdrawn(let due): due
+            case .elsewhere, .probing, .free: nil
+            }
+        }
+    }
+
+    var stations = NodeStations()
+    private var states: [IPAddress: State] = [:]
+    private(set) var watched: Set<UInt32> = []
+
+    /// Has claims of other hosts reported on these `interfaces`.
+    mutating func watch(on interfaces: Set<UInt32>, in turn: inout Turn) {
+        guard interfaces != watched else { return }
+        watched = interfaces
+        turn.emit(.network(.watch(on: interfaces.sorted())))
+    }
+
+    /// The other host at `address`.
+    func user(of address: IPAddress) -> MACAddress? {
+        switch states[address] {
+        case .probing(let user), .waiting(let user, _), .contested(let user, _, _): user
+        case .elsewhere, .free, .withdrawn, nil: nil
+        }
+    }
+
+    /// This node has let `address` go, or no Service needs it: what was known is of no more use.
+    mutating func forget(_ address: IPAddress) { states[address] = nil }
+
+    // MARK: Before this node answers
+
+    /// Notes whether `address` belongs to another node that is alive.
+    mutating func note(_ address: IPAddress, isElsewhere: Bool, at now: Instant) {
+        if case .elsewhere(let since, until: nil) = states[address] {
+            states[address] = .elsewhere(since: since, until: isElsewhere ? nil : now)
+        } else if isElsewhere {
+            states[address] = .elsewhere(since: now, until: nil)
+        }
+    }
+
+    /// Whether no other host uses `address`: a probe has shown it, or another node had it until now for long enough.
+    func isFree(_ address: IPAddress, at now: Instant) -> Bool {
+        guard case .elsewhere(let since, let until) = states[address] else { return states[address] == .free }
+        let end = until ?? now
+        return since.duration(to: end) >= Self.probation && end.duration(to: now) <= Self.vacancyLimit
+    }
+
+    /// Sends `probe`, unless one is under way or the last one is too recent.
+    mutating func send(_ probe: ScopedAddress, in turn: inout Turn) {
+        switch states[probe.address] {
+        case .probing, .waiting(_, until: _?): break
+        default:
+            states[probe.address] = .probing(user: user(of: probe.address))
+            turn.emit(.network(.probe(probe)))
+        }
+    }
+
+    /// Notes what such a probe has found.
+    mutating func probeEnded(for address: IPAddress, with finding: ConflictDetection.Finding, at now: Instant) {
+        guard case .probing(let before) = states[address] else { return }
+        states[address] =
+            switch finding {
+            case .free: .free
+            case .used(by: let station): .waiting(user: station, until: now.advanced(by: Self.usedPause))
+            case .ours, .unknown: .waiting(user: before, until: now.advanced(by: Self.failedPause))
+            }
+    }
+
+    // MARK: While it answers
+
+    /// `station` answers for `address` too. Returns whether that is news.
+    mutating func contest(_ address: IPAddress, by station: MACAddress, at now: Instant) -> Bool {
+        let old = contest(of: address)
+        states[address] = .contested(
+            user: station, defendedAt: old?.defendedAt, until: now.advanced(by: Self.claimLifetime))
+        return old?.user != station
+    }
+
+    /// Announces `address` once more on these `interfaces`. Returns false instead if that was done just now, in vain.
+    @discardableResult
+    mutating func defend(_ address: IPAddress, on interfaces: [UInt32], in turn: inout Turn) -> Bool {
+        let old = contest(of: address)
+        if let last = old?.defendedAt, last.duration(to: turn.now) < Self.defendInterval { return false }
+        states[address] = .contested(
+            user: old?.user, defendedAt: turn.now, until: turn.now.advanced(by: Self.claimLifetime))
+        for index in interfaces { turn.emit(.network(.defend(ScopedAddress(address, on: index)))) }
+        return true
+    }
+
+    private func contest(of address: IPAddress) -> (user: MACAddress?, defendedAt: Instant?)? {
+        if case .contested(let user, let defendedAt, _) = states[address] { (user, defendedAt) } else { nil }
+    }
+
+    /// The first address that another station answers for too.
+    var contested: (address: IPAddress, station: MACAddress)? {
+        states.keys.compactMap { address in contest(of: address)?.user.map { (address, $0) } }.min { $0.0 < $1.0 }
+    }
+
+    // MARK: Afterwards
+
+    /// Notes whether `address` is withdrawn, and this node the one to find out when the other host has given it up.
+    mutating func note(_ address: IPAddress, isWithdrawn: Bool, at now: Instant) {
+        if case .withdrawn = states[address] {
+            if !isWithdrawn { forget(address) }
+        } else if isWithdrawn {
+            states[address] = .withdrawn(probeAt: now.advanced(by: Self.withdrawnPause))
+        }
+    }
+
+    // MARK: What is due
+
+    /// Ends the waits that are over, forgets old claims, and probes withdrawn addresses in their `networks`.
+    mutating func act(on networks: LocalNetworks, in turn: inout Turn) {
+        let due = states.filter { $0.value.deadline.map { $0 <= turn.now } ?? false }
+        for (address, state) in due.sorted(by: { $0.key < $1.key }) {
+            switch state {
+            case .waiting(let user, _):
+                states[address] = .waiting(user: user, until: nil)
+                turn.mark(address)
+            case .withdrawn:
+                states[address] = .withdrawn(probeAt: turn.now.advanced(by: Self.withdrawnPause))
+                if let probe = networks.scoped(address) { turn.emit(.network(.probe(probe))) }
+            default:
+                forget(address)
+            }
+        }
+    }
+
+    var nextDeadline: Instant? { states.values.lazy.compactMap(\.deadline).min() }
+}

@@ -1,0 +1,139 @@
+import ARP
+import Allocation
+import ClusterState
+import KubeWatch
+import Membership
+import Wire
+
+/// Announces addresses by ARP and NDP, as MetalLB's speaker does, and agrees with the other nodes on each one's owner.
+///
+/// It reads the observed state, the membership and the allocation, which its functions get in that order.
+package struct Layer2Speaker: Sendable {
+    let nodeName: String
+    var announcer = Announcer()
+    var ownership: Ownership
+    var conflicts = Conflicts()
+    var ownerProbes = SilentNodes()
+
+    /// A speaker that announces nothing yet.
+    package init(_ settings: Settings, mutations: Mutation) {
+        nodeName = settings.nodeName
+        ownership = Ownership(
+            nodeName: settings.nodeName, question: UInt32(truncatingIfNeeded: settings.instance),
+            failsBack: settings.election.failsBack, mutations: mutations)
+    }
+
+    /// When something may be due although no event comes.
+    package var nextDeadlines: [Instant?] {
+        announcer.shares.nextDeadlines + [
+            announcer.backlog.pacer.dueAt, conflicts.nextDeadline, ownerProbes.nextDeadline, ownership.firstDueAt,
+            ownership.inspection.dueAt, ownership.synchronization.dueAt, ownership.synchronization.hosts.meetingEnd,
+            ownership.exchange.nextDeadline, ownership.exchange.concessions.nextDeadline,
+            ownership.exchange.answers.nextDeadline, ownership.affinityFailback.nextDeadline,
+            ownership.moves.nextDeadline,
+        ]
+    }
+
+    /// What contradicts itself in its state. Always empty after an event.
+    package var invariantViolations: [String] { announcer.violations + ownership.registers.violations }
+
+    // MARK: What this node announces
+
+    /// The addresses that this node announces.
+    package var announcements: [IPAddress: Announcement] { announcer.current }
+
+    /// Whether this node announces `address`.
+    package func isAnnouncing(_ address: IPAddress) -> Bool { announcer.current[address] != nil }
+
+    /// Since when it has.
+    package func announcementStart(of address: IPAddress) -> Instant? { announcer.since[address] }
+
+    /// How many Services it announces.
+    package var serviceCount: Int { announcer.serviceCount }
+
+    /// Whether clients send it traffic: it announces an address, or has a part of a share.
+    package var receivesTraffic: Bool { announcer.servedCount > 0 }
+
+    /// The interfaces on which it announces, ascending.
+    package var interfaces: [UInt32] { announcer.countByInterface.keys.sorted() }
+
+    /// Whether no node announces `address` because another host uses it.
+    package func isWithdrawn(_ address: IPAddress) -> Bool { ownership.isWithdrawn(address) }
+
+    /// The node that the owner record of `address` names, alive or not.
+    package func recordedOwner(of address: IPAddress) -> String? { ownership.registers[address]?.owner }
+
+    /// All nodes that owner records name.
+    package var recordedOwners: [String] { ownership.registers.digests.keys.filter(Register.isNode) }
+
+    /// The node that announces `address`; nil if none can.
+    package func owner(of address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> String? {
+        guard !isAnnouncing(address) else { return nodeName }
+        return candidates(for: address, state, nodes, allocation).flatMap { ownership.owner(of: address, among: $0) }
+    }
+
+    // MARK: What this node publishes
+
+    /// Everything that the other nodes need to rank this one in an election.
+    package func ownAttributes(_ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> Presence {
+        guard !nodes.isolation.isCutOff else { return .nowhere }
+        let settings = state.settings
+        var attributes = nodes.baseAttributes(state)
+        attributes.isWireless = settings.election.putsWiredFirst && state.networks.isWireless(for: allocation.poolRanges)
+        attributes.chosenInterfaces = state.networks.names(among: allocation.selectedInterfaces)
+        attributes.followsPods = settings.followsPods
+        attributes.handsOver = ownership.handovers.isSupported
+        attributes.hasGrace = true
+        attributes.offer = announcer.shares.offer
+        // An address on an interface expires without the daemon.
+        if settings.hasCluster, !settings.bearsAddresses { attributes.macAddresses = state.networks.announcingAddresses }
+        if !state.lifecycle.isLeaving,
+            ownership.synchronization.hosts.isOver || state.hostAddresses.all.contains(where: isAnnouncing)
+        {
+            attributes.hostAddresses = state.hostAddresses.verdicts
+        }
+        return attributes
+    }
+
+    /// Has heartbeats sent on the interfaces on which clients reach this node.
+    package mutating func updateHeartbeatInterfaces(_ state: ObservedState, _ nodes: Nodes, in turn: inout Turn) {
+        announcer.beat(alsoOn: receivesTraffic ? [] : nodes.idleHeartbeatInterfaces(state.networks), in: &turn)
+    }
+
+    // MARK: Restarts
+
+    /// Announces what the previous daemon did. Until the lists are complete, only the interfaces' state can end that.
+    package mutating func inheritAddresses(from handover: RestartHandover, in turn: inout Turn) {
+        for (address, share) in handover.shares.sorted(by: { $0.key < $1.key }) {
+            announcer.shares.set(share, at: address, in: &turn)
+        }
+        guard !handover.claims.isEmpty else { return }
+        for (address, claims) in Dictionary(grouping: handover.claims, by: \.address).sorted(by: { $0.key < $1.key }) {
+            // The lists will add the Services, whose Kubernetes Events the previous daemon has sent.
+            let interfaces = Set(claims.map(\.interfaceIndex)).sorted()
+            let change = announcer.set(Announcement(interfaces: interfaces), for: address, at: turn.now)
+            for index in change.taken { turn.emit(.network(.take(ScopedAddress(address, on: index)))) }
+            if let epoch = handover.epochs[address], epoch > 0, epoch <= Register.maximumEpoch {
+                ownership.inherit(address, epoch: epoch)
+            }
+        }
+        let count = announcer.current.count
+        turn.record(
+            .info, .addressesKept, "announcing \(count) address\(count == 1 ? "" : "es") as before the restart",
+            node: nodeName)
+    }
+
+    /// What this daemon leaves to the next one if it ends now.
+    package func makeRestartHandover(routed: RestartHandover.Routed?, at now: Instant) -> RestartHandover {
+        let claims = announcer.current.flatMap { address, announcement in
+            announcement.interfaces.map { ScopedAddress(address, on: $0) }
+        }
+        let epochs = announcer.current.keys.compactMap { address in
+            ownership.registers[address].map { (address, $0.epoch) }
+        }
+        var handover = RestartHandover(
+            claims: claims.sorted(), epochs: Dictionary(uniqueKeysWithValues: epochs), routed: routed, leftAt: now)
+        handover.shares = announcer.shares.current
+        return handover
+    }
+}

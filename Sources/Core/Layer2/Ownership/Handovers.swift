@@ -1,0 +1,119 @@
+import ClusterState
+import Wire
+
+/// The addresses whose open connections this node fetches from their owner before it takes them, or protects from
+/// resets if that owner is unreachable.
+struct Handovers {
+    /// How long a necessary move waits for the connections. The owner keeps announcing meanwhile.
+    static let patience = Duration.milliseconds(500)
+    /// How long a failover waits for the rules that protect the connections. They usually take a few milliseconds.
+    static let holdPatience = Duration.milliseconds(150)
+    /// The most addresses that wait for those rules. Each batch rewrites them all, so more would delay the failover.
+    static let holdLimit = 1_000
+    /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
+    /// restart of the pod passes through such states.
+    static let settleTime = Duration.seconds(10)
+
+    /// A request that is yet to be made.
+    struct Wish {
+        enum Kind { case necessary, optional, unplanned }
+
+        var addresses: [IPAddress]
+        var donor: String
+        var kind: Kind
+    }
+
+    private enum State {
+        /// A necessary move waits until then.
+        case fetching(until: Instant)
+        /// An optional move is tried then, for the first time or again.
+        case settling(until: Instant)
+        case fetched
+        /// A failover waits until then.
+        case holding(until: Instant)
+    }
+
+    /// Whether this node can give and take connections.
+    var isSupported = false
+    /// Whether another node is still fetching connections from this one.
+    var isDonating = false
+    private var states: [IPAddress: State] = [:]
+    private var wishes: [Wish] = []
+
+    /// This node has to take `address`. Returns until when to wait for its connections; nil if not any more.
+    mutating func fetch(_ address: IPAddress, from donor: String, at now: Instant) -> Instant? {
+        if case .fetching(let until) = states[address] { return now < until ? until : nil }
+        let until = now.advanced(by: Self.patience)
+        states[address] = .fetching(until: until)
+        wish(address, from: donor, .necessary)
+        return until
+    }
+
+    /// The same for an `owner` that is unreachable: this waits until unknown connections are safe from resets.
+    mutating func hold(_ address: IPAddress, from owner: String, at now: Instant) -> Instant? {
+        if case .holding(let until) = states[address] {
+            // If something else has delayed the failover, the grace time begins again. The wait does not: behind a long
+            // backlog, the address would be late every time.
+            if until.advanced(by: Self.patience) <= now {
+                states[address] = .holding(until: now)
+                wish(address, from: owner, .unplanned)
+            }
+            return now < until ? until : nil
+        }
+        guard states.count < Self.holdLimit else { return nil }
+        let until = now.advanced(by: Self.holdPatience)
+        states[address] = .holding(until: until)
+        wish(address, from: owner, .unplanned)
+        return until
+    }
+
+    /// The connections of `address` are safe from resets.
+    mutating func finishHolding(_ address: IPAddress, at now: Instant) {
+        if case .holding(let until) = states[address] { states[address] = .holding(until: min(until, now)) }
+    }
+
+    private mutating func wish(_ address: IPAddress, from donor: String, _ kind: Wish.Kind) {
+        if let index = wishes.firstIndex(where: { $0.donor == donor && $0.kind == kind }) {
+            wishes[index].addresses.append(address)
+        } else {
+            wishes.append(Wish(addresses: [address], donor: donor, kind: kind))
+        }
+    }
+
+    /// This node would be a better owner of `address`. Returns when to call this again if it still is.
+    mutating func attract(_ address: IPAddress, from donor: String, at now: Instant) -> Instant {
+        if case .settling(let until) = states[address] {
+            guard until <= now else { return until }
+            fetchAll(address, from: donor)
+        }
+        let until = now.advanced(by: Self.settleTime)
+        states[address] = .settling(until: until)
+        return until
+    }
+
+    /// Asks for the connections of `address`, which stays where it is unless all of them can move.
+    mutating func fetchAll(_ address: IPAddress, from donor: String) {
+        wishes.append(Wish(addresses: [address], donor: donor, kind: .optional))
+    }
+
+    /// The connections of `address` have arrived. From now on they depend on this node, so it has to take the address.
+    mutating func finish(_ address: IPAddress) { states[address] = .fetched }
+
+    /// Whether the connections of `address` have arrived since the last call.
+    mutating func takeFetched(_ address: IPAddress) -> Bool {
+        guard case .fetched = states[address] else { return false }
+        states[address] = nil
+        return true
+    }
+
+    /// This node does not want `address` any more, or it has another owner.
+    mutating func forget(_ address: IPAddress) {
+        if !states.isEmpty { states[address] = nil }
+    }
+
+    /// The requests to make now.
+    mutating func takeWishes() -> [Wish] {
+        defer { wishes = [] }
+        return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, kind: $0.kind) }
+    }
+}

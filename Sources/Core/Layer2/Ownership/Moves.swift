@@ -1,0 +1,50 @@
+import ClusterState
+import Wire
+
+/// The moves of addresses that are not told yet.
+///
+/// A node often hears that an address has a new owner before it hears what became of the old one. So a move waits for a
+/// moment, and its reason is looked for again if none was known at first.
+struct Moves {
+    private static let delay = Duration.seconds(1)
+
+    /// A move, until it is told.
+    struct Waiting {
+        var move: Move
+        /// Whether its reason was known at once.
+        var hasReason: Bool
+        var due: Instant
+    }
+
+    private var waiting: [Waiting] = []
+
+    /// Notes `move`, together with another one that waits and differs by its addresses alone. Without a reason so far,
+    /// that of `move` does not count.
+    mutating func note(_ move: Move, hasReason: Bool, at now: Instant) {
+        let twin = waiting.firstIndex { other in
+            (other.move.from, other.move.to, other.move.reason) == (move.from, move.to, move.reason)
+                && other.hasReason == hasReason
+        }
+        guard let twin else {
+            return waiting.append(Waiting(move: move, hasReason: hasReason, due: now.advanced(by: Self.delay)))
+        }
+        waiting[twin].move.addresses += move.addresses
+        waiting[twin].move.services += move.services
+    }
+
+    /// The moves that are due, in order.
+    mutating func takeDue(at now: Instant) -> [Waiting] {
+        guard let due = waiting.first?.due, due <= now else { return [] }
+        let ready = waiting.prefix { $0.due <= now }
+        waiting.removeFirst(ready.count)
+        return ready.map { one in
+            var one = one
+            // Once at the end: there may have been thousands, each with an event of its own.
+            one.move.addresses = Set(one.move.addresses).sorted()
+            one.move.services = Set(one.move.services).sorted()
+            return one
+        }
+    }
+
+    var nextDeadline: Instant? { waiting.first?.due }
+}

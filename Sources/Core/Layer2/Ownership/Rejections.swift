@@ -1,0 +1,26 @@
+import ClusterState
+import Wire
+
+/// The claims that this node has recently rejected. It rejects each once: if the other node insists, that has kept the
+/// gateway too, and the two must not trade the address for ever.
+struct Rejections {
+    private static let lifetime = Duration.seconds(10)
+    /// By then the other node has given way, unless it receives nothing from this one.
+    private static let patience = Duration.seconds(1)
+
+    private var byNode: [String: (addresses: Set<IPAddress>, at: Instant)] = [:]
+
+    /// Returns whether the claim of `node` to `address` is new.
+    mutating func insert(_ address: IPAddress, of node: String, at now: Instant) -> Bool {
+        byNode = byNode.filter { now < $0.value.at.advanced(by: Self.lifetime) }
+        return byNode[node, default: ([], now)].addresses.insert(address).inserted
+    }
+
+    /// The addresses that `node` should have given up by now, ascending.
+    func overdue(of node: String, at now: Instant) -> [IPAddress] {
+        guard let (addresses, at) = byNode[node], (Self.patience...Self.lifetime).contains(at.duration(to: now)) else {
+            return []
+        }
+        return addresses.sorted()
+    }
+}

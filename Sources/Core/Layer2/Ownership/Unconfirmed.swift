@@ -1,0 +1,23 @@
+import ClusterState
+import Wire
+
+/// The addresses that other nodes have taken since this one last heard from the API server. Their new owners may know
+/// of endpoints and labels that this node does not, so it does not hold its own view against them.
+struct Unconfirmed {
+    private var addresses: Set<IPAddress> = []
+    /// Those of them that this node would take, going by its view.
+    private(set) var disputed: Set<IPAddress> = []
+
+    func contains(_ address: IPAddress) -> Bool { addresses.contains(address) }
+
+    mutating func insert(_ address: IPAddress) { addresses.insert(address) }
+
+    /// Has `address` judged again when the view is confirmed.
+    mutating func dispute(_ address: IPAddress) { disputed.insert(address) }
+
+    /// The API server has told something new. Returns the addresses to judge again.
+    mutating func confirm() -> Set<IPAddress> {
+        defer { (addresses, disputed) = ([], []) }
+        return disputed
+    }
+}

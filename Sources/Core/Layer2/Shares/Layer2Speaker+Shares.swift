@@ -1,0 +1,112 @@
+import ARP
+import Allocation
+import ClusterState
+import KubeWatch
+import Membership
+import Wire
+
+/// Addresses whose clients are spread across nodes: see `Shares`.
+extension Layer2Speaker {
+    /// Whether the clients of `address` are spread across nodes.
+    package func isShared(_ address: IPAddress) -> Bool { announcer.shares.current[address] != nil }
+
+    /// Why they are not, although a Service asks for that.
+    package func shareProblem(at address: IPAddress) -> String? { announcer.shares.refusals[address]?.description }
+
+    /// Stores the `lbd.io/share` annotation of the Service `key`; nil for none. Returns whether it has changed.
+    package mutating func updateShareAnnotation(_ value: String?, of key: ObjectKey) -> Bool { announcer.shares.note(value, of: key) }
+
+    /// Records whether the kernel itself replies to ARP for the addresses of Services, which rules shares out.
+    package mutating func setKernelRepliesToARP(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
+
+    /// Another `host` has announced `address`, which takes all clients from their share nodes.
+    package mutating func recordClaimAgainstShare(of address: IPAddress, by host: MACAddress, in turn: inout Turn) {
+        if isAnnouncing(address) { announcer.shares.noteClaim(to: address, by: host, isAnswering: false, in: &turn) }
+    }
+
+    /// Returns the share that `address` is to have now, and records why if it cannot have one.
+    mutating func decideShare(of address: IPAddress, isAnnouncing: Bool, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, at now: Instant) -> Share? {
+        guard !announcer.shares.isEmpty else { return nil }
+        let old = announcer.shares.current[address]
+        guard state.lifecycle.takesPart, !state.lifecycle.isLeaving else { return old }
+        // A node that has just begun, or may be isolated, does not know all live nodes.
+        let isUnsure =
+            !ownership.synchronization.services.isOver || ownership.isAbsent || nodes.isolation.takesNothingOver
+        guard old == nil || !isUnsure else { return old }
+        do throws(ShareRefusal) {
+            let share = try wantedShare(of: address, state, nodes, allocation)
+            announcer.shares.note(nil, at: address, now: now)
+            return share
+        } catch {
+            announcer.shares.note(error, at: address, now: now)
+            // An owner that is handing the address over must not call all clients to itself.
+            return isAnnouncing && candidates(for: address, state, nodes, allocation)?.include(nodeName) == false ? old : nil
+        }
+    }
+
+    /// The share that `address` is to have; nil if none is asked for, or this node is in another network.
+    private func wantedShare(of address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) throws(ShareRefusal) -> Share? {
+        let (shares, keys) = (announcer.shares, allocation.readyServices(at: address, state).map(\.key))
+        let isRequested = if state.lifecycle.isCurrent { try shares.isWished(by: keys) } else { shares.current[address] != nil }
+        guard isRequested, !ownership.isWithdrawn(address) else { return nil }
+        guard !state.hostAddresses.includes(address), nodesAllowedByReservation(of: address, nodes, allocation) == .everywhere else { throw .borne }
+        let place = state.networks.scoped(address)
+        guard let candidates = candidates(for: address, state, nodes, allocation),
+            ownInterfaces(for: address, of: keys, state, nodes, allocation).allSatisfy({ $0 == place?.interfaceIndex })
+        else { throw .notOnLink }
+        guard let place else { return nil }
+        var share = try shares.share(of: place, among: candidates, nodes.live, knowsPods: state.lifecycle.isCurrent)
+        // Each kube-proxy has its own affinities, so a client that moves would come to another pod.
+        if !state.lifecycle.isCurrent || keys.contains(where: { state.cluster.services[$0]?.proxying.hasAffinity == true }) {
+            share.isRebalanced = false
+        }
+        return share
+    }
+
+    /// Updates whether this node can take a part of a share. Returns whether its attributes change.
+    package mutating func updateShareOffer(_ state: ObservedState, _ allocation: AddressController) -> Bool {
+        let offer = announcer.shares.isEmpty ? nil : makeShareOffer(state, allocation)
+        defer { announcer.shares.offer = offer }
+        return offer != announcer.shares.offer
+    }
+
+    private func makeShareOffer(_ state: ObservedState, _ allocation: AddressController) -> Offer {
+        // After a restart the shares are known before the pools.
+        let ranges = allocation.poolRanges + announcer.shares.current.keys.compactMap { AddressRange($0, $0) }
+        var offer = Offer()
+        for network in state.networks.all where offer.stations.count < Offer.stationLimit {
+            guard ranges.contains(where: network.prefix.touches),
+                state.networks.neighbouringInterface(of: network.prefix.address) == network.interfaceIndex,
+                !offer.stations.keys.contains(where: { $0.range == network.prefix.range })
+            else { continue }
+            offer.stations[network.prefix] = state.networks.hardwareAddress(of: network.interfaceIndex)
+        }
+        if state.networks.isWireless(for: ranges) { offer.flaw = .wifi }
+        if announcer.shares.isKernelAnswering { offer.flaw = .ipvs }
+        if state.settings.bearsAddresses { offer.flaw = .placement }
+        return offer
+    }
+
+    /// Defends the shares, and reports those that have been refused for a while.
+    package mutating func handleShareTimers(_ cluster: Cluster, in turn: inout Turn) {
+        guard announcer.shares.offer != nil else { return }
+        for address in announcer.shares.act(in: &turn) {
+            guard let refusal = announcer.shares.refusals[address], let keys = announcer.current[address]?.services
+            else { continue }
+            let text = "\(address)\(Move.whose(keys)): \(refusal)"
+            turn.record(.warning, .shareRefused, text, service: keys.first, address: address)
+            turn.recordWarningEvents(for: keys, in: cluster, "ShareRefused", text)
+        }
+    }
+
+    /// The share nodes of `address` with their `loads`, ascending by name; nil if it has no share.
+    package func shareNodeOverviews(of address: IPAddress, loads: [MACAddress: Int], _ nodes: Nodes) -> [Overview.Carrier]? {
+        guard let share = announcer.shares.current[address] else { return nil }
+        return nodes.live.byName.sorted { $0.key < $1.key }.compactMap { name, attributes in
+            guard let mac = attributes.offer?.station(for: address), share.carriers.contains(mac) else {
+                return nil
+            }
+            return Overview.Carrier(node: name, clients: loads[mac] ?? 0)
+        }
+    }
+}

@@ -1,0 +1,120 @@
+import ClusterState
+import Wire
+
+/// The messages that daemons send each other directly, besides the beats. They travel as user messages of memberlist's
+/// protocol, which encrypts and authenticates them.
+///
+/// ```
+/// kind 1 | version 1 | sender: length 1, name | body
+/// ```
+///
+/// Replayed messages do no harm: a register is only replaced by a later one, and metadata carry a sequence number.
+package struct DirectMessage: Hashable, Sendable {
+    /// The content of a message.
+    package enum Body: Hashable, Sendable {
+        /// Registers, as `Registers.encode` writes them.
+        case registers([UInt8])
+        /// The last part of the registers that were asked for by the question with this number.
+        case answer([UInt8], to: UInt32)
+        /// A request for all registers of the recipient. The answer repeats the number.
+        case wanted(question: UInt32)
+        /// The sender's `Metadata`, which arrive sooner than by the gossip.
+        case metadata([UInt8])
+        /// What the sender heard when it asked by ARP or NDP for an address of the recipient: the bytes of a `Finding`.
+        case finding([UInt8])
+        /// Another node did not hear the sender answer for this address. The recipient is to ask for it too, and
+        /// report.
+        case doubted(IPAddress)
+        /// The sender owns this address, and that node may take it back. 0.5 ignores it.
+        case offer(IPAddress, to: String)
+    }
+
+    /// Each is one of `Transport.directKinds` that no other message has.
+    private enum Kind: UInt8 {
+        case registers = 4
+        case answer = 5
+        case wanted = 6
+        case metadata = 7
+        case finding = 8
+        case doubted = 9
+        case offer = 13
+    }
+
+    private static let version: UInt8 = 1
+    /// The longest part of the registers in one message, in bytes: with its wrapping it fits into a datagram.
+    package static let maximumRegisterBytes = 1_024
+
+    package internal(set) var sender: String
+    package internal(set) var body: Body
+
+    package init(sender: String, _ body: Body) {
+        self.sender = sender
+        self.body = body
+    }
+
+    /// Reads a whole message.
+    ///
+    /// - Throws: `WireError` where it is cut short or too long, or of a version or kind that is not known.
+    package init(_ bytes: [UInt8]) throws(WireError) {
+        var reader = ByteReader(bytes)
+        let number = try reader.read(UInt8.self)
+        guard let kind = Kind(rawValue: number) else { throw .invalid(field: "kind", value: UInt64(number)) }
+        let version = try reader.read(UInt8.self)
+        guard version == Self.version else { throw .invalid(field: "version", value: UInt64(version)) }
+        sender = try reader.readNodeName()
+        let rest = Array(try reader.read(reader.remaining))
+        switch kind {
+        case .registers: body = .registers(rest)
+        case .answer:
+            var answer = ByteReader(rest)
+            let question = try answer.read(UInt32.self)
+            body = .answer(Array(try answer.read(answer.remaining)), to: question)
+        case .metadata: body = .metadata(rest)
+        case .finding: body = .finding(rest)
+        case .doubted:
+            var address = ByteReader(rest)
+            body = .doubted(try address.readIPAddress())
+            guard address.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
+        case .offer:
+            var offer = ByteReader(rest)
+            body = .offer(try offer.readIPAddress(), to: try offer.readNodeName())
+            guard offer.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
+        case .wanted:
+            guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
+            var question = ByteReader(rest)
+            body = .wanted(question: try question.read(UInt32.self))
+        }
+    }
+
+    /// The message's bytes. A name longer than 253 bytes, which Kubernetes allows no node, is cut.
+    package var bytes: [UInt8] {
+        var writer = ByteWriter(capacity: 64)
+        writer.write(kind.rawValue)
+        writer.write(Self.version)
+        writer.write(nodeName: sender)
+        switch body {
+        case .registers(let bytes), .metadata(let bytes), .finding(let bytes): writer.write(bytes)
+        case .answer(let bytes, to: let question):
+            writer.write(question)
+            writer.write(bytes)
+        case .wanted(let question): writer.write(question)
+        case .doubted(let address): writer.write(address)
+        case .offer(let address, to: let node):
+            writer.write(address)
+            writer.write(nodeName: node)
+        }
+        return writer.bytes
+    }
+
+    private var kind: Kind {
+        switch body {
+        case .registers: .registers
+        case .answer: .answer
+        case .wanted: .wanted
+        case .metadata: .metadata
+        case .finding: .finding
+        case .doubted: .doubted
+        case .offer: .offer
+        }
+    }
+}

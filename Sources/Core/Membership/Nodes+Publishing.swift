@@ -1,0 +1,128 @@
+import ClusterState
+import KubeWatch
+import Wire
+
+/// What this node publishes about itself: by gossip, by heartbeats and in its Lease.
+extension Nodes {
+    /// This node's networks and health. Layer 2 adds its own attributes.
+    package func baseAttributes(_ state: ObservedState) -> Presence {
+        let hasRoute = state.routingProblem == nil
+        var attributes = state.networks.presence
+        attributes.isPreferred = state.settings.election.isPreferred
+        attributes.isReturning = hosts.isolation.isHolding || state.lifecycle.isOffline || dataPath.hasJustBooted
+        attributes.isShuttingDown = state.lifecycle.departure?.isShutdown ?? false
+        attributes.defect = dataPath.diagnosis?.defect
+        if attributes.defect == nil { attributes.kubeProxy = hasRoute ? dataPath.kubeProxy : .silent }
+        attributes.servesOwnPods =
+            !attributes.canDeliver && dataPath.servesOwnPods && hasRoute && !state.mutations.contains(.ignoresOnlyPods)
+        if state.settings.hasCluster { attributes.view = freshness.isCurrent ? .current : .stale }
+        attributes.unheard = toldUnheard
+        return attributes
+    }
+
+    // MARK: The gossip
+
+    /// Publishes `attributes` to the gossip group, if they have changed. They may have to be cut: the networks of the
+    /// `pools` come first, then those of the first interfaces, so docker's bridges come late.
+    package mutating func publishToGossip(
+        _ attributes: Presence, isAnnouncing: Bool, pools: Pools, _ state: ObservedState, in turn: inout Turn
+    ) {
+        var attributes = attributes
+        if attributes.prefixes.count > Metadata.certainPrefixCount {
+            let (ranges, networks) = (pools.pools.flatMap(\.allRanges), state.networks.all.map(\.prefix))
+            let important = networks.filter { network in ranges.contains { network.touches($0) } }
+            attributes = attributes.cut(to: Metadata.maximumPresenceLength, keeping: important + networks)
+        }
+        // Before its lists are complete, a daemon may announce what it has inherited or saved.
+        let isActive = state.lifecycle.isCurrent ? isAlive : state.lifecycle.takesPart || isAnnouncing
+        let takesPart = isActive && !state.lifecycle.isLeaving
+        gossip.tell(Metadata(instance: state.settings.instance, takesPart: takesPart, presence: attributes), in: &turn)
+    }
+
+    /// Sends this node's metadata directly to the node `name`.
+    package func sendOwnMetadata(to name: String, in turn: inout Turn) {
+        guard let metadata = gossip.told else { return }
+        turn.emit(.post(DirectMessage(sender: ownName, .metadata(metadata.bytes)).bytes, to: .member(name)))
+    }
+
+    /// Chooses the gossip's timing, and whether to send heartbeats without having an address.
+    package mutating func configureFailureDetection(_ state: ObservedState, in turn: inout Turn) {
+        gossip.setPace(in: &turn)
+        gossip.beatSteadily(state.settings.beatsAlways && !state.lifecycle.isLeaving, in: &turn)
+    }
+
+    /// The interfaces on which to send heartbeats while this node has no address.
+    package func idleHeartbeatInterfaces(_ networks: LocalNetworks) -> [UInt32] {
+        gossip.isSteady ? gossip.addresses.compactMap(networks.neighbouringInterface) : []
+    }
+
+    /// Tells the gossip group that this node leaves.
+    package mutating func leaveGossipGroup(in turn: inout Turn) { gossip.leave(in: &turn) }
+
+    /// Whether that message is still under way.
+    package var isLeavingGossipGroup: Bool { gossip.isLeaving }
+
+    // MARK: The Leases
+
+    /// Sets the attributes in this node's Lease. Call it after `publishToGossip`: a node that is known by its Lease
+    /// alone counts as one that exchanges no owner records.
+    package mutating func publishToLease(_ attributes: Presence, _ state: ObservedState, in turn: inout Turn) {
+        guard state.networks.isKnown else { return }
+        var attributes = attributes
+        // These will no longer be true when the Lease is read. The host addresses are listed all the same, so that no
+        // Service gets one of them while this node is switched off.
+        (attributes.isReturning, attributes.unheard) = (false, [])
+        attributes.hostAddresses = state.hostAddresses.verdicts.mapValues { _ in .passes }
+        // These only matter among nodes that the gossip reaches.
+        (attributes.view, attributes.followsPods, attributes.handsOver) = (nil, false, false)
+        (attributes.hasGrace, attributes.macAddresses) = (false, [])
+        attributes.lacksGateway = hosts.lacksGateway
+        membership.publish(hosts.isolation.isReturning ? .nowhere : attributes, edition: gossip.edition, in: &turn)
+    }
+
+    /// Applies a change of the Leases, or of the watch on them.
+    package mutating func applyLeaseChange(_ change: Change, _ state: ObservedState, in turn: inout Turn) {
+        switch change {
+        case .upserted(.lease(let lease)):
+            membership.observe(lease, in: &turn)
+            detectDuplicateName(in: lease, state, at: turn.now)
+        case .deleted(.lease, let key):
+            // It may not be possible to create it again, as when its namespace is being deleted.
+            if key == membership.ownKey, state.lifecycle.phase == .current { lacksLease = true }
+            if membership.vanished(key, in: &turn) { turn.markNodes() }
+        case .synced(.lease): membership.synced(in: &turn)
+        case .interrupted(.lease, _), .forbidden(.lease, _): membership.interrupted()
+        default: break
+        }
+    }
+
+    /// Starts to renew this node's Lease.
+    package mutating func startLeaseRenewals(in turn: inout Turn) { membership.begin(in: &turn) }
+
+    /// Stops writing the Lease, which belongs to another host with this node's name.
+    package mutating func suspendLeaseRenewals() { membership.stepAside() }
+
+    /// Sets whether this node counts itself as alive although it has no Lease.
+    package mutating func setAliveWithoutLease(_ isAlive: Bool) { lacksLease = isAlive }
+
+    /// Creates, renews or deletes this node's Lease, if that is due.
+    package mutating func writeLeaseIfDue(through outbox: inout Outbox, in turn: inout Turn) {
+        membership.act(through: &outbox, in: &turn)
+    }
+
+    /// Handles the result of that write. A node that cannot have a Lease takes part without one.
+    package mutating func handleLeaseWriteResult(
+        _ sent: Outbox.Sent, _ outcome: Outcome, _ state: ObservedState, in turn: inout Turn
+    ) {
+        membership.finished(sent, outcome, in: &turn)
+        guard state.lifecycle.phase == .current, sent.isRefusedLeaseCreation(outcome) else { return }
+        lacksLease = true
+        turn.markNodes()
+    }
+
+    /// Has this node's Lease deleted, so that the others take over at once.
+    package mutating func deleteOwnLease(in turn: inout Turn) { membership.leave(in: &turn) }
+
+    /// Whether that is done.
+    package var isOwnLeaseDeleted: Bool { membership.hasLeft }
+}

@@ -1,0 +1,260 @@
+import ClusterState
+import KubeWatch
+import Liveness
+import Wire
+
+/// Which nodes are alive and which of them may answer for addresses, this one included.
+package struct Nodes: Sendable {
+    let ownName: String
+    /// What the Leases show.
+    var membership: Membership
+    /// What the gossip and the beats show.
+    var gossip: Gossip
+    /// The verdicts that follow from both, and from the probes.
+    package internal(set) var hosts: Hosts
+    /// The addresses of hosts that the previous daemon knew. They count until the Nodes are listed.
+    var inheritedAddresses: [String: [IPAddress]] = [:]
+    /// Whether this node forwards the traffic that it attracts.
+    package internal(set) var dataPath = DataPath()
+    /// Whether this node's view of the cluster is up to date.
+    package internal(set) var freshness = Freshness()
+    /// Another host with this node's name.
+    var namesake = Namesake()
+    /// Whether this node takes part although it may have no Lease: it began without the API server, or the
+    /// server has deleted or refused its Lease.
+    var lacksLease = false
+    /// Whether this node may announce `hostAddresses`, which need no API server.
+    var servesHostAddresses = false
+    /// Whether the gateways are being looked up in order to probe them.
+    var isAwaitingGateways = false
+    /// The live nodes, as of the last election.
+    package private(set) var live = LiveNodes()
+    package private(set) var election = Election()
+    /// Whether the cluster has no Node of this node's name.
+    package private(set) var isUnknown = false
+    /// The part `hosts` of the `ClusterView`, as it was last reported.
+    package private(set) var reported = Reported()
+
+    /// See `ClusterView`.
+    package struct Reported: Hashable, Sendable {
+        package internal(set) var hosts: [String: HostState] = [:]
+        package internal(set) var isUnplugged = false
+        package internal(set) var port: UInt16 = 7946
+        package internal(set) var hasKubeProxy = false
+        package internal(set) var participants: Set<String> = []
+        package internal(set) var isCutOff = false
+    }
+
+    /// Since when each participant has been one.
+    private var joinedAt: [String: Instant] = [:]
+
+    package init(_ settings: Settings, mutations: Mutation = []) {
+        ownName = settings.nodeName
+        membership = Membership(settings)
+        gossip = Gossip(nodeName: settings.nodeName)
+        hosts = Hosts(mutations: mutations)
+    }
+
+    /// Whether this node is cut off.
+    package internal(set) var isolation: Isolation {
+        get { hosts.isolation }
+        set { hosts.isolation = newValue }
+    }
+
+    /// When something may be due although no event comes.
+    package var nextDeadlines: [Instant?] {
+        [
+            namesake.limit, live.reviewDue, hosts.nextDeadline, dataPath.nextDeadline, freshness.nextDeadline,
+            hosts.isolation.nextDeadline, gossip.nextDeadline, membership.nextDeadline,
+        ]
+    }
+
+    // MARK: Which are alive
+
+    /// Whether the others count this node as alive.
+    package var isAlive: Bool { live.byName[ownName] != nil }
+
+    /// Whether another node hears of registers.
+    package var hasRegistrars: Bool { live.hasRegistrars(besides: ownName) }
+
+    /// Combines the Leases, the gossip and the probes into `live`. Returns its previous value. `own` is what this node
+    /// publishes about itself.
+    package mutating func updateLiveNodes(own: Presence, _ state: ObservedState, in turn: inout Turn) -> LiveNodes {
+        if state.lifecycle.isCurrent, membership.alive[ownName] != nil { lacksLease = false }
+        let before = live
+        live = LiveNodes(
+            membership, gossip, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: live, at: turn.now)
+        if live.byName.keys != before.byName.keys { turn.changes.insert(.liveNodes) }
+        return before
+    }
+
+    /// The attributes of all known nodes, alive or not: a node that is switched off keeps its address.
+    package func allAttributes(_ state: ObservedState) -> [String: Presence] {
+        var all = Dictionary(members(of: state.cluster).map { ($0.node, $0.presence) }) { $1 }
+        all.merge(live.byName) { $1 }
+        all[ownName] = state.networks.presence
+        all[ownName]?.hostAddresses = state.hostAddresses.verdicts
+        return all
+    }
+
+    /// Tells the features the verdicts about the hosts, if they have changed. Connections must not be fetched for
+    /// addresses that this node may be about to yield.
+    package mutating func noteHosts(mayFetch: Bool, in turn: inout Turn) {
+        let fresh = Reported(
+            hosts: hosts.states, isUnplugged: hosts.surroundings.isUnplugged, port: gossip.port,
+            hasKubeProxy: dataPath.isExpected, participants: mayFetch ? participants : [],
+            isCutOff: hosts.mayBeCutOff)
+        if fresh != reported { turn.changes.insert(.hosts) }
+        // An address may have been waiting for that node to hand its connections over.
+        if !fresh.participants.isSubset(of: reported.participants) { turn.markAll() }
+        for name in fresh.participants.subtracting(reported.participants) { joinedAt[name] = turn.now }
+        joinedAt = joinedAt.filter { fresh.participants.contains($0.key) }
+        reported = fresh
+    }
+
+    /// The participants that have only just returned. An owner that has failed since may not have fetched their
+    /// connections.
+    package func newParticipants(at now: Instant) -> Set<String> {
+        Set(joinedAt.filter { $0.value.duration(to: now) < Hosts.graceLimit + HostState.graceTime }.keys)
+    }
+
+    /// The other nodes that can give and take open connections now.
+    package var participants: Set<String> { Set(gossip.responsive.filter(canHandOver)) }
+
+    /// What the nodes have last published that reply by TCP, ARP or NDP, and whose datagrams are blocked.
+    var blockedPresences: [String: Presence] {
+        var presences: [String: Presence] = gossip.replyingPresences
+        // A loop, since a closure would copy all of Nodes several times for each event.
+        for name in presences.keys where hosts.states[name]?.daemon != .blocked { presences[name] = nil }
+        return presences
+    }
+
+    /// Whether the node `name` can give and take open connections now.
+    package func canHandOver(_ name: String) -> Bool {
+        guard let presence = gossip.presence(of: name), presence.handsOver else { return false }
+        // A node that has lost its link can only say so in its Lease.
+        return !presence.isNowhere && live.byName[name]?.isNowhere != true
+    }
+
+    /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
+    func members(of cluster: Cluster) -> [(node: String, isAlive: Bool, presence: Presence)] {
+        membership.all.filter { $0.isAlive || !cluster.isListed(.node) || cluster.nodes[$0.node] != nil }
+    }
+
+    /// Whether the gossip reaches every known node: those with a live Lease, the members so far, and these `owners`.
+    func areAllReached(owners: some Sequence<String>) -> Bool {
+        live.isWhole && gossip.hearsAll
+            && owners.allSatisfy { $0 == ownName || live.byName[$0] != nil }
+    }
+
+    // MARK: Which may answer
+
+    /// Judges the live nodes by their Node `objects`, nil while those are not known. Marks all addresses if the result
+    /// is new.
+    package mutating func elect(by objects: [String: Node]?, hasSpeakers: Bool, in turn: inout Turn) {
+        let new = Election(nodes: objects, live, hasSpeakers: hasSpeakers)
+        if new.isExclusionIgnored, !election.isExclusionIgnored {
+            turn.record(
+                .notice, .exclusionIgnored,
+                "every eligible node has the label node.kubernetes.io/exclude-from-external-load-balancers, so lbd "
+                    + "ignores the label"
+            )
+        }
+        if new != election { turn.markAll() }
+        election = new
+        let wasUnknown = isUnknown
+        isUnknown = objects != nil && objects?[ownName] == nil
+        guard isUnknown, !wasUnknown else { return }
+        turn.record(
+            .error, .nodeUnknown,
+            "no Node is named \"\(ownName)\": set `node` in lbd.yaml to this node's name in `kubectl get nodes`",
+            node: ownName)
+    }
+
+    /// Why the node with this Node `object` may answer for nothing; nil where it may.
+    package func bar(on object: Node?) -> Bar? {
+        let bar = Bar(object)
+        return bar == .excluded && election.isExclusionIgnored ? nil : bar
+    }
+
+    /// The nodes that can answer for `address`, one of `hostAddresses`: those whose check passes; if there are none,
+    /// all that have it in their settings. `own` is what this node tells of itself; nil if it cannot answer.
+    package func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: Presence?) -> Candidates {
+        let unheard = blockedPresences
+        var presences = gossip.presences.merging(gossip.replyingPresences) { $1 }
+        presences[ownName] = own
+        let able = presences.filter { $0.value.hostAddresses[address] != nil }.map { name, presence in
+            Election.Voter(
+                name: name, presence: presence, knowsRegisters: unheard[name] == nil && presence.hears(ownName))
+        }.sorted { $0.name < $1.name }
+        let near = Election.neighbours(of: address, among: able)
+        let healthy = near.filter { $0.presence.hostAddresses[address] == .passes }
+        var candidates = Election.candidates(among: healthy.isEmpty ? near : healthy, for: subject)
+        candidates.subject = subject
+        return candidates
+    }
+
+    // MARK: kube-proxy
+
+    /// Whether a live node has a kube-proxy that is healthy.
+    package var hasKubeProxy: Bool { live.byName.values.contains { $0.kubeProxy == .healthy } }
+
+    /// Judges this node's kube-proxy. Returns whether the verdict has changed.
+    mutating func judgeDataPath(in turn: inout Turn) -> Bool {
+        let before = dataPath.kubeProxy
+        let isHeardElsewhere =
+            !dataPath.isExpected && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
+        dataPath.judge(isHeardElsewhere: isHeardElsewhere, at: turn.now)
+        guard dataPath.kubeProxy != before else { return false }
+        if dataPath.kubeProxy == .silent {
+            turn.record(
+                // At a boot, kube-proxy is yet to start.
+                before == nil ? .notice : .warning, .proxySilent,
+                "kube-proxy is unhealthy or not responding on this node: lbd prefers nodes with a healthy one",
+                node: ownName)
+        } else if before == .silent {
+            turn.record(.notice, .proxyHealthy, "kube-proxy is healthy on this node", node: ownName)
+        }
+        return true
+    }
+
+    // MARK: For people
+
+    /// What is said of a node whose daemon is stalled.
+    static let stallProblem =
+        "lbd is silent there, but the host replies, so it keeps its addresses for up to "
+        + "\(Hosts.graceLimit.components.seconds) s"
+
+    /// This node's defect, or that kube-proxy is silent on this node and healthy on another; nil if neither is so.
+    var dataPathProblem: String? {
+        if let diagnosis = dataPath.diagnosis { return diagnosis.problem }
+        guard dataPath.kubeProxy == .silent, hasKubeProxy else { return nil }
+        return
+            "kube-proxy is unhealthy or not responding on this node, so lbd prefers other nodes: check that k3s or the "
+            + "kube-proxy pod is running"
+    }
+
+    /// What is wrong with this node's name, network or data path, the worst first.
+    package func problems(_ state: ObservedState) -> [String] {
+        [duplicateNameProblem(state), hosts.isolation.problem].compactMap { $0 } + hearingProblems
+            + [state.routingProblem ?? dataPathProblem].compactMap { $0 }
+    }
+
+    /// The gossip's members, for `lbd status`.
+    package func gossipOverview(at now: Instant) -> [Overview.GossipMember] { gossip.overview(at: now) }
+
+    /// The daemons that have a Lease, for `lbd status`.
+    package func overview(of cluster: Cluster) -> [Overview.Member] {
+        members(of: cluster).map { member in
+            // The gossip knows sooner than the Lease that a node has died.
+            let isDead = live.byName[member.node] == nil && gossip.verdict(on: member.node).isDead
+            let presence = isDead ? nil : live.byName[member.node] ?? member.presence
+            let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
+            return Overview.Member(
+                name: member.node, isAlive: member.isAlive && !isDead,
+                addresses: member.presence.prefixes.sorted().map(\.description),
+                kubeProxy: presence?.kubeProxy?.rawValue,
+                problem: stall ?? bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
+        }
+    }
+}
