@@ -2,57 +2,57 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Which Service has which address. It is rebuilt from the Services' status alone; an address that was chosen for a
-/// Service is reserved until it is known whether the status has it. A change costs the same however many Services there
-/// are; only new pools and networks go through all.
+/// Which Service has which address, rebuilt from the Services' status alone. An address that was chosen for a Service
+/// is reserved until the result of the status write is known. The cost of a change does not depend on the number of
+/// Services; only new pools and networks need a full pass.
 struct AddressBook {
     /// What one Service has.
     struct Entry: Hashable {
         /// The addresses in its status, ascending.
         var held: [IPAddress]
-        /// The addresses chosen for it, from when the write leaves until it is known what became of it.
+        /// The addresses chosen for it, from when the status write is sent until its result is known.
         var reserved: [IPAddress] = []
-        /// On what terms it shares.
+        /// Its settings for sharing an address.
         var sharing: Sharing
-        /// The version in which the Service was first seen to hold what it holds on these terms.
+        /// The version in which the Service was first seen with these addresses and sharing settings.
         var since: ObjectMeta.Version
-        /// When it was last seen to change its terms while it kept its addresses.
+        /// When it last changed its sharing settings while it kept its addresses.
         var termsChangedAt: Instant?
         /// The finalizers that its deletion waits for; empty unless it is being deleted.
         var finalizers: [String] = []
     }
 
-    /// How long Services keep an address together that they may not share any more: the upgrade of a chart changes one
-    /// after the other.
+    /// How long Services keep a common address that they may no longer share: the upgrade of a chart changes one
+    /// Service after the other.
     private static let sharingGrace = Duration.seconds(10)
 
     private(set) var entries: [ObjectKey: Entry] = [:]
     /// Each list is ascending. It nearly always has one element, for which a set takes twice the memory.
     private var occupants: [IPAddress: [ObjectKey]] = [:]
     private var vacated: [IPAddress] = []
-    /// The occupied addresses of each sharing key, with the number of occupants that bear the key.
+    /// The assigned addresses of each sharing key, with the number of assignees that have the key.
     private var shared: [String: [IPAddress: Int]] = [:]
     private(set) var pools = Pools()
-    /// The pools in the order in which they are tried for a Service that asks for none: first those with
+    /// The pools in the order in which they are tried for a Service that requests none: first those with
     /// `serviceAllocation`.
     private(set) var order: [Int] = []
-    /// The addresses that are never given, though they are in a pool.
+    /// The addresses that are never assigned, though they are in a pool.
     private(set) var obstacles = Obstacles()
     /// The networks that the nodes are in.
     private(set) var subnets = Subnets()
     /// Which Service had which address before.
     private(set) var bindings = Bindings()
-    /// How many addresses of each pool are occupied.
+    /// How many addresses of each pool are assigned.
     private(set) var usedCounts: [FamilyCounts] = []
-    /// How many addresses each pool can give away.
+    /// How many addresses each pool can assign.
     private(set) var capacities: [UInt128] = []
-    /// For each pool the ranges that can be given, in their order. Of a layer2 pool these are the parts that are in a
-    /// node's network.
+    /// For each pool the ranges that can be assigned, in their order. Of a layer2 pool these are the parts that are in
+    /// a node's network.
     private var spans: [[AddressRange]] = []
     /// For each of these ranges, the address below which none is free.
     private var cursors: [[UInt128]] = []
 
-    /// All occupied addresses, in no order.
+    /// All assigned addresses, in no order.
     var addresses: some Sequence<IPAddress> { occupants.keys }
 
     /// The Services that have `address`, in their status or reserved, ascending.
@@ -60,7 +60,7 @@ struct AddressBook {
         occupants[address] ?? []
     }
 
-    /// Takes over what the Service `key` holds in `version`. Returns what it gave up, or has on other terms.
+    /// Records the addresses of the Service `key` in `version`. Returns those that it released or shares differently.
     mutating func update(
         _ key: ObjectKey, held: [IPAddress], sharing: Sharing, version: ObjectMeta.Version?, finalizers: [String],
         at now: Instant
@@ -75,7 +75,7 @@ struct AddressBook {
         return replace(old, by: new, of: key)
     }
 
-    /// Sets `addresses` aside for the Service `key`. Returns those that were, and are not any more.
+    /// Reserves `addresses` for the Service `key`, in place of an earlier reservation. Returns what that frees.
     mutating func reserve(_ addresses: [IPAddress], for key: ObjectKey, sharing: Sharing) -> [IPAddress] {
         let old = entries[key]
         var new = old ?? Entry(held: [], sharing: sharing, since: .last)
@@ -83,7 +83,7 @@ struct AddressBook {
         return replace(old, by: new, of: key)
     }
 
-    /// Ends the reservation of the Service `key`, if it has one. Returns the addresses that are given up thereby.
+    /// Ends the reservation of the Service `key`, if it has one. Returns the addresses that this frees.
     mutating func endReservation(of key: ObjectKey) -> [IPAddress] {
         guard let old = entries[key], !old.reserved.isEmpty else { return [] }
         var new = old
@@ -91,7 +91,7 @@ struct AddressBook {
         return replace(old, by: new, of: key)
     }
 
-    /// Forgets the Service `key`. Returns what it gave up.
+    /// Removes the Service `key`. Returns the addresses that it had.
     mutating func remove(_ key: ObjectKey) -> [IPAddress] {
         guard let old = entries[key] else { return [] }
         return replace(old, by: Entry(held: [], sharing: old.sharing, since: .last), of: key)
@@ -106,8 +106,8 @@ struct AddressBook {
         return old?.sharing == new.sharing ? before.filter { !after.contains($0) } : before
     }
 
-    /// The addresses that Services have left since the last call, if only to have them again on other terms: no other
-    /// host can have taken them yet.
+    /// Removes and returns the addresses that have lost their last assignee since the last call, if only for a change
+    /// of sharing settings. No other host can have taken them yet.
     mutating func takeVacated() -> [IPAddress] {
         defer { vacated = [] }
         return vacated
@@ -138,12 +138,12 @@ struct AddressBook {
         makeFindable(address)
     }
 
-    /// The pool that may give `address`; nil if the address is in a former network.
+    /// The pool that may assign `address`; nil if the address is in a former network.
     private func poolIndex(of address: IPAddress) -> Int? {
         pools.index(holding: address).flatMap { pools.pools[$0].gives(address) ? $0 : nil }
     }
 
-    /// Counts anew with the pools that are now in force.
+    /// Replaces the pools, and recomputes their order, ranges and counts.
     mutating func adopt(_ pools: Pools) {
         self.pools = pools
         usedCounts = Array(repeating: FamilyCounts(), count: pools.pools.count)
@@ -156,7 +156,7 @@ struct AddressBook {
         }
     }
 
-    /// Adopts the networks that the nodes are in from now on. Returns whether that changes what can be given.
+    /// Replaces the networks that the nodes are in. Returns whether that changes the assignable ranges.
     mutating func adopt(_ subnets: Subnets) -> Bool {
         guard subnets != self.subnets else { return false }
         self.subnets = subnets
@@ -165,7 +165,7 @@ struct AddressBook {
         return spans != before
     }
 
-    /// Computes anew which addresses can be given.
+    /// Recomputes the assignable ranges, and resets their search cursors.
     private mutating func spread() {
         spans = pools.pools.map { pool in
             pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.parts)
@@ -173,16 +173,16 @@ struct AddressBook {
         cursors = spans.map { $0.map(\.first.rawValue) }
     }
 
-    /// Whether a node can answer for addresses of `family` of the pool at `index`.
+    /// Whether a node can announce addresses of `family` of the pool at `index`.
     func isInReach(poolAt index: Int, of family: AddressFamily) -> Bool {
         spans[index].contains { $0.family == family }
     }
 
-    /// Adopts the addresses that are never given from now on. A Service that has one of them keeps its entry. Returns
-    /// those that may be given again, ascending.
-    mutating func adopt(_ obstacles: Obstacles) -> [IPAddress] {
-        let freed = self.obstacles.byAddress.keys.filter { obstacles[$0] == nil }.sorted()
-        self.obstacles = obstacles
+    /// Replaces the addresses that are never assigned. A Service that has one of them keeps its entry. Returns those
+    /// that may be assigned again, ascending.
+    mutating func adopt(_ reserved: Obstacles) -> [IPAddress] {
+        let freed = self.obstacles.byAddress.keys.filter { reserved[$0] == nil }.sorted()
+        self.obstacles = reserved
         for address in freed where occupants[address] == nil { makeFindable(address) }
         return freed
     }
@@ -194,8 +194,8 @@ struct AddressBook {
         }
     }
 
-    /// The first free address of `family` in the pool at `index` that no Service is remembered to have had and that
-    /// `suits`; nil if there is none. The search ends as soon as `suits` returns nil.
+    /// The first free address of `family` in the pool at `index` that is not in the history and that `suits`; nil if
+    /// there is none. The search ends as soon as `suits` returns nil.
     mutating func firstFree(
         inPoolAt index: Int, of family: AddressFamily, where suits: (IPAddress) -> Bool?
     ) -> IPAddress? {
@@ -221,8 +221,7 @@ struct AddressBook {
 
     private func isVacant(_ address: IPAddress) -> Bool { occupants[address] == nil && obstacles[address] == nil }
 
-    /// The free addresses of `family` in the pool at `index` that Services are remembered to have had, the longest
-    /// unused first.
+    /// The free addresses of `family` in the pool at `index` that are in the history, the longest unused first.
     func remembered(inPoolAt index: Int, of family: AddressFamily) -> [IPAddress] {
         bindings.longestUnused.filter { $0.family == family && mayGive($0, fromPoolAt: index) }
     }
@@ -231,10 +230,10 @@ struct AddressBook {
         isVacant(address) && pools.pools[index].gives(address) && spans[index].contains { $0.contains(address) }
     }
 
-    /// The addresses that are given next, at most `limit`. The pools and families take turns, so that none waits for
-    /// the thousands of another. Other hosts may have some of them.
+    /// The addresses that will be assigned next, at most `limit`. The pools and families take turns, so that none waits
+    /// for the thousands of another. Other hosts may use some of them.
     mutating func nextAddresses(limit: Int) -> [IPAddress] {
-        // Sorted by pools once: a cluster may remember thousands, and have hundreds of pools.
+        // Grouped by pool once: a cluster may have thousands of history entries and hundreds of pools.
         let remembered = Dictionary(grouping: bindings.longestUnused) { pools.index(holding: $0) }
         var groups: [[IPAddress]] = []
         for index in pools.pools.indices where pools.pools[index].isProbed {
@@ -259,35 +258,35 @@ struct AddressBook {
         return Array(found.prefix(limit))
     }
 
-    // MARK: Former addresses
+    // MARK: Address history
 
-    /// The Service `key` has lost `address`.
+    /// Records that the Service `key` has lost `address`.
     mutating func remember(_ address: IPAddress, of key: ObjectKey) {
         bindings.release(address, by: key)
         findForgotten()
     }
 
-    /// The Service `key` has `address`. Returns whether it has come back.
+    /// Removes the history entry of the Service `key`, which has `address` again. Returns whether there was one.
     mutating func restore(_ address: IPAddress, to key: ObjectKey) -> Bool { bindings.remove(address, of: key) }
 
-    /// Takes over what another daemon remembers, as far as the Services have not got it back.
+    /// Merges another daemon's history, except for the addresses that their Services have again.
     mutating func recall(_ others: [Bindings.Binding]) {
         bindings.merge(others.filter { occupants[$0.address]?.contains($0.service) != true })
     }
 
-    /// Ages the bindings by `hours`.
+    /// Ages the history by `hours`, and drops the expired entries.
     mutating func age(by hours: Int) {
         bindings.age(by: hours)
         findForgotten()
     }
 
-    /// Forgets all bindings.
+    /// Removes all history entries.
     mutating func forgetBindings() {
         bindings = Bindings()
         spread()
     }
 
-    /// An address whose last binding was forgotten is given like any other.
+    /// Lets the search for a free address find those whose last history entry was dropped.
     private mutating func findForgotten() {
         for address in bindings.forgotten { makeFindable(address) }
         bindings.forgotten = []
@@ -295,7 +294,7 @@ struct AddressBook {
 
     // MARK: Conflicts
 
-    /// The first Service by name, apart from `key`, that has `address` and cannot share it on the terms `sharing`.
+    /// The first Service by name, apart from `key`, that has `address` and is incompatible with `sharing`.
     func rival(of key: ObjectKey, at address: IPAddress, sharing: Sharing) -> ObjectKey? {
         guard let others = occupants[address], others.count > 1 || !others.contains(key) else { return nil }
         return others.filter { other in
@@ -303,7 +302,7 @@ struct AddressBook {
         }.min()
     }
 
-    /// The same Service, with the reason of the conflict and what would help.
+    /// Like `conflictingService`, with the reason for the conflict and what would help.
     func occupant(of address: IPAddress, besides key: ObjectKey, sharing: Sharing) -> Occupant? {
         guard let other = rival(of: key, at: address, sharing: sharing), let entry = entries[other],
             let conflict = sharing.conflict(with: entry.sharing)
@@ -323,8 +322,8 @@ struct AddressBook {
         }.min()
     }
 
-    /// Until when the Services `key` and `other` may keep an address together that they may not share: one of them has
-    /// just changed its terms, and the other may follow. nil if that time is over.
+    /// Until when the Services `key` and `other` may keep a common address that they may not share: one of them has
+    /// just changed its sharing settings, and the other may do so next. nil if that time is over.
     func graceEnd(of key: ObjectKey, beside other: ObjectKey, at now: Instant) -> Instant? {
         let changedAt = [key, other].compactMap { entries[$0]?.termsChangedAt }.max()
         return changedAt.map { $0.advanced(by: Self.sharingGrace) }.flatMap { $0 > now ? $0 : nil }
@@ -333,14 +332,14 @@ struct AddressBook {
     /// The addresses of the Services with this sharing key, in no order.
     func sharedAddresses(of sharingKey: String) -> [IPAddress] { shared[sharingKey].map { Array($0.keys) } ?? [] }
 
-    /// The addresses that `key` could share on the terms `sharing`, in no order.
+    /// The addresses that `key` could share with the settings `sharing`, in no order.
     func sharableAddresses(for key: ObjectKey, sharing: Sharing) -> [IPAddress] {
         sharedAddresses(of: sharing.key).filter { rival(of: key, at: $0, sharing: sharing) == nil }
     }
 }
 
 extension AddressBook {
-    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    /// Where the incrementally updated state differs from a full recount. Always empty.
     var violations: [String] {
         var fresh = AddressBook()
         fresh.subnets = subnets

@@ -5,7 +5,7 @@ import Wire
 /// Why a Service gets no address, or not what it asks for.
 enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case invalid(RequestError)
-    /// `isLeasing`: a DHCP server gives the addresses of its family, so there may be no pool to add it to.
+    /// `isLeasing`: a DHCP server assigns the addresses of its family, so there may be no pool to add it to.
     case inNoPool(IPAddress, isLeasing: Bool)
     case notInPool(IPAddress, String)
     case otherNetwork(IPAddress, HostRange)
@@ -16,7 +16,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case forwarded(ForwardedPort)
     /// It is not known yet whether other hosts use these addresses.
     case unproven([IPAddress])
-    /// No DHCP server has given the Service an address of this pool yet. The leader asks on this interface.
+    /// No DHCP server has leased an address of this pool to the Service yet. The leader requests it on this interface.
     case unleased(String, on: String?, isUnanswered: Bool)
     case unknownPool(String)
     /// The pool is for other Services, or it is not known yet whether it is for this one.
@@ -25,19 +25,19 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case noNetwork(String, HostRange)
     /// No node is in the network of this address or range of the pool.
     case outOfReach(String, pool: String)
-    /// `barred`: why each address of the pool is not given; empty if Services have some of them.
+    /// `barred`: why each address of the pool is unusable; empty if Services have some of them.
     case exhausted(String?, [AddressFamily], barred: [AllocationFailure])
-    /// One host answers for all addresses that are free.
+    /// One host replies to the probes of all free addresses.
     case answeredByOne(MACAddress)
     /// Another Service has the address that this one has in its status, and had it first.
     case duplicate(IPAddress, of: ObjectKey)
     /// Another controller writes the Service's status.
     case foreignStatus
 
-    /// How many of a pool's barred addresses are named.
+    /// How many of a pool's unusable addresses a message lists.
     private static let barredLimit = 3
 
-    /// What is wrong, and what would help. Waiting needs no cure.
+    /// What is wrong and, unless the Service only has to wait, what would help.
     var description: String {
         switch self {
         case .unproven, .unleased(_, on: _, isUnanswered: false): cause
@@ -53,7 +53,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// Whether it ends within seconds, so that a Service waits for the address that it prefers.
+    /// Whether the failure ends within seconds, so that a Service waits for the address that it prefers.
     var isBrief: Bool {
         switch self {
         case .unproven: true
@@ -168,7 +168,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// The cure as `lbd doctor` gives it after the `cause`, for the Service `key`.
+    /// The `cure` as `lbd doctor` prints it after the `cause`, for the Service `key`.
     func remedy(for key: ObjectKey) -> Advice {
         let sentence = cure.prefix(1).uppercased() + cure.dropFirst()
         return switch self {
@@ -195,7 +195,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     }
 }
 
-/// A Service that has an address which another one asks for.
+/// A Service that has an address which another one requests.
 struct Occupant: Hashable, CustomStringConvertible {
     var service: ObjectKey
     /// Why the two may not share it.
@@ -203,7 +203,7 @@ struct Occupant: Hashable, CustomStringConvertible {
     /// The finalizers that its deletion waits for; empty unless it is being deleted.
     var finalizers: [String] = []
 
-    /// Its name, and why it is in the way.
+    /// The Service's name, and why it blocks the address.
     var description: String {
         let name = "\"\(service)\""
         guard !finalizers.isEmpty else {

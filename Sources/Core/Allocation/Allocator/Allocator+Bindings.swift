@@ -2,11 +2,11 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// How Services get former addresses back: see `Bindings`. Every daemon remembers what it sees; the leader stores it
+/// How Services get previous addresses back: see `AddressHistory`. Every daemon keeps a history; the leader stores it
 /// for later daemons.
 extension Allocator {
-    /// Remembers the addresses that a Service had in its version `old` and has no longer in `new`. Either is nil if the
-    /// Service did not exist.
+    /// Records the addresses and ports that a Service had in its version `old` and no longer has in `new`. Either is
+    /// nil if the Service did not exist.
     mutating func noteLosses(from old: Service?, to new: Service?, at now: Instant) {
         forwardedPorts.noteReleases(from: old, to: new, at: now)
         guard old?.ingress != new?.ingress else { return }
@@ -15,8 +15,8 @@ extension Allocator {
         if let new {
             for address in held where book.restore(address, to: new.metadata.key) { hasChanged = true }
         }
-        // A Service of another class belongs to another controller. One that is no load balancer any more has no class
-        // either, and counts.
+        // A Service of another class belongs to another controller. One that is no longer a load balancer has no class,
+        // so its addresses are recorded.
         if let old, settings.serves(old) || !old.isLoadBalancer {
             for address in standing(of: old).holdings.current where !held.contains(address) {
                 book.remember(address, of: old.metadata.key)
@@ -26,8 +26,7 @@ extension Allocator {
         if hasChanged { bindingsLease.note(at: now) }
     }
 
-    /// Remembers the addresses that Services had by this node's saved state, `remembered`, and lost while no daemon
-    /// ran.
+    /// Records the addresses that Services lost while no daemon ran. `remembered` is from this node's saved state.
     mutating func noteEarlierLosses(from remembered: [IPAddress: [ObjectKey]], in cluster: Cluster, at now: Instant) {
         for (address, keys) in remembered.sorted(by: { $0.key < $1.key }) {
             for key in keys where !book.occupants(of: address).contains(key) {
@@ -39,7 +38,7 @@ extension Allocator {
         }
     }
 
-    /// Takes over the bindings that are stored in their `lease`.
+    /// Merges the history that is stored in `lease`, unless this node is the leader.
     mutating func recallBindings(from lease: Lease, at now: Instant) {
         guard let text = bindingsLease.observe(lease), !isLeader else { return }
         book.recall(Bindings.bindings(in: text))
@@ -52,7 +51,7 @@ extension Allocator {
         conflictDetection.isStale = true
     }
 
-    /// Ages the bindings, and has the leader store them.
+    /// Ages the history and, on the leader, writes it to its Lease, each when it is due.
     mutating func keepBindings(through outbox: inout Outbox, in turn: inout Turn) {
         if bindingsLease.takeAgeing(at: turn.now), !book.bindings.all.isEmpty {
             book.age(by: BindingsLease.ageingHours)

@@ -2,11 +2,11 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Which addresses will do for a Service.
+/// How addresses are chosen for a Service.
 extension Allocator {
     /// Chooses the addresses for `request` of the Service `key`, all of one pool, in the order of its families. `kept`
-    /// are addresses of one pool that it has and keeps. The others are those that it asks for; else the first of the
-    /// pool that it asks for, or has something of; else the first of the pools with auto-assign, those with
+    /// are addresses of one pool that it has and keeps. The others are those that it requests; else the first of the
+    /// pool that it requests or already has an address of; else the first of the pools with auto-assign, those with
     /// `serviceAllocation` before others.
     mutating func choose(
         for request: Request, keeping kept: [IPAddress] = [], of key: ObjectKey
@@ -42,9 +42,9 @@ extension Allocator {
         var hasFamilies = false
         var half: [IPAddress]?
         var networkless: AllocationFailure?
-        var unreached: AllocationFailure?
+        var outOfReach: AllocationFailure?
         var isReached = false
-        var barred: AllocationFailure?
+        var unusable: AllocationFailure?
         var isFull = false
         var closed: AllocationFailure?
         var awaited: AllocationFailure?
@@ -65,11 +65,11 @@ extension Allocator {
                 case .forwarded where error.isBrief: throw error
                 case .unleased, .forwarded: awaited = awaited ?? error
                 case .noNetwork: networkless = networkless ?? error
-                case .outOfReach: unreached = unreached ?? error
+                case .outOfReach: outOfReach = outOfReach ?? error
                 case .exhausted(_, _, let reasons):
                     let hasAll = request.families.allSatisfy { book.isInReach(poolAt: index, of: $0) }
                     isReached = isReached || hasAll
-                    if reasons.isEmpty { isFull = isFull || hasAll } else { barred = barred ?? error }
+                    if reasons.isEmpty { isFull = isFull || hasAll } else { unusable = unusable ?? error }
                 default: break
                 }
                 continue
@@ -85,9 +85,9 @@ extension Allocator {
         if let half { return half }
         if let awaited { throw awaited }
         if let networkless { throw networkless }
-        if let unreached, !isReached { throw unreached }
+        if let outOfReach, !isReached { throw outOfReach }
         if hasFamilies, let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
-        if let barred, !isFull { throw barred }
+        if let unusable, !isFull { throw unusable }
         throw hasFamilies ? .exhausted(nil, request.families, barred: []) : closed ?? .noPool(request.families)
     }
 
@@ -139,33 +139,33 @@ extension Allocator {
         return found
     }
 
-    /// Why each address of `family` in a pool without a free one is not given; empty if Services have some of them.
+    /// Why each address of `family` in an exhausted pool is unusable; empty if Services have some of them.
     private func whyAllAreBarred(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
         let pool = pools.pools[index]
-        let obstacles = book.obstacles.inside(pool).filter { $0.address.family == family }
-        let held = obstacles.count { $0.obstacle.isFinal && !book.occupants(of: $0.address).isEmpty }
+        let reserved = book.obstacles.inside(pool).filter { $0.address.family == family }
+        let held = reserved.count { $0.obstacle.isFinal && !book.occupants(of: $0.address).isEmpty }
         guard book.usedCounts[index][family] == held else { return [] }
         let used = conflictDetection.used.filter {
             $0.address.family == family && pool.contains($0.address) && book.obstacles[$0.address] == nil
         }
-        // A range with one of these in its middle has enough other reasons.
+        // Only the ends are checked for .0 and .255: a range with one in its middle has enough other reasons.
         let ends = pool.ranges.filter { $0.family == family }.flatMap { [$0.first, $0.last] }
-        var reasons: [AllocationFailure] = obstacles.map { .barred($0.address, $0.obstacle) }
+        var reasons: [AllocationFailure] = reserved.map { .barred($0.address, $0.obstacle) }
         reasons += used.map { .usedElsewhere($0.address, by: $0.station) }
         reasons += Set(ends).filter { !pool.gives($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
         return reasons
     }
 
-    /// Whether the Service `key` may have `address`, which it asks for.
+    /// Throws unless the Service `key` may have `address`.
     func check(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
         if let hosts = pools.formerHosts(of: address) { throw .otherNetwork(address, hosts) }
         let pool: Pool = try request.pool(for: address, in: pools)
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
-        if let obstacle = book.obstacles[address] { throw .barred(address, obstacle) }
-        if let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)
+        if let reserved = book.obstacles[address] { throw .barred(address, reserved) }
+        if let assignee = book.occupant(of: address, besides: key, sharing: request.sharing)
             ?? assignments.swaps.promises.occupant(of: address, besides: key, sharing: request.sharing)
         {
-            throw .inUse(address, by: occupant)
+            throw .inUse(address, by: assignee)
         }
         if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
             throw .forwarded(port)
@@ -174,7 +174,7 @@ extension Allocator {
             throw .outOfReach(address.description, pool: pool.name)
         }
         guard pool.isProbed, book.occupants(of: address).isEmpty, !conflictDetection.isFree(address) else { return }
-        if let station = conflictDetection.user(of: address) { throw .usedElsewhere(address, by: station) }
+        if let macAddress = conflictDetection.user(of: address) { throw .usedElsewhere(address, by: macAddress) }
         throw .unproven([address])
     }
 
@@ -203,17 +203,17 @@ extension Allocator {
     /// The result of a search for an address.
     private enum Search {
         case found(IPAddress)
-        /// This address will do if no other host uses it, which is not known yet.
+        /// This address is usable unless another host has it, which is not known yet.
         case unproven(IPAddress)
-        /// No DHCP server has given one yet.
+        /// No DHCP server has leased one yet.
         case unleased(isUnanswered: Bool)
         /// The only free addresses have forwards such as this one.
         case forwarded(ForwardedPort)
         case nothing
     }
 
-    /// The first address of a pool that can be shared, or else is free. Addresses that no Service is remembered to have
-    /// had come first, then the longest unused.
+    /// The first address of a pool that can be shared, or else is free. Addresses that are not in the history come
+    /// first, then the longest unused. A DHCP pool requests a lease instead of a free address.
     private mutating func first(
         inPoolAt index: Int, of family: AddressFamily, for request: Request, of key: ObjectKey
     ) -> Search {
@@ -224,9 +224,9 @@ extension Allocator {
         var unproven: [IPAddress] = []
         var forwarded: ForwardedPort?
         let (conflictDetection, forwardedPorts) = (conflictDetection, forwardedPorts)
-        let promises = assignments.swaps.promises
-        let isProven = { (address: IPAddress) -> Bool in
-            guard promises.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
+        let reservations = assignments.swaps.promises
+        let isUsable = { (address: IPAddress) -> Bool in
+            guard reservations.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
             if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
                 forwarded = forwarded ?? port
                 return false
@@ -243,17 +243,17 @@ extension Allocator {
         if pool.isLeased, family == .ipv4 {
             switch lease(of: pool.name, for: request, of: key) {
             case .has(let address):
-                return isProven(address) ? .found(address) : forwarded.map(Search.forwarded) ?? .unproven(address)
+                return isUsable(address) ? .found(address) : forwarded.map(Search.forwarded) ?? .unproven(address)
             case .awaited: return .unleased(isUnanswered: false)
             case .refused: return .unleased(isUnanswered: true)
             }
         }
         let free = book.firstFree(inPoolAt: index, of: family) { address in
-            isProven(address) ? true : unproven.count < ConflictDetection.aheadLimit ? false : nil
+            isUsable(address) ? true : unproven.count < ConflictDetection.aheadLimit ? false : nil
         }
         if let free { return .found(free) }
         if let address = unproven.first, sparesRemembered { return .unproven(address) }
-        if let address = book.remembered(inPoolAt: index, of: family).first(where: isProven) { return .found(address) }
+        if let address = book.remembered(inPoolAt: index, of: family).first(where: isUsable) { return .found(address) }
         return unproven.first.map(Search.unproven) ?? forwarded.map(Search.forwarded) ?? .nothing
     }
 }

@@ -2,12 +2,12 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// What the leader decides about each Service.
+/// How the leader reconciles each Service.
 extension Allocator {
-    /// How many Services may wait for new addresses while others are known to be free.
+    /// How many Services may wait for probes of unused addresses before other Services' previous ones are assigned.
     private static let patientLimit = 16
 
-    /// Decides about the queued Services, up to the limits of a turn and of status writes under way.
+    /// Reconciles the queued Services, up to the limits per turn and of status writes under way.
     mutating func assign(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         if renumbering.takeReview(at: turn.now) { queueAll(cluster) }
         resumeDisputes(of: cluster, in: &turn)
@@ -30,7 +30,7 @@ extension Allocator {
         }
     }
 
-    /// Sends the status that was decided for `service`, if any. An empty one notes the pool `former`.
+    /// Sends the staged status of `service`, if any. For an empty one, the pool annotation names `former`.
     mutating func sendStatus(
         of service: Service, noting former: Pool? = nil, through outbox: inout Outbox, in turn: inout Turn
     ) {
@@ -45,19 +45,19 @@ extension Allocator {
             .serviceStatus(decided.base, ingress: ingress, pool: pool, lease: lease), for: .status(key), in: &turn)
     }
 
-    /// Looks whether so many Services wait for a proof that addresses which other Services had are given too: addresses
-    /// are probed one after the other, and a hundred take ten seconds.
+    /// Allows other Services' previous addresses to be assigned while many Services wait for probes: addresses are
+    /// probed one after the other, and a hundred take ten seconds.
     private mutating func considerRush() {
         let count = assignments.awaitingProof.count
         conflictDetection.waitingCount = count
-        let isRush = sparesRemembered ? count > Self.patientLimit : count > 0
-        guard isRush == sparesRemembered else { return }
-        sparesRemembered = !isRush
+        let isBacklogged = sparesRemembered ? count > Self.patientLimit : count > 0
+        guard isBacklogged == sparesRemembered else { return }
+        sparesRemembered = !isBacklogged
         for key in assignments.awaitingProof.sorted() { assignments.queue.append(key) }
     }
 
     /// Queues all Services. Those with an address come first, so that a duplicate is repaired before anything new is
-    /// given away. Those that ask for an address are next, so that no other gets it by chance.
+    /// assigned. Those that request a specific address are next, so that no other gets it by chance.
     mutating func queueAll(_ cluster: Cluster) {
         var rest: [ObjectKey] = []
         for key in cluster.services.keys.sorted() {
@@ -68,7 +68,7 @@ extension Allocator {
         resumeSwaps(of: cluster)
     }
 
-    /// Decides about `service`. If its status is to change, `assignments.pending` says how.
+    /// Decides which addresses `service` should have. A change of its status is staged in `assignments.pending`.
     mutating func decide(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         assignments.reconsider(key)
@@ -81,10 +81,10 @@ extension Allocator {
             }
             return
         }
-        let standing = standing(of: service)
-        let isEmptied = standing == .vacant && assignments.emptied.contains(key)
-        if standing != .foreign, !isEmptied { assignments.disputes.end(key) }
-        switch standing {
+        let state = standing(of: service)
+        let isEmptied = state == .vacant && assignments.emptied.contains(key)
+        if state != .foreign, !isEmptied { assignments.disputes.end(key) }
+        switch state {
         case .vacant where isEmptied: replaceForeign(service, in: &turn)
         case .vacant: give(service, in: &turn)
         case .holds(let holdings): keep(holdings, of: service, in: &turn)
@@ -94,17 +94,16 @@ extension Allocator {
 
     /// How long another load balancer has to serve a Service of its class.
     private static let othersTime = Duration.seconds(30)
-    /// How often a Service is looked at that another load balancer has given an address of lbd's pools.
+    /// How often a Service is checked to which another load balancer has assigned an address of lbd's pools.
     private static let othersPeriod = Duration.seconds(300)
 
     /// Whether `service` is of another load balancer's class and that one does not serve it. People who have replaced
-    /// it by lbd cannot change the class. Once lbd has noted its pool there, it is a Service like others, for all
-    /// nodes.
+    /// it by lbd cannot change the class. Once it has lbd's pool annotation, all nodes treat it like any other Service.
     private mutating func takesOver(_ service: Service, at now: Instant) -> Bool {
         let key = service.metadata.key
         let addresses = service.ingressAddresses
-        // An address that is in no pool is not lbd's to give. One that cannot be probed counts as free, as it does for
-        // any other Service, unless this node is only without a link.
+        // lbd cannot assign an address that is in no pool. One that cannot be probed counts as free, as it does for any
+        // other Service, unless the reason is that this node has no link.
         let isOffline = settings.probes && conflictDetection.networks.isEmpty
         let isOurs = addresses.allSatisfy { pools.isOurs($0) && !isOffline }
         guard settings.mayTakeOver(service), isOurs, service.ingress.isEmpty == addresses.isEmpty else {
@@ -124,7 +123,7 @@ extension Allocator {
         return true
     }
 
-    /// When to look again whether another load balancer serves `service`, of its class; nil where that does not matter.
+    /// When to check again whether another load balancer serves `service`; nil if lbd may not take it over.
     private func takeoverDue(of service: Service, at now: Instant) -> Instant? {
         guard settings.mayTakeOver(service) else { return nil }
         guard let since = forsaken[service.metadata.key] else { return now.advanced(by: Self.othersPeriod) }
@@ -132,7 +131,7 @@ extension Allocator {
         return first > now ? first : max(since.advanced(by: Self.othersPeriod), now.advanced(by: Self.othersTime))
     }
 
-    /// Has `addresses` written to the status of `service`. `news` are those that are reported; nil for all.
+    /// Stages a write of `addresses` to the status of `service`. `news` are those to report; nil for all.
     mutating func write(_ addresses: [IPAddress], news: [IPAddress]? = nil, to service: Service) {
         let isForeign =
             settings.serves(service)
@@ -141,7 +140,7 @@ extension Allocator {
             base: service.metadata, addresses: addresses, news: news ?? addresses, replacesForeign: isForeign)
     }
 
-    /// Gives `service` its addresses. It keeps what it has until it can get what it asks for.
+    /// Chooses and assigns the addresses of `service`. It keeps what it has until it can get what it requests.
     mutating func give(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         guard case .success(let request) = service.wish(in: pools) else { return fail(service, in: &turn) }
@@ -157,7 +156,7 @@ extension Allocator {
         }
     }
 
-    /// Whether `failure` only means that a Service has to wait: for a lease, or for a probe, which then comes first.
+    /// Returns whether `failure` only means a wait for a DHCP lease or for probes. Such probes get priority.
     private mutating func needsTimeOnly(_ failure: AllocationFailure) -> Bool {
         if case .unleased(_, on: _, let isUnanswered) = failure { return !isUnanswered }
         guard case .unproven(let addresses) = failure else { return false }
@@ -173,7 +172,7 @@ extension Allocator {
         for address in addresses where dhcpLeases.holder(of: address) != nil { keepLease(of: address, for: service) }
         let holdings = standing(of: service).holdings
         let remnants = remnants(of: holdings, beside: addresses, for: request, at: turn.now)
-        // A Service that moves to another network keeps its address of the other family: that one is no news.
+        // A Service that moves to another network keeps its address of the other family, which is not reported.
         let isMove = !holdings.former.isEmpty || !holdings.gone.isEmpty
         let news = isMove ? addresses.filter { !holdings.current.contains($0) } : addresses
         write(addresses + remnants, news: news, to: service)
@@ -218,8 +217,8 @@ extension Allocator {
         return try chooseBoth(for: request, preferring: kept, of: key)
     }
 
-    /// Chooses addresses of two families: `kept`, which the Service has, and what is missing of the same pool. If that
-    /// has nothing of the other family, and another pool has both, it moves there.
+    /// Chooses addresses of two families: `kept`, which the Service has, and the missing one from the same pool. If
+    /// that pool has none of the other family and another pool has both, the Service moves there.
     private mutating func chooseBoth(
         for request: Request, preferring kept: [IPAddress], of key: ObjectKey
     ) throws(AllocationFailure) -> [IPAddress] {
@@ -257,12 +256,12 @@ extension Allocator {
             if let forward, forward.evicts {
                 return repair(service, address, of: addresses, because: .forwarded(forward), in: &turn)
             }
-            guard let elder = book.elder(of: key, at: address) else { continue }
-            if forward == nil, let end = book.graceEnd(of: key, beside: elder, at: turn.now) {
+            guard let firstAssignee = book.elder(of: key, at: address) else { continue }
+            if forward == nil, let end = book.graceEnd(of: key, beside: firstAssignee, at: turn.now) {
                 assignments.revisit(key, at: end)
                 continue
             }
-            return repair(service, address, of: addresses, because: .duplicate(address, of: elder), in: &turn)
+            return repair(service, address, of: addresses, because: .duplicate(address, of: firstAssignee), in: &turn)
         }
         guard case .success(let request) = service.wish(in: pools) else { return fail(service, in: &turn) }
         review(holdings.gone, at: turn.now)
@@ -277,21 +276,21 @@ extension Allocator {
         if isSettled { assignments.failures[key] = nil }
         let isIncomplete = isSettled && !isWaiting && addresses.count < request.families.count
         if isIncomplete, complete(addresses, of: service, for: request, in: &turn) { return }
-        let isToNote =
+        let needsAnnotations =
             !settings.serves(service) || isSettled && isOriginDue(of: service, with: addresses, at: turn.now)
-        if hasLeftovers || isToNote { write(addresses + remnants, news: [], to: service) }
+        if hasLeftovers || needsAnnotations { write(addresses + remnants, news: [], to: service) }
     }
 
-    /// `service` has what it needs with `addresses`, and would like one of the other family too. Returns whether it
-    /// gets one now, or may get one after a probe.
+    /// Tries to add the optional second family to the `addresses` of `service`. Returns whether it gets such an address
+    /// now, or may get one after a probe.
     private mutating func complete(
         _ addresses: [IPAddress], of service: Service, for request: Request, in turn: inout Turn
     ) -> Bool {
         var isOpen = false
         do throws(AllocationFailure) {
-            let hasSixth = addresses.contains { $0.family == .ipv6 }
-            let heir = hasSixth ? nil : try heir(for: request, of: service, beside: addresses)
-            let kept = addresses + [heir].compactMap { $0 }
+            let hasIPv6 = addresses.contains { $0.family == .ipv6 }
+            let successor = hasIPv6 ? nil : try heir(for: request, of: service, beside: addresses)
+            let kept = addresses + [successor].compactMap { $0 }
             let both = try choose(for: request, keeping: kept, of: service.metadata.key)
             if both.count > addresses.count {
                 assignments.waiting.succeeded(WaitingList.Group(request))
@@ -305,8 +304,8 @@ extension Allocator {
         return isOpen
     }
 
-    /// `address`, or one of its ports, was another Service's first. So `service` gets another address, or none if no
-    /// other is free.
+    /// Assigns `service` another address, or none if no other is free, because another Service had `address` or one of
+    /// its ports first.
     private mutating func repair(
         _ service: Service, _ address: IPAddress, of held: [IPAddress], because reason: AllocationFailure,
         in turn: inout Turn
@@ -327,7 +326,7 @@ extension Allocator {
         give(others, to: service, for: request, in: &turn)
     }
 
-    // MARK: Telling
+    // MARK: Reporting
 
     /// Reports that the request of `service` is not valid.
     private mutating func fail(_ service: Service, in turn: inout Turn) {
@@ -359,10 +358,10 @@ extension Allocator {
         tellUnheeded(of: service, in: &turn)
     }
 
-    /// Reports what is ignored of `service`, unless its `old` version had that too.
+    /// Reports the ignored settings of `service`, except those that its `old` version had too.
     func tellUnheeded(of service: Service, since old: Service? = nil, in turn: inout Turn) {
-        let told = old.map { $0.remarks(on: try? Request($0, in: pools)) } ?? []
-        for remark in service.remarks(on: try? Request(service, in: pools)) where !told.contains(remark) {
+        let reported = old.map { $0.remarks(on: try? Request($0, in: pools)) } ?? []
+        for remark in service.remarks(on: try? Request(service, in: pools)) where !reported.contains(remark) {
             turn.tell(service, .warning, "NotHeeded", remark)
         }
     }

@@ -1,9 +1,9 @@
 import ClusterState
 import KubeWatch
 
-/// What the leader does about statuses that another controller writes: see `Disputes`.
+/// What the leader does about statuses that another controller writes: see `StatusDisputes`.
 extension Allocator {
-    /// Queues the Services whose other controller may have fallen silent.
+    /// Queues the Services whose other controller may have stopped, and reports the address of a successful trial.
     mutating func resumeDisputes(of cluster: Cluster, in turn: inout Turn) {
         let (tried, stood) = assignments.disputes.next(at: turn.now)
         for key in tried { assignments.queue.append(key) }
@@ -11,7 +11,7 @@ extension Allocator {
         tellAllocated(standing(of: service).holdings.current, to: service, in: &turn)
     }
 
-    /// Handles a status that lbd has not written with the current pools.
+    /// Replaces a status that lbd has not written with the current pools, or leaves it to the other controller.
     mutating func replaceForeign(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         switch assignments.disputes.advice(for: key, wishing: service.wish(in: pools), at: turn.now) {
@@ -52,7 +52,7 @@ extension Allocator {
             + "other controller is gone"
     }
 
-    /// Reports why `service` gets another address than the one that it has.
+    /// Reports that `service` gets another address because its own is reserved, such as a node's or the gateway's.
     private mutating func tellBearer(of service: Service, in turn: inout Turn) {
         for address in service.ingressAddresses {
             guard let obstacle = book.obstacles[address], obstacle.isFinal else { continue }

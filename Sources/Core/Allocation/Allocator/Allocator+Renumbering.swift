@@ -2,7 +2,7 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// How Services follow the networks of their pools: see `Renumbering`.
+/// How Services move when the networks of their pools change: see `Renumbering`.
 extension Allocator {
     // MARK: The successor of an address
 
@@ -17,12 +17,12 @@ extension Allocator {
         for old in holdings.former + holdings.gone {
             let sharers = book.occupants(of: old).filter { $0 != key }
             let theirs = sharers.compactMap { book.entries[$0] }.flatMap { $0.held + $0.reserved }
-            for heir in [pools.successor(of: old)].compactMap({ $0 }) + theirs
-            where heir.family == old.family && request.allows(heir, in: pools) {
-                guard let pool = pools.pool(holding: heir), kept.allSatisfy(pool.contains) else { continue }
+            for successor in [pools.successor(of: old)].compactMap({ $0 }) + theirs
+            where successor.family == old.family && request.allows(successor, in: pools) {
+                guard let pool = pools.pool(holding: successor), kept.allSatisfy(pool.contains) else { continue }
                 do throws(AllocationFailure) {
-                    try check(heir, for: request, of: key)
-                    return heir
+                    try check(successor, for: request, of: key)
+                    return successor
                 } catch {
                     if error.isBrief { throw error }
                 }
@@ -33,8 +33,7 @@ extension Allocator {
 
     // MARK: Former addresses
 
-    /// The former addresses that stay in the status of a Service behind its `current` ones, while they can be answered
-    /// for.
+    /// The former addresses that stay in the status of a Service after its `current` ones, while they can be announced.
     func remnants(of holdings: Holdings, beside current: [IPAddress], for request: Request, at now: Instant)
         -> [IPAddress]
     {
@@ -56,8 +55,8 @@ extension Allocator {
             }
     }
 
-    /// Whether to give up `address`, whose network this node is not in: there is a successor, and for a while no live
-    /// node has been in the network.
+    /// Whether to drop `address`, whose network this node is not in: it has a successor, and for a while no live node
+    /// has been in the network.
     private func isOver(_ address: IPAddress, at now: Instant) -> Bool {
         guard pools.successor(of: address) != nil else { return false }
         let isMissed = renumbering.changedAt.map { $0.advanced(by: Renumbering.patience) <= now } ?? true
@@ -69,7 +68,7 @@ extension Allocator {
         renumbering.networks.contains { !$0.isAnywhere && $0.reaches(address) }
     }
 
-    /// Schedules another look at the addresses in `gone` that may have to be given up later.
+    /// Schedules another check of the addresses in `gone` that may have to be dropped later.
     mutating func review(_ gone: [IPAddress], at now: Instant) {
         guard gone.contains(where: { pools.successor(of: $0) != nil && !isOver($0, at: now) }) else { return }
         let changedAt = renumbering.changedAt ?? now

@@ -5,7 +5,7 @@ import Wire
 /// How Services with one sharing key get one address.
 extension Allocator {
     /// The addresses of other Services that the Service `key` can share, for the families of `request` that are not in
-    /// `kept`. All are of one pool. It waits while such a Service waits for the probe of an address that it asks for.
+    /// `kept`. All are of one pool. Throws while such a Service waits for the probe of an address that it requests.
     func shared(
         for request: Request, of key: ObjectKey, beside kept: [IPAddress]
     ) throws(AllocationFailure) -> [IPAddress] {

@@ -13,7 +13,7 @@ extension Allocator {
     private struct Move {
         var service: Service
         var request: Request
-        /// The addresses that it has and must give up.
+        /// The addresses that it has and must release.
         var leaving: [IPAddress]
         /// Whether it has released an address already.
         var hasReleased: Bool
@@ -25,8 +25,8 @@ extension Allocator {
         var key: ObjectKey { service.metadata.key }
     }
 
-    /// Plans the swaps, once everything else is decided. If no Service of them can move, the fewest that make room for
-    /// one release their addresses.
+    /// Plans the swaps, once all other Services are reconciled. If no Service in them can move, the fewest that make
+    /// room for one release their addresses.
     mutating func planSwaps(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         guard assignments.swaps.isStale, assignments.queue.isEmpty, outbox.statusCount < Outbox.statusLimit,
             assignments.swaps.promises.entries.keys.allSatisfy({ assignments.pending[$0] == nil })
@@ -36,16 +36,16 @@ extension Allocator {
         promise(moves)
         // A probe takes seconds, which no Service should spend without an address.
         guard moves.allSatisfy(\.unproven.isEmpty) else { return }
-        let blocked = moves.map { move in (move: move, rivals: self.rivals(of: move)) }
-        guard let (first, rivals) = blocked.min(by: { $0.rivals.count < $1.rivals.count }) else { return }
-        for move in moves where rivals.contains(move.key) && outbox.statusCount < Outbox.statusLimit {
+        let blocked = moves.map { move in (move: move, blockers: self.rivals(of: move)) }
+        guard let (first, blockers) = blocked.min(by: { $0.blockers.count < $1.blockers.count }) else { return }
+        for move in moves where blockers.contains(move.key) && outbox.statusCount < Outbox.statusLimit {
             release(first.target, of: move.service, to: first.key, in: &turn)
             let pool = move.leaving.first.flatMap(pools.pool(holding:))
             sendStatus(of: move.service, noting: pool, through: &outbox, in: &turn)
         }
     }
 
-    /// Promises the addresses of swaps that an earlier leader has begun, before any other Service can get them.
+    /// Reserves the addresses of swaps that an earlier leader has begun, before any other Service can get them.
     mutating func resumeSwaps(of cluster: Cluster) {
         guard cluster.services.values.contains(where: { settings.serves($0) && $0.lacksNotedAddress }) else { return }
         promise(plan(for: Set(cluster.services.keys), of: cluster, isResuming: true))
@@ -64,7 +64,7 @@ extension Allocator {
         }
     }
 
-    /// Has `service` release those of `addresses` that it has. It keeps an address of the other family.
+    /// Stages a status for `service` without `addresses`. It keeps an address of the other family.
     private mutating func release(
         _ addresses: [IPAddress], of service: Service, to heir: ObjectKey, in turn: inout Turn
     ) {
@@ -79,7 +79,7 @@ extension Allocator {
         turn.tell(service, .normal, "SwappingAddresses", text)
     }
 
-    /// Replaces the promises by the targets of `moves`.
+    /// Replaces the swap reservations by the targets of `moves`.
     private mutating func promise(_ moves: [Move]) {
         let old = assignments.swaps.promises
         var new = AddressBook()
@@ -102,7 +102,7 @@ extension Allocator {
         let all = keys.sorted().compactMap { cluster.services[$0].flatMap { move(of: $0, isResuming: isResuming) } }
         let resumed = all.filter { $0.hasReleased && !swaps.includes($0.key) }
         let surplus = Set(resumed.dropFirst(Self.resumeLimit).map(\.key))
-        // Services that accept any address of a pool choose last. A promised address stays promised.
+        // Services that accept any address of a pool choose last. Existing reservations are kept.
         let rank = { (move: Move) in
             (move.request.addresses.isEmpty ? 1 : 0, swaps.includes(move.key) ? 0 : 1, move.key)
         }
@@ -116,14 +116,14 @@ extension Allocator {
         return []
     }
 
-    /// nil if `service` has what it asks for, or has no address and is not in the middle of a swap.
+    /// The move of `service`; nil if it has what it requests, or has no address and is not in the middle of a swap.
     private func move(of service: Service, isResuming: Bool) -> Move? {
-        let standing = standing(of: service)
-        guard settings.serves(service), !service.isBeingDeleted, standing != .foreign,
+        let state = standing(of: service)
+        guard settings.serves(service), !service.isBeingDeleted, state != .foreign,
             case .success(let request) = service.wish(in: pools),
-            !request.isMet(by: standing.holdings.current, in: pools)
+            !request.isMet(by: state.holdings.current, in: pools)
         else { return nil }
-        let leaving = standing.holdings.current.filter { !request.allows($0, in: pools) }
+        let leaving = state.holdings.current.filter { !request.allows($0, in: pools) }
         let hasReleased = service.lacksNotedAddress && (isResuming || assignments.swaps.includes(service.metadata.key))
         guard hasReleased || !leaving.isEmpty else { return nil }
         return Move(service: service, request: request, leaving: leaving, hasReleased: hasReleased)
@@ -142,7 +142,7 @@ extension Allocator {
         }
     }
 
-    /// Lets all Services move in a copy. Returns those that get what they ask for, with their targets.
+    /// Simulates all `moves` in a copy. Returns those that get what they request, with their targets.
     private func satisfied(among moves: [Move]) -> [Move] {
         var copy = self
         copy.assignments = Assignments()
@@ -155,7 +155,7 @@ extension Allocator {
         }
         for address in copy.book.takeVacated() { copy.conflictDetection.release(address, at: .zero) }
         return moves.compactMap { move in
-            // A leased address belongs to the name in which it was leased.
+            // A DHCP address belongs to the holder of its lease, so it cannot be swapped.
             guard let move = copy.attempt(move), rivals(of: move, where: isLeased).isEmpty else { return nil }
             return move
         }
@@ -185,7 +185,7 @@ extension Allocator {
 }
 
 extension Service {
-    /// Whether lbd has noted a pool although an address is missing, as in the middle of a swap.
+    /// Whether it has lbd's pool annotation although an address is missing, as in the middle of a swap.
     fileprivate var lacksNotedAddress: Bool {
         annotations[Service.poolAnnotation] != nil && ingress.count < families.count
     }

@@ -2,10 +2,10 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// How the Allocator's writes end. A status whose outcome is not known keeps its addresses reserved until a list of the
-/// Services shows it.
+/// Handles the results of the Allocator's writes. A status write whose outcome is unknown keeps its addresses reserved
+/// until a list of the Services shows the result.
 extension Allocator {
-    /// Takes how a write has ended. `cluster` gets the new version of a Service.
+    /// Dispatches the result of a write or list. `cluster` gets the new version of a Service.
     mutating func finished(
         _ sent: Outbox.Sent, _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
     ) {
@@ -30,7 +30,7 @@ extension Allocator {
         _ key: ObjectKey, base: ObjectMeta, ingress: [String], _ origin: (pool: String?, lease: String?),
         _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
     ) {
-        // A newer version of the Service may have settled the write already, and another may have been sent since.
+        // A newer version of the Service may have resolved the write already, and another may have been sent since.
         guard let pending = assignments.pending[key], pending.base == base else { return }
         switch outcome {
         case .done(let metadata?):
@@ -60,7 +60,7 @@ extension Allocator {
         }
     }
 
-    /// Ends a write that did not happen.
+    /// Drops a pending write that did not take effect, and its reservation.
     private mutating func retract(_ key: ObjectKey, in turn: inout Turn) {
         assignments.pending[key] = nil
         giveUp(book.endReservation(of: key), in: &turn)
@@ -83,7 +83,7 @@ extension Allocator {
         enter(new, old: old, in: &turn)
     }
 
-    /// The outcome of the last write to `service` is known: this version shows it.
+    /// Ends the pending write to `service` and its reservation: this version of the Service shows the outcome.
     mutating func settle(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         let pending = assignments.pending.removeValue(forKey: key)
@@ -104,8 +104,8 @@ extension Allocator {
     /// Whether a new leader or a feature waits for a list of the Services.
     var needsList: Bool { leadership.needsList || listWantedAt != nil }
 
-    /// Asks for the quorum lists that are due: of the Leases for the `forwardedPorts`, and of the Services for a new
-    /// leader, for a feature while the server `isReachable`, or to learn what became of writes.
+    /// Requests the quorum lists that are due: of the Leases for the `forwardedPorts`, and of the Services for a new
+    /// leader, for a feature while the server `isReachable`, or to learn the outcome of writes.
     mutating func relist(isReachable: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         if let relistPause, turn.now < relistPause { return }
         relistPause = nil
@@ -119,7 +119,7 @@ extension Allocator {
         relistPause = turn.now.advanced(by: turn.rng.jittered(.seconds(1), by: 0.2))
     }
 
-    /// The list has ended; `cluster` has what it showed.
+    /// Handles the end of a list of the Services. `cluster` already has its contents.
     private mutating func listed(_ sent: Outbox.Sent, _ outcome: Outcome, of cluster: Cluster, in turn: inout Turn) {
         guard outcome.isDone else { return pauseLists(in: &turn) }
         if let listWantedAt, listWantedAt <= sent.sentAt {
@@ -130,7 +130,7 @@ extension Allocator {
             if let service = cluster.services[key] { settle(service, in: &turn) }
         }
         if leadership.listed(sentAt: sent.sentAt) {
-            // A Service may have come and gone unseen.
+            // A Service may have been created and deleted unnoticed.
             forwardedPorts.doubt()
             queueAll(cluster)
         }
@@ -141,7 +141,7 @@ extension Allocator {
 
     /// How long a status write may take before that is reported: longer than it takes to find a dead connection.
     private static let slowness = Duration.seconds(6)
-    /// How late the check may come. A daemon that is later than this was stopped, and the answer may be waiting for it.
+    /// How late the check may run. If it is later, the daemon was stopped, and the response may be waiting for it.
     private static let lateness = Duration.seconds(1)
 
     /// When the oldest write counts as slow; nil if none is under way, or slow writes are known already.
@@ -150,7 +150,7 @@ extension Allocator {
         return outbox.oldestStatus?.sentAt.advanced(by: Self.slowness)
     }
 
-    /// Reports the first slow write in a leader's term, and has the Lease say that writes may be slow.
+    /// Reports the first slow write in a leader's term, and makes the Lease state a longer write timeout.
     mutating func noteSlowWrite(among outbox: Outbox, in turn: inout Turn) {
         guard let due = slowWriteDue(among: outbox), due <= turn.now, due.duration(to: turn.now) < Self.lateness,
             let key = outbox.oldestStatus?.key

@@ -2,8 +2,8 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Decides which Service gets which address, and writes it to the Service's status. Only the node that leads does that.
-/// The others keep the same books: they answer for the addresses, and one of them may lead next.
+/// Decides which Service gets which address, and writes it to the Service's status. Only the leader does that. The
+/// other nodes keep the same address book: they announce the addresses, and one of them may lead next.
 struct Allocator {
     let settings: Settings
     let mutations: Mutation
@@ -13,10 +13,10 @@ struct Allocator {
     var metalLB = MetalLB()
     var book = AddressBook()
     var conflictDetection = ConflictDetection()
-    /// The interfaces whose networks hold addresses that are probed before they are given.
+    /// The interfaces whose networks hold addresses that are probed before they are assigned.
     private(set) var probedInterfaces: Set<UInt32> = []
     var assignments = Assignments()
-    /// A new leader decides about every Service, and so does one with new pools.
+    /// Limits the work per turn: a new leader reconciles every Service, and so does one with new pools.
     var pacer = Pacer(limit: 300)
     /// Whether a Service waits until a new address is known to be free, rather than get one that another Service had.
     var sparesRemembered = true
@@ -32,7 +32,7 @@ struct Allocator {
     var listedAt: Instant?
     /// After a list that failed: the earliest time to ask for another.
     var relistPause: Instant?
-    /// Whether any pools have come into force.
+    /// Whether any pools have become active.
     private(set) var hasPools = false
     /// The number of Services that lbd serves.
     private(set) var serviceCount = 0
@@ -44,45 +44,45 @@ struct Allocator {
         bindingsLease = BindingsLease(settings)
     }
 
-    /// The pools in force; none before there are any.
+    /// The active pools; empty before there are any.
     var pools: Pools { book.pools }
 
-    /// Whether this node gives Services their addresses.
+    /// Whether this node assigns addresses to Services.
     var isLeader: Bool { leadership.isLeader }
 
     /// What the status of `service` means with the current pools and networks.
     func standing(of service: Service) -> Standing { Standing(of: service, in: pools, beside: book.obstacles) }
 
-    // MARK: The lead
+    // MARK: Leadership
 
-    /// Takes a Lease: that of the leader, or that of the bindings.
+    /// Handles a new version of the leader's Lease or of the address history's.
     mutating func observe(_ lease: Lease, in turn: inout Turn) {
         if leadership.concerns(lease.metadata.key) { leadership.observe(lease, in: &turn) }
         if bindingsLease.concerns(lease.metadata.key) { recallBindings(from: lease, at: turn.now) }
     }
 
-    /// A Lease was deleted. If it is that of the bindings, this is how people have all of them forgotten.
+    /// Handles the deletion of a Lease. Deleting that of the address history is how people clear the history.
     mutating func vanished(_ lease: ObjectKey, in turn: inout Turn) {
         if leadership.concerns(lease) { leadership.vanished(in: &turn) }
         if bindingsLease.concerns(lease) { forgetBindings() }
     }
 
-    /// This node does not lead any more.
+    /// Drops the work and the DHCP leases of the leader, once this node no longer leads.
     mutating func endTerm(in turn: inout Turn) {
         assignments.abandon()
         forsaken = [:]
         dhcpLeases.abandon(in: &turn)
     }
 
-    // MARK: What changes
+    // MARK: Changes
 
-    /// The Service `old`, nil if it is new, has become `service`.
+    /// Handles a new version of `service`. `old` is the previous one; nil if the Service is new.
     mutating func changed(_ service: Service, from old: Service?, in turn: inout Turn) {
         let key = service.metadata.key
         let isRelisted = old == service
         count(service, insteadOf: old)
         noteEmptied(service, from: old)
-        // A newer version settles a write that was based on an older one: it has happened, or cannot happen any more.
+        // A newer version resolves a write that was based on an older one: it has happened, or no longer can.
         if !isRelisted, assignments.pending[key].map({ $0.base.isOlder(than: service.metadata) }) ?? true {
             settle(service, in: &turn)
         }
@@ -102,7 +102,7 @@ struct Allocator {
         }
     }
 
-    /// Notes whether another controller has emptied the status of `service`, which had an address of lbd's.
+    /// Records whether another controller has cleared the status of `service`, which had an address of lbd's.
     private mutating func noteEmptied(_ service: Service, from old: Service?) {
         let key = service.metadata.key
         guard let old, isLeader, service.ingress.isEmpty else {
@@ -113,17 +113,17 @@ struct Allocator {
         if !isOwnWrite, old.isLoadBalancer, !standing(of: old).addresses.isEmpty { assignments.emptied.insert(key) }
     }
 
-    /// Somebody has removed from the Service `key` what lbd had noted there.
+    /// Schedules a rewrite of lbd's annotations on the Service `key`, which somebody has removed or changed.
     mutating func noteLostOrigin(of key: ObjectKey, at now: Instant) {
         assignments.revisit(key, at: assignments.lostOrigins.note(key, at: now))
     }
 
-    /// Counts the Services that lbd serves.
+    /// Updates the number of Services that lbd serves when `service` replaces `old`.
     mutating func count(_ service: Service?, insteadOf old: Service?) {
         serviceCount += (service.map(settings.serves) ?? false ? 1 : 0) - (old.map(settings.serves) ?? false ? 1 : 0)
     }
 
-    /// `service` was deleted.
+    /// Frees the addresses of the deleted `service`, and drops its state.
     mutating func removed(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         count(nil, insteadOf: service)
@@ -161,8 +161,7 @@ struct Allocator {
         }
     }
 
-    /// Notes that Services gave up `addresses`, or have them on other terms, so that those that wait for them are tried
-    /// again.
+    /// Retries the Services that wait for `addresses`, which other Services have released or now share differently.
     mutating func giveUp(_ addresses: [IPAddress], in turn: inout Turn) {
         for address in book.takeVacated() { conflictDetection.release(address, at: turn.now) }
         if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.doubt() }
@@ -172,21 +171,21 @@ struct Allocator {
         }
     }
 
-    /// A new configuration is in force.
+    /// Applies the pools of a new configuration, and reconciles all Services.
     mutating func adopt(_ pools: Pools, for cluster: Cluster) {
         use(pools)
         if isLeader { queueAll(cluster) }
         assignments.disputes = Disputes()
     }
 
-    /// The pools have followed this node's networks.
+    /// Applies pools that have changed with this node's networks, and reconciles all Services.
     mutating func follow(_ pools: Pools, for cluster: Cluster, at now: Instant) {
         renumbering.changedAt = now
         use(pools)
         if isLeader { queueAll(cluster) }
     }
 
-    /// The pools have other addresses that a DHCP server gives. That concerns only the Services of those pools.
+    /// Applies pools whose DHCP addresses have changed, and reconciles only the Services of those pools.
     mutating func followLeases(_ new: Pools) {
         let changed = zip(pools.pools, new.pools).filter { $0 != $1 }
         use(new)
@@ -206,35 +205,35 @@ struct Allocator {
         findProbedInterfaces()
     }
 
-    /// This node is in these networks, as far as addresses are probed there.
+    /// Sets the networks of this node in which addresses are probed.
     mutating func adopt(_ networks: [LocalNetworks.Network]) {
         conflictDetection.networks = networks
         findProbedInterfaces()
     }
 
-    /// Kept, since there may be hundreds of pools and every event asks.
+    /// The result is cached, since there may be hundreds of pools and every event needs it.
     private mutating func findProbedInterfaces() {
         let ranges = pools.pools.filter(\.isProbed).flatMap(\.allRanges)
         let touched = conflictDetection.networks.filter { network in ranges.contains { network.prefix.touches($0) } }
         probedInterfaces = Set(touched.map(\.interfaceIndex))
     }
 
-    /// All Services are known again after an interruption. Another controller that writes their status may have ended
-    /// meanwhile.
+    /// Called when all Services are known again after an interruption. Another controller that writes their status may
+    /// have stopped meanwhile.
     mutating func synced(at now: Instant) { assignments.disputes.hasten(at: now) }
 
-    /// Adopts the networks that the nodes are in, nil if none is known, and the addresses that no Service gets. Returns
+    /// Sets the networks that the nodes are in, nil if none is known, and the addresses that no Service gets. Returns
     /// whether the latter have changed.
-    mutating func adopt(_ subnets: Subnets?, _ obstacles: Obstacles, in turn: inout Turn) -> Bool {
+    mutating func adopt(_ subnets: Subnets?, _ reserved: Obstacles, in turn: inout Turn) -> Bool {
         if let subnets, subnets != book.subnets {
             conflictDetection.isStale = true
             // Services without an address may be waiting for a network.
             if book.adopt(subnets) { assignments.waiting.helpAll() }
         }
-        guard obstacles != book.obstacles else { return false }
+        guard reserved != book.obstacles else { return false }
         conflictDetection.isStale = true
-        let changed = obstacles.differences(from: book.obstacles)
-        for address in book.adopt(obstacles) { wakeServices(waitingFor: address) }
+        let changed = reserved.differences(from: book.obstacles)
+        for address in book.adopt(reserved) { wakeServices(waitingFor: address) }
         // A node or gateway has got these addresses, or has them no more.
         for address in changed {
             let keys = book.occupants(of: address)
@@ -245,16 +244,16 @@ struct Allocator {
         return true
     }
 
-    /// Notes what was found out about other hosts at `address`. Returns whether that may be news.
+    /// Records whether another host uses `address`, and wakes its waiting Services. Returns whether that may be new.
     mutating func note(_ finding: ConflictDetection.Finding, about address: IPAddress, at now: Instant) -> Bool {
         guard conflictDetection.note(finding, about: address, at: now) || finding == .free else { return false }
         wakeServices(waitingFor: address)
         return true
     }
 
-    // MARK: What is due
+    // MARK: Due work
 
-    /// Gets or keeps the leader's Lease, if this daemon `isReady`, and reports if MetalLB's controller keeps the
+    /// Acquires or renews the leader's Lease, if this daemon `isReady`, and reports if MetalLB's controller keeps the
     /// allocation.
     mutating func lead(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         leadership.act(isReady: isReady && mayLead, isYielding: isYielding, through: &outbox, in: &turn)
@@ -272,7 +271,7 @@ struct Allocator {
     /// Whether lbd leaves the allocation to MetalLB's controller.
     var isYielding: Bool { settings.allocation == .auto && metalLB.controller != nil }
 
-    /// Gives the Services their addresses, if this node leads.
+    /// Does the work that is due: lists, address assignment on the leader, DHCP requests and the address history.
     mutating func act(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         relist(isReachable: cluster.isLive(.service), through: &outbox, in: &turn)
         noteSlowWrite(among: outbox, in: &turn)
@@ -281,40 +280,38 @@ struct Allocator {
         keepBindings(through: &outbox, in: &turn)
     }
 
-    /// Whether this node may give addresses now. It may not while the watch on Pods is broken: MetalLB's controller may
-    /// have started unseen.
+    /// Whether this node may assign addresses now. It may not while the watch on Pods is broken: MetalLB's controller
+    /// may have started unnoticed.
     private var mayAssign: Bool {
         isLeader && hasPools && (settings.allocation != .auto || metalLB.isCurrent) && forwardedPorts.isComplete
     }
 
-    /// Begins the probes that are due: for the addresses that are asked for, and on the leader for those that are given
-    /// next.
+    /// Starts the probes that are due: for the requested addresses, and on the leader for those that are assigned next.
     mutating func probe(in turn: inout Turn) {
         guard hasPools, conflictDetection.isDue(at: turn.now) else { return }
         let ahead = isLeader ? book.nextAddresses(limit: ConflictDetection.aheadLimit) : []
         for probe in conflictDetection.next(ahead: ahead, at: turn.now) { turn.emit(.network(.probe(probe))) }
     }
 
-    /// Lets the next leader begin at once, if no write of this one can take effect any more. Otherwise the next leader
-    /// waits until the Lease expires.
+    /// Releases the Lease, so that the next leader begins at once, if no write of this one can still take effect.
+    /// Otherwise the next leader waits until the Lease expires.
     mutating func handOver(through outbox: inout Outbox, in turn: inout Turn) {
         let isSettled = leadership.isSettled && !assignments.hasUnsettledWrites && outbox.statusCount == 0
         guard leadership.holdsLease, isSettled || mutations.contains(.releasesEarly) else { return }
         leadership.release(through: &outbox, in: &turn)
     }
 
-    /// When `act` may have something to do.
+    /// When `runAllocation` may have something to do.
     func nextDeadlines(with outbox: Outbox) -> [Instant] {
         let review = isLeader ? renumbering.reviewDue : nil
         let own = [relistPause, review, pacer.dueAt, slowWriteDue(among: outbox)].compactMap { $0 }
         return own + assignments.nextDeadlines + bindingsLease.nextDeadlines(isLeader: isLeader)
     }
 
-    // MARK: For people
+    // MARK: Status reports
 
-    /// Why Services have no address, or not what they ask for. A node that does not lead takes the leader's decisions
-    /// about `services` in a copy, which is thrown away. They differ only by what the leader alone knows of other
-    /// hosts.
+    /// Why Services have no address, or not what they request. A follower simulates the leader's decisions about
+    /// `services` in a temporary copy. They differ only by what the leader alone knows of other hosts.
     func reasons(for services: [Service], at now: Instant) -> [ObjectKey: AllocationFailure] {
         guard !isLeader else { return assignments.reasons }
         guard hasPools, !isYielding, !services.isEmpty else { return [:] }
@@ -326,7 +323,7 @@ struct Allocator {
         return copy.assignments.reasons
     }
 
-    /// The problem that counts the Services that wait for a free address; nil if none waits.
+    /// A message with the number of Services that wait for a free address; nil if none waits.
     var shortage: String? {
         let full = assignments.reasons.values.filter { if case .exhausted = $0 { true } else { false } }
         return full.first.map { "\(full.count) service\(full.count == 1 ? " has" : "s have") no address: \($0)" }
@@ -350,7 +347,7 @@ struct Allocator {
 }
 
 extension Allocator {
-    /// Whatever contradicts itself in the books. Always empty after an event.
+    /// The invariants that do not hold. Always empty after an event.
     func violations(at now: Instant) -> [String] {
         leadership.violations(at: now) + book.violations + assignments.violations
     }

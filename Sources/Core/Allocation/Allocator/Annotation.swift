@@ -12,13 +12,13 @@ enum Annotation {
     fileprivate static let prefixes = ["metallb.io/", "metallb.universe.tf/"]
     /// The annotations that are read, and the one that MetalLB writes itself.
     fileprivate static let known = [addresses, pool, sharing, "ip-allocated-from-pool"]
-    /// Those of Cilium that are like `allow-shared-ip`.
+    /// Cilium's equivalents of `allow-shared-ip`.
     static let othersSharing = ["lbipam.cilium.io/sharing-key", "io.cilium/lb-ipam-sharing-key"]
     /// Cilium's Services share an address only within a namespace, unless one of these names others.
     static let othersNamespaces = [
         "lbipam.cilium.io/sharing-cross-namespace", "io.cilium/lb-ipam-sharing-cross-namespace",
     ]
-    /// The annotations of kube-vip, Cilium and PureLB that name addresses, in the order in which they count.
+    /// The annotations of kube-vip, Cilium and PureLB that name addresses, in order of precedence.
     static let othersAddresses = [
         "kube-vip.io/loadbalancerIPs", "lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips", "purelb.io/addresses",
     ]
@@ -37,7 +37,7 @@ extension Service {
         Annotation.prefixes.lazy.compactMap { text(ofAnnotation: $0 + name) }.first
     }
 
-    /// Whether it asks for certain addresses in one of MetalLB's ways.
+    /// Whether the Service requests specific addresses in one of MetalLB's ways.
     var namesAddress: Bool { loadBalancerIP != nil || annotation(Annotation.addresses) != nil }
 
     /// The value of the annotation `key` without white space around it; nil where unset or blank.

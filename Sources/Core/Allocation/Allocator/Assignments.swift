@@ -2,17 +2,17 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// The leader's work: which Services to look at, which writes are not settled, and which Services wait for what.
+/// The leader's work: the Services to reconcile, the unresolved writes, and which Services wait for what.
 struct Assignments {
-    /// A status write that was sent, until it is known what became of it.
+    /// A status write, until its outcome is known.
     struct Pending {
-        /// How much is known.
+        /// How much is known of the outcome.
         enum Phase: Hashable {
             /// Under way.
             case sent
-            /// It may have happened, and may still happen until `until`. The addresses stay reserved.
+            /// The write may have taken effect, or still may until `until`. The addresses stay reserved.
             case unanswered(until: Instant)
-            /// It did not happen, since the Service changed; the watch has not shown that yet.
+            /// The write failed because the Service changed; the watch has not shown that change yet.
             case outdated(since: Instant)
         }
 
@@ -44,7 +44,7 @@ struct Assignments {
     var lostOrigins = LostOrigins()
     /// The Services whose status another controller has emptied.
     var emptied: Set<ObjectKey> = []
-    /// The Services to look at again, with the time for each.
+    /// The Services to reconcile again, with the time for each.
     private var revisits: [ObjectKey: Instant] = [:]
     private var revisitDue: Instant?
 
@@ -53,7 +53,7 @@ struct Assignments {
     private var refusedBackoff = Backoff(first: .seconds(1), longest: .seconds(300))
     private var pausedUntil: Instant?
     private var pauseBackoff = Backoff(first: .seconds(1), longest: .seconds(300))
-    /// When a list of the Services is wanted to learn what became of writes.
+    /// When to list the Services to learn the outcome of writes.
     private(set) var listDue: Instant?
 
     var hasUnsettledWrites: Bool {
@@ -62,9 +62,9 @@ struct Assignments {
         }
     }
 
-    // MARK: What to look at next
+    // MARK: The work queue
 
-    /// The next Service to decide about; nil where there is none or a pause is on.
+    /// Removes and returns the next Service to reconcile; nil if there is none or writes are paused.
     mutating func next(at now: Instant) -> ObjectKey? {
         if let pausedUntil, now < pausedUntil { return nil }
         pausedUntil = nil
@@ -87,9 +87,8 @@ struct Assignments {
         }
     }
 
-    /// Writes no status for a while: the server is busy, or does not let us write. A write that fails during the pause
-    /// was sent before it, so it counts as the same failure. It prolongs the pause only if the server names a longer
-    /// time.
+    /// Pauses status writes because the server is busy or forbids them. A write that fails during the pause was sent
+    /// before it, so it counts as the same failure. It prolongs the pause only if the server names a longer time.
     mutating func pause(for time: Duration?, in turn: inout Turn) {
         if let pausedUntil, turn.now < pausedUntil {
             self.pausedUntil = max(pausedUntil, turn.now.advanced(by: time ?? .zero))
@@ -105,19 +104,19 @@ struct Assignments {
         refusedUntil = turn.now.advanced(by: turn.rng.jittered(refusedBackoff.next(), by: 0.1))
     }
 
-    /// Looks at the Service `key` again at `due`.
+    /// Queues the Service `key` again at `due`.
     mutating func revisit(_ key: ObjectKey, at due: Instant) {
         revisits[key] = due
         revisitDue = .earlier(revisitDue, due)
     }
 
-    /// A write succeeded.
+    /// Resets the backoffs after a successful write.
     mutating func succeeded() {
         pauseBackoff.reset()
         if refused.isEmpty { refusedBackoff.reset() }
     }
 
-    /// A decision about the Service `key` begins.
+    /// Clears what the Service `key` waits for and why, before it is reconciled again.
     mutating func reconsider(_ key: ObjectKey) {
         waiting.remove(key)
         swaps.reconsider(key)
@@ -126,14 +125,14 @@ struct Assignments {
         reasons[key] = nil
     }
 
-    /// The Service `key` waits until it is known which addresses are free.
+    /// Records that the Service `key` waits until it is known which addresses are free.
     mutating func awaitProof(_ failure: AllocationFailure, for key: ObjectKey, asking request: Request) {
         awaitingProof.insert(key)
         if !request.sharing.key.isEmpty, !request.addresses.isEmpty { awaitingSharers[key] = request }
         reasons[key] = failure
     }
 
-    /// The Service `key` was deleted, or lbd does not serve it any more.
+    /// Drops the state of the Service `key`, which was deleted or is no longer served by lbd.
     mutating func forget(_ key: ObjectKey) {
         reconsider(key)
         queue.remove(key)
@@ -144,7 +143,7 @@ struct Assignments {
         emptied.remove(key)
     }
 
-    /// Ends a term as the leader. Writes that are not settled stay known.
+    /// Drops the leader's state at the end of its term, except for the unresolved writes.
     mutating func abandon() {
         queue.removeAll()
         waiting.removeAll()
@@ -174,7 +173,7 @@ struct Assignments {
         }
     }
 
-    /// The Services whose writes a list asked for at `sentAt` has settled, ascending.
+    /// The Services whose writes are resolved by a list that was requested at `sentAt`, ascending.
     func settled(byListSentAt sentAt: Instant) -> [ObjectKey] {
         pending.filter { entry in
             switch entry.value.phase {
@@ -185,7 +184,7 @@ struct Assignments {
         }.keys.sorted()
     }
 
-    /// Plans the next list, if there is still something to learn from one.
+    /// Schedules the next list of the Services, if a pending write still needs one.
     mutating func planList(notBefore earliest: Instant) {
         listDue = nil
         for key in pending.keys {
@@ -195,14 +194,14 @@ struct Assignments {
         listDue = listDue.map { max($0, earliest) }
     }
 
-    /// When `next` or the next list may have something to offer.
+    /// When `popNextService` may return a Service, or a list is due.
     var nextDeadlines: [Instant] {
         [listDue, pausedUntil, refusedUntil, revisitDue, disputes.dueAt].compactMap { $0 }
     }
 }
 
 extension Assignments {
-    /// Whatever would have a Service forgotten. Always empty.
+    /// The broken invariants by which a Service would never be reconciled. Always empty.
     var violations: [String] {
         var violations = waiting.violations
         if !queue.isComplete || !refused.isComplete { violations.append("a Service has no place in its queue") }

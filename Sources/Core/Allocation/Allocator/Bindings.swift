@@ -6,9 +6,9 @@ import Wire
 /// comes back to its Service as long as nobody else needs it, as a released binding of a DHCP server does (RFC 2131
 /// section 4.3.1).
 struct Bindings: Hashable {
-    /// How long a binding is remembered, in hours in which daemons ran: 30 days.
+    /// How long an entry is kept, in hours in which daemons ran: 30 days.
     private static let lifetimeHours = 720
-    /// The most bindings that are remembered. The oldest are forgotten first.
+    /// The maximum number of entries. The oldest are dropped first.
     static let limit = 1_024
     /// The longest text form, in bytes. An object's annotations may have 256 KiB (Kubernetes documentation,
     /// Annotations).
@@ -24,12 +24,12 @@ struct Bindings: Hashable {
 
     /// In the order in which they were lost.
     private(set) var all: [Binding] = []
-    /// How many Services are remembered at each address.
+    /// The number of entries for each address.
     private var counts: [IPAddress: Int] = [:]
-    /// The addresses whose last binding was forgotten. The reader empties this.
+    /// The addresses whose last entry was dropped. The reader empties this.
     var forgotten: [IPAddress] = []
 
-    /// Whether a Service is remembered to have had `address`.
+    /// Whether there is an entry for `address`.
     func isRemembered(_ address: IPAddress) -> Bool { counts[address] != nil }
 
     /// The addresses that `service` had, the last one first.
@@ -43,14 +43,14 @@ struct Bindings: Hashable {
         return all.reversed().map(\.address).filter { known.insert($0).inserted }.reversed()
     }
 
-    /// `service` has lost `address`.
+    /// Records that `service` has lost `address`.
     mutating func release(_ address: IPAddress, by service: ObjectKey) {
         _ = remove(address, of: service)
         insert(Binding(address: address, service: service), at: all.count)
         if all.count > Self.limit { uncount(all.removeFirst()) }
     }
 
-    /// `service` has `address` again. Returns whether it was remembered to have had it.
+    /// Removes the entry of `service`, which has `address` again. Returns whether there was one.
     mutating func remove(_ address: IPAddress, of service: ObjectKey) -> Bool {
         guard isRemembered(address),
             let index = all.firstIndex(where: { $0.address == address && $0.service == service })
@@ -59,7 +59,7 @@ struct Bindings: Hashable {
         return true
     }
 
-    /// Ages the bindings by `hours`, and forgets those that are too old.
+    /// Ages the entries by `hours`, and drops those that are too old.
     mutating func age(by hours: Int) {
         for index in all.indices { all[index].hours += hours }
         let expired = all.filter { $0.hours > Self.lifetimeHours }
@@ -67,7 +67,7 @@ struct Bindings: Hashable {
         for binding in expired { uncount(binding) }
     }
 
-    /// Adds those of `others` that are not known here, as if they had been lost before all that are.
+    /// Adds those of `others` that are not known here, as the oldest entries.
     mutating func merge(_ others: [Binding]) {
         let known = Set(all.map { Binding(address: $0.address, service: $0.service) })
         for binding in others.reversed() where all.count < Self.limit {
@@ -104,7 +104,7 @@ extension Bindings {
         return words.joined(separator: ",")
     }
 
-    /// The bindings in `text`, in the order in which they were lost. What cannot be read is left out.
+    /// The entries in `text`, oldest first. Malformed ones are skipped.
     static func bindings(in text: String) -> [Binding] {
         text.split(separator: ",").prefix(limit).reversed().compactMap { word in
             let fields = word.split(separator: " ")

@@ -5,25 +5,25 @@ import Wire
 /// The Services whose status another controller writes too.
 ///
 /// lbd replaces the status of another controller once. If it comes back, lbd leaves the Service alone, and tests now
-/// and then whether the other controller has fallen silent: it replaces one status, each time another Service's, less
-/// and less often. If that one stands, lbd replaces the others too.
+/// and then whether the other controller has stopped: it replaces one status, each time another Service's, less and
+/// less often. If that one stays in place, lbd replaces the others too.
 struct Disputes {
-    /// How long a replaced status has to stand until the other controller counts as silent.
+    /// How long a replaced status has to stay in place until the other controller counts as stopped.
     static let probation = Duration.seconds(10)
     /// How long the first pause before a test is. The pause doubles each time.
     static let firstPause = Duration.seconds(30)
-    /// The same after an interruption, with which the other controller may have ended.
+    /// The pause after an interruption of the API server, during which the other controller may have stopped.
     private static let pauseAfterInterruption = Duration.seconds(5)
     /// The longest pause.
     static let longestPause = Duration.seconds(600)
-    /// How long the other controller has to be silent until its next write begins a new dispute.
+    /// How long the other controller must not have written for its next write to begin a new dispute.
     private static let memory = Duration.seconds(1_800)
 
     private enum Stage: Hashable {
-        /// lbd's status has stood there since `at`.
+        /// lbd's status has been in place since `at`.
         case replaced(at: Instant)
         case leftAlone
-        /// It is to be replaced once more.
+        /// The status is to be replaced once more.
         case tried
     }
 
@@ -59,10 +59,10 @@ struct Disputes {
         case leave(isNews: Bool)
     }
 
-    /// What to do about the status of the Service `key`, which another controller wrote. If the Service asks for
-    /// something else by now, it gets that.
-    mutating func advice(for key: ObjectKey, wishing wish: Wish, at now: Instant) -> Advice {
-        guard var dispute = disputes[key], dispute.wish == wish else {
+    /// Decides what to do about the status of the Service `key`, which another controller wrote, and updates the
+    /// dispute. If the Service's request has changed meanwhile, the status is replaced.
+    mutating func advice(for key: ObjectKey, wishing request: Wish, at now: Instant) -> Advice {
+        guard var dispute = disputes[key], dispute.wish == request else {
             remove(key)
             return .replace
         }
@@ -84,14 +84,14 @@ struct Disputes {
         }
     }
 
-    /// The status of the Service `key`, which another controller wrote, has been replaced.
-    mutating func replaced(_ key: ObjectKey, wishing wish: Wish, at now: Instant) {
-        let isTold = disputes[key]?.isTold ?? false
-        disputes[key] = Dispute(wish: wish, stage: .replaced(at: now), isTold: isTold)
+    /// Records that lbd has replaced the status that another controller wrote to the Service `key`.
+    mutating func replaced(_ key: ObjectKey, wishing request: Wish, at now: Instant) {
+        let wasReported = disputes[key]?.isTold ?? false
+        disputes[key] = Dispute(wish: request, stage: .replaced(at: now), isTold: wasReported)
         leftAlone.remove(key)
     }
 
-    /// The status of the Service `key` is lbd's, or empty: there is nothing to leave alone.
+    /// Ends the dispute over the Service `key`, whose status is lbd's or empty, unless lbd has replaced that status.
     mutating func end(_ key: ObjectKey) {
         guard let dispute = disputes[key] else { return }
         if case .replaced = dispute.stage { return }
@@ -115,15 +115,15 @@ struct Disputes {
         dueAt = now.advanced(by: pause)
     }
 
-    /// The API server is back after an interruption, perhaps without the other writer: k3s's ServiceLB ends with k3s.
+    /// Tests sooner after an interruption of the API server: the other writer may be gone, as ServiceLB ends with k3s.
     mutating func hasten(at now: Instant) {
         guard scout == nil, !leftAlone.isEmpty else { return }
         pause = Self.firstPause
         dueAt = .earlier(dueAt, now.advanced(by: Self.pauseAfterInterruption))
     }
 
-    /// The Services whose status is to be replaced now; and the one whose status has stood the test, so that its
-    /// address may be reported.
+    /// Advances the test. Returns the Services whose status is to be replaced now, and the one whose status has passed
+    /// the test, so that its address may be reported.
     mutating func next(at now: Instant) -> (tried: [ObjectKey], stood: ObjectKey?) {
         guard let due = dueAt, due <= now else { return ([], nil) }
         dueAt = nil

@@ -4,11 +4,11 @@ import Wire
 
 /// The ports that the router may forward from the Internet, as a feature reads them from its Lease.
 ///
-/// A node records a forward, and then lists the Services before it asks the router. The leader sees a Service give up
+/// A node records a forward, and then lists the Services before it asks the router. The leader sees a Service release
 /// an address, and then lists the Leases before it assigns any. So one of the two sees what the other has done, however
 /// far the watches lag.
 struct ForwardedPorts {
-    /// A port at an address that a Service has given up.
+    /// A port at an address that a Service has released.
     struct Release {
         var service: ObjectKey
         var address: IPAddress
@@ -25,25 +25,25 @@ struct ForwardedPorts {
     private var needsList = true
     private var isListing = false
 
-    /// All of them.
+    /// All known forwards.
     var all: [ForwardedPort] { ports ?? [] }
 
-    /// Whether `all` has the forwards to every address and port that a Service has given up.
+    /// Whether `all` has the forwards to every address and port that a Service has released.
     var isComplete: Bool { ports == nil || !needsList && !isListing }
 
-    /// The forward that would lead the Internet to the Service `uid` if it had these `ports` at `address`.
+    /// Another Service's forward that would expose the Service `uid` if it had these `ports` at `address`.
     func exposing(_ uid: String, _ ports: [Service.Port], at address: IPAddress) -> ForwardedPort? {
         let found = all.filter { $0.address == address && $0.uid != uid && ports.contains($0.port) }
         return found.first(where: \.evicts) ?? found.first
     }
 
-    /// Takes the feature's report. Returns the addresses whose forwards have changed, ascending.
+    /// Stores the feature's report. Returns the addresses whose forwards have changed, ascending.
     mutating func adopt(_ new: [ForwardedPort]) -> [IPAddress] {
         defer { ports = new }
         return Set(Set(all).symmetricDifference(new).map(\.address)).sorted()
     }
 
-    /// Notes the ports that the Service `old` has no longer in its version `new`, which is nil if it was deleted.
+    /// Records the ports that the Service `old` no longer has in its version `new`, which is nil if it was deleted.
     mutating func noteReleases(from old: Service?, to new: Service?, at now: Instant) {
         guard ports != nil, let old, old.ingress != new?.ingress || old.ports != new?.ports else { return }
         releases = releases.drop { $0.at.duration(to: now) > Self.releaseMemory }
@@ -54,7 +54,7 @@ struct ForwardedPorts {
         }
     }
 
-    /// A Service may have given up an address or a port.
+    /// Requires a new list of the Leases, since a Service may have released an address or a port.
     mutating func doubt() { needsList = true }
 
     /// Lists the Leases, if that is needed.
@@ -64,7 +64,7 @@ struct ForwardedPorts {
         outbox.send(.relist(.lease), for: .forwardsList, in: &turn)
     }
 
-    /// That list has ended.
+    /// Handles the end of the list of the Leases. A failed one is repeated.
     mutating func listed(_ outcome: Outcome) {
         isListing = false
         if !outcome.isDone { doubt() }
@@ -72,7 +72,7 @@ struct ForwardedPorts {
 }
 
 extension Allocator {
-    /// Takes the feature's report, and decides again about the Services that it concerns.
+    /// Stores the feature's report, and queues the Services that it affects.
     mutating func adopt(_ ports: [ForwardedPort], at now: Instant) {
         let changed = forwardedPorts.adopt(ports)
         guard isLeader, !changed.isEmpty else { return }

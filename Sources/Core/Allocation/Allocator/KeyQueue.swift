@@ -1,7 +1,7 @@
 import ClusterState
 import KubeWatch
 
-/// Objects to look at, each once, first come first served.
+/// A FIFO queue of object keys without duplicates.
 package struct KeyQueue: Sendable {
     private var order: [ObjectKey] = []
     private var head = 0
@@ -31,20 +31,20 @@ package struct KeyQueue: Sendable {
         }
     }
 
-    /// Drops the places of those that were taken out.
+    /// Drops the slots of removed keys.
     private mutating func compact() {
         var rest = members
         order = order[head...].filter { rest.remove($0) != nil }
         head = 0
     }
 
-    /// Takes `key` out. Its place in the order stays behind, to be skipped.
+    /// Removes `key`. Its slot in `order` stays behind, to be skipped.
     mutating func remove(_ key: ObjectKey) {
         members.remove(key)
         if members.isEmpty { removeAll() }
     }
 
-    /// Takes the first.
+    /// Removes and returns the first key.
     package mutating func popFirst() -> ObjectKey? {
         while head < order.count {
             let key = order[head]
@@ -57,7 +57,7 @@ package struct KeyQueue: Sendable {
         return nil
     }
 
-    /// Takes all, in order.
+    /// Removes and returns all keys, in order.
     mutating func popAll() -> [ObjectKey] {
         var keys: [ObjectKey] = []
         while let key = popFirst() { keys.append(key) }
@@ -72,6 +72,6 @@ package struct KeyQueue: Sendable {
 }
 
 extension KeyQueue {
-    /// Whether each member has its place. Always true.
+    /// Whether each member has a slot in `order`. Always true.
     var isComplete: Bool { members.isSubset(of: order[head...]) }
 }

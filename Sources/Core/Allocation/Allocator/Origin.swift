@@ -2,16 +2,16 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// The annotations by which lbd notes from where a Service has its address. Terraform, `kubectl replace` and operators
-/// remove what they have not written, and Git puts old values back. So what was removed goes on counting, and the
-/// leader notes again what is missing or wrong.
+/// The annotations in which lbd records the pool and DHCP lease of a Service's address. Terraform, `kubectl replace`
+/// and operators remove what they have not written, and Git puts old values back. So removed values stay in effect, and
+/// the leader rewrites what is missing or wrong.
 extension Service {
     private static let origins = [poolAnnotation, leaseAnnotation]
 
     /// The values of these annotations.
     var origin: [String?] { Self.origins.map { annotations[$0] } }
 
-    /// The same Service with the notes that its version `old` had and this one has lost, while it keeps its addresses.
+    /// A copy with the origin annotations that it has lost since its version `old`, if it still has the same addresses.
     func keepingOrigin(of old: Service?) -> Service {
         guard let old, old.metadata.uid == metadata.uid, old.ingress == ingress, !ingress.isEmpty, isLoadBalancer else {
             return self
@@ -23,14 +23,14 @@ extension Service {
 }
 
 extension Allocator {
-    /// Whether to write now from where `service` has its `addresses`. If the notes are wrong, that is planned.
+    /// Whether to rewrite the origin annotations of `service` now. If they are wrong, schedules that for later.
     mutating func isOriginDue(of service: Service, with addresses: [IPAddress], at now: Instant) -> Bool {
         let key = service.metadata.key
         if assignments.lostOrigins.takeIfDue(key, at: now) { return true }
         guard let pool = addresses.first.flatMap(pools.pool(holding:)) else { return false }
         let lease = addresses.lazy.compactMap(dhcpLeases.holder).first
         let noted = service.annotations[Service.poolAnnotation]
-        // A fixed address needs no note, and MetalLB 0.9 wrote none.
+        // A fixed address needs no annotation, and MetalLB 0.9 wrote none.
         let isRight =
             lease == nil
             ? noted == nil || noted == pool.name
@@ -40,15 +40,15 @@ extension Allocator {
     }
 }
 
-/// The Services whose notes have to be written again, each with a pause that grows: some program may remove them each
-/// time.
+/// The Services whose origin annotations have to be rewritten, each with a growing delay: some program may remove them
+/// each time.
 struct LostOrigins {
     private static let firstPause = Duration.seconds(1)
     private static let longestPause = Duration.seconds(3_600)
 
     private var losses: [ObjectKey: (pause: Duration, due: Instant, isOpen: Bool)] = [:]
 
-    /// The Service `key` has lost its notes. Returns when to write them again.
+    /// Schedules a rewrite of the annotations of the Service `key`, unless one is scheduled. Returns when it is due.
     mutating func note(_ key: ObjectKey, at now: Instant) -> Instant {
         if let known = losses[key], known.isOpen { return known.due }
         let pause = losses[key].map { min($0.pause * 2, Self.longestPause) } ?? Self.firstPause
@@ -57,7 +57,7 @@ struct LostOrigins {
         return due
     }
 
-    /// Whether to write the notes of the Service `key` now. If so, that counts as done.
+    /// Whether to rewrite the annotations of the Service `key` now. If so, that counts as done.
     mutating func takeIfDue(_ key: ObjectKey, at now: Instant) -> Bool {
         guard let known = losses[key], known.isOpen, known.due <= now else { return false }
         losses[key]?.isOpen = false

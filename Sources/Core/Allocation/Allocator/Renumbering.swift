@@ -1,7 +1,7 @@
 import ClusterState
 import Wire
 
-/// How Services follow the networks that the router advertises. When a network is deprecated (RFC 4862 section 5.5.4),
+/// How Services move to the networks that the router advertises. When a network is deprecated (RFC 4862 section 5.5.4),
 /// a Service gets an address in the preferred network, and keeps the old one beside it until the old network is gone
 /// (RFC 4192).
 struct Renumbering {
@@ -15,10 +15,10 @@ struct Renumbering {
     var changedAt: Instant?
     /// The networks of the live nodes.
     var networks: [Presence] = []
-    /// When to look again at the addresses whose network is gone.
+    /// When to check again the addresses whose network is gone.
     var reviewDue: Instant?
 
-    /// Whether to look now at the addresses whose network is gone. The due time is then over.
+    /// Whether to check now the addresses whose network is gone. If so, clears `reviewDue`.
     mutating func takeReview(at now: Instant) -> Bool {
         guard let due = reviewDue, due <= now else { return false }
         reviewDue = nil

@@ -2,7 +2,7 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// What the pools alone say about a request, whatever addresses are in use.
+/// Checks of a request against the pools alone, whatever addresses are in use.
 extension Request {
     /// The pool that has the requested `address`.
     func pool(for address: IPAddress, in pools: Pools) throws(AllocationFailure) -> Pool {

@@ -36,16 +36,16 @@ enum RequestError: Error, Hashable {
 
 /// What a Service asks for.
 struct Request: Hashable {
-    /// The only addresses that will do, one a family at most: those of spec.loadBalancerIP and the annotation
+    /// The requested addresses, at most one per family: those of spec.loadBalancerIP and the annotation
     /// `loadBalancerIPs`. If there is neither, those that annotations of kube-vip or Cilium name, if a pool holds them.
     var addresses: [IPAddress] = []
-    /// The one pool that will do: the annotation `address-pool`.
+    /// The requested pool: the annotation `address-pool`.
     var pool: String?
     /// The families that it needs an address of, the primary one first. All addresses are of one pool.
     var families: [AddressFamily]
-    /// Whether one of two families will do, while there is nothing of the other.
+    /// Whether one of two families is enough while the other has no address.
     var isSecondOptional: Bool
-    /// On what terms the address may be shared.
+    /// The settings for sharing the address.
     var sharing: Sharing
     /// The Service's UID.
     var uid: String
@@ -58,8 +58,8 @@ struct Request: Hashable {
 
     /// A part of a Service's request that is ignored.
     enum Unheeded: Hashable, CustomStringConvertible {
-        /// 0.0.0.0 or ::, by which kube-vip is asked for an address of a DHCP server. It is heeded if there is a pool
-        /// of that kind.
+        /// 0.0.0.0 or ::, by which kube-vip is asked for an address of a DHCP server. It is honoured if there is a DHCP
+        /// pool.
         case anyAddress(String)
         /// An annotation of another load balancer names something that is in no pool, or no address.
         case inNoPool(String, annotation: String)
@@ -131,7 +131,7 @@ struct Request: Hashable {
         return found
     }
 
-    /// Takes the addresses that annotations of other load balancers name, for people who move from those to lbd; if
+    /// Reads the addresses that annotations of other load balancers name, for people who move from those to lbd; if
     /// there are none, those in spec.externalIPs.
     private mutating func heedOthers(_ service: Service, in pools: Pools) {
         for annotation in Annotation.othersAddresses {
@@ -176,7 +176,7 @@ struct Request: Hashable {
             && (self.pool.map(pool.isCalled) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
     }
 
-    /// Whether a Service that has `held`, an address a family at most, has what it asks for.
+    /// Whether `held`, with at most one address per family, is what the Service requests.
     func isMet(by held: [IPAddress], in pools: Pools) -> Bool {
         let isEnough = held.count == families.count || isSecondOptional && !held.isEmpty
         return isEnough && held.allSatisfy { allows($0, in: pools) }
@@ -189,16 +189,16 @@ struct Request: Hashable {
 typealias Wish = Result<Request, RequestError>
 
 extension Service {
-    /// The most remarks about one Service: each becomes an Event.
+    /// The most warnings about one Service: each becomes an Event.
     private static let remarkLimit = 8
 
-    /// What is ignored of its `request` and of its annotations for lbd.
+    /// Warnings about the ignored parts of the Service's `request` and of its annotations for lbd.
     func remarks(on request: Request?) -> ArraySlice<String> {
-        let unheeded = request?.unheeded.map(\.description) ?? []
-        return (unheeded + Spelling.unknownAnnotations(annotations.keys)).prefix(Self.remarkLimit)
+        let ignored = request?.unheeded.map(\.description) ?? []
+        return (ignored + Spelling.unknownAnnotations(annotations.keys)).prefix(Self.remarkLimit)
     }
 
-    /// What it asks for, given these pools.
+    /// What the Service requests, given these pools, or why that is not valid.
     func wish(in pools: Pools) -> Wish {
         do throws(RequestError) {
             return .success(try Request(self, in: pools))

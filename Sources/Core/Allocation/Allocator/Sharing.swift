@@ -1,14 +1,14 @@
 import ClusterState
 import KubeWatch
 
-/// On what terms a Service would share its address (MetalLB's annotation `allow-shared-ip`, or Cilium's).
+/// A Service's settings for sharing its address (MetalLB's annotation `allow-shared-ip`, or Cilium's).
 struct Sharing: Hashable {
     /// The annotation's value, with the namespace before Cilium's; empty for a Service that shares with nobody.
     var key: String
     /// The ports that the Service listens on; no two sharers may have one in common.
     var ports: [Service.Port]
     /// Which backends must be the same: the selector where traffic stays on the node, else empty. Two Services with
-    /// different backends and externalTrafficPolicy Local would need two nodes to answer.
+    /// different backends and externalTrafficPolicy Local would need two nodes to announce the address.
     var backend: String
     /// An unknown annotation that is probably a misspelling of this one.
     var misspelt: String?
@@ -32,7 +32,7 @@ struct Sharing: Hashable {
     /// Whether both may have one address.
     func isCompatible(with other: Sharing) -> Bool { conflict(with: other) == nil }
 
-    /// Why the two may not have one address; nil if they may. These terms are those of the Service that asks for it.
+    /// Why the two may not have one address; nil if they may. `self` belongs to the Service that requests it.
     func conflict(with other: Sharing) -> Conflict? {
         if key.isEmpty || other.key.isEmpty {
             return .keyMissing(mine: key, theirs: other.key, misspelt: misspelt ?? other.misspelt)

@@ -2,20 +2,20 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// What the status of a Service means with the pools in force.
+/// What the status of a Service means with the active pools.
 enum Standing: Hashable {
     /// No ingress.
     case vacant
-    /// Addresses of the pools, one a family at most, and perhaps addresses of former networks beside them.
+    /// Addresses of the pools, at most one per family, and perhaps addresses of former networks beside them.
     case holds(Holdings)
     /// Anything else: more ingresses, a host name, a proxy's address, an address outside all pools, or one that is a
-    /// node's own or the gateway's. Another controller wrote it, or the pools or the network were others then.
+    /// node's own or the gateway's. Another controller wrote it, or the pools or the network have changed since.
     case foreign
 
     /// The most ingresses in a status that can be lbd's.
     private static let ingressLimit = 8
 
-    init(of service: Service, in pools: Pools?, beside obstacles: Obstacles = Obstacles()) {
+    init(of service: Service, in pools: Pools?, beside reserved: Obstacles = Obstacles()) {
         guard !service.ingress.isEmpty else {
             self = .vacant
             return
@@ -24,7 +24,7 @@ enum Standing: Hashable {
         guard service.ingress.count <= Self.ingressLimit, let pools else { return }
         var holdings = Holdings()
         for entry in service.ingress {
-            guard case .ip(let text) = entry, let address = IPAddress(text), obstacles[address]?.isFinal != true,
+            guard case .ip(let text) = entry, let address = IPAddress(text), reserved[address]?.isFinal != true,
                 holdings.insert(address, in: pools)
             else { return }
         }
@@ -36,23 +36,23 @@ enum Standing: Hashable {
         if case .holds(let holdings) = self { holdings } else { Holdings() }
     }
 
-    /// The addresses that lbd has given the Service and that can be answered for.
+    /// The addresses that lbd has given the Service and that can be announced.
     var addresses: [IPAddress] { holdings.addresses }
 }
 
 /// The addresses that lbd has given a Service, each group as it is ordered in the status.
 package struct Holdings: Hashable, Sendable {
-    /// The addresses in use, one a family at most.
+    /// The addresses in use, at most one per family.
     package internal(set) var current: [IPAddress] = []
-    /// Those that it has moved from, or is about to. They are answered for as long as their network is there.
+    /// Those that it has moved from, or is about to. They are announced as long as their network exists.
     package internal(set) var former: [IPAddress] = []
     /// Those whose host part is a pool's and whose network this node is not in.
     var gone: [IPAddress] = []
 
-    /// Those that can be answered for.
+    /// Those that can be announced.
     package var addresses: [IPAddress] { former.isEmpty ? current : current + former }
 
-    /// Takes one more address of a status. Returns whether lbd can have written it.
+    /// Adds one more address of a status. Returns whether lbd can have written it.
     fileprivate mutating func insert(_ address: IPAddress, in pools: Pools) -> Bool {
         guard let pool = pools.pool(holding: address) else {
             gone.append(address)

@@ -6,7 +6,7 @@ import Wire
 struct WaitingList {
     /// What its members wait for.
     enum Group: Hashable, Comparable {
-        /// These very addresses, and any of these other families.
+        /// These specific addresses, and any of these other families.
         case addresses([IPAddress], beside: [AddressFamily])
         /// Any address of each of these families, of one pool or (empty) of those with auto-assign, free or shared
         /// under a key. The `closed` pools, ascending, are for other Services.
@@ -23,13 +23,13 @@ struct WaitingList {
             }
         }
 
-        /// Whether all members would get the same answer. Those that share differ by their ports, and those of two
+        /// Whether all members would get the same result. Those that share differ by their ports, and those of two
         /// families by what they have already.
         var isUniform: Bool {
             if case .pool(_, let families, sharingKey: "", _) = self { families.count == 1 } else { false }
         }
 
-        /// Whether the address `freed`, of `pool`, may help.
+        /// Whether the members may be able to use the address `freed`, of `pool`.
         fileprivate func isHelped(by freed: IPAddress, of pool: Pool) -> Bool {
             switch self {
             case .addresses(let addresses, beside: let others):
@@ -79,23 +79,23 @@ struct WaitingList {
         if queues[group]?.isEmpty == true { queues[group] = nil }
     }
 
-    /// Notes that `address` has been given up, wholly or by one of its sharers.
+    /// Marks for a retry the groups that may use `address`, which was released, wholly or by one of its sharers.
     mutating func freed(_ address: IPAddress, of pool: Pool) {
         for group in queues.keys where group.isHelped(by: address, of: pool) { helped.insert(group) }
     }
 
-    /// Notes that those with this sharing key that ask for no certain address may be helped.
+    /// Marks for a retry the groups with this sharing key that request no specific address.
     mutating func help(sharing key: String) {
         for group in queues.keys {
             if case .pool(_, _, sharingKey: key, _) = group { helped.insert(group) }
         }
     }
 
-    /// Notes that any of those that wait may be helped.
+    /// Marks all groups for a retry.
     mutating func helpAll() { helped.formUnion(queues.keys) }
 
-    /// Takes out the Services to try next: of a uniform group the first, of any other all. Empty if nothing has changed
-    /// for the better.
+    /// Removes and returns the Services to try next: of a uniform group the first, of any other all. Empty if no group
+    /// is marked for a retry.
     mutating func popHelped() -> [ObjectKey] {
         while let group = helped.min() {
             helped.remove(group)
@@ -109,7 +109,7 @@ struct WaitingList {
         return []
     }
 
-    /// Notes that a member of `group` got an address, so that the next of its kind may have one too.
+    /// Marks `group` for a retry after a member got an address, since the next one may get one too.
     mutating func succeeded(_ group: Group) {
         if queues[group] != nil { helped.insert(group) }
     }
@@ -120,7 +120,7 @@ struct WaitingList {
 }
 
 extension WaitingList {
-    /// Whatever would let a Service wait for ever. Always empty.
+    /// The broken invariants by which a Service would wait for ever. Always empty.
     var violations: [String] {
         var violations: [String] = []
         if queues.values.reduce(0, { $0 + $1.count }) != groups.count {

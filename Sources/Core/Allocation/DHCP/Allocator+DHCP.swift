@@ -8,14 +8,14 @@ extension Allocator {
     /// Whether there is a lease for a Service.
     enum LeaseState {
         case has(IPAddress)
-        /// It was asked for.
+        /// The lease was requested.
         case awaited
         /// No server offers one.
         case refused
     }
 
-    /// The lease of `pool` for the Service `key`: that of all who share by its key, unless another of them keeps it
-    /// from that address. One that is not there is asked for.
+    /// The lease of `pool` for the Service `key`: that of its sharing key, unless it conflicts with another Service at
+    /// that address; otherwise its own. A missing lease is requested.
     mutating func lease(of pool: String, for request: Request, of key: ObjectKey) -> LeaseState {
         let shared = request.sharing.key.isEmpty ? [] : ["key:\(request.sharing.key)"]
         for holder in shared + [dhcpLeases.ownHolder(of: key)] {
@@ -38,7 +38,7 @@ extension Allocator {
                 dhcpLeases.noteFormer(address, of: pool.name, at: turn.now)
             }
         }
-        // An address that is over leaves the status even if no other one can be given yet. A write of the successor
+        // An expired address leaves the status even if no other one can be assigned yet. A write of the successor
         // replaces this one.
         let former = holdings.former.filter { !dhcpLeases.isOver($0, at: turn.now) }
         guard former.count < holdings.former.count else { return }
@@ -47,7 +47,7 @@ extension Allocator {
             replacesForeign: false)
     }
 
-    /// Keeps the lease of `address`, which `service` has, if it is one.
+    /// Keeps the lease of `address`, which `service` has, if the address is from a DHCP pool.
     mutating func keepLease(of address: IPAddress, for service: Service) {
         guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
         let key = service.metadata.key
@@ -55,7 +55,7 @@ extension Allocator {
         dhcpLeases.ask(for: key, as: holder ?? key.description, pool: pool.name, of: address)
     }
 
-    /// Gives back the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
+    /// Releases the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
     mutating func releaseLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
         guard isLeader, forwardedPorts.isComplete else { return false }
         var hasChanged = keepForwardedLeases()
@@ -90,7 +90,7 @@ extension Allocator {
         }
     }
 
-    /// Notes what became of a lease. Returns whether the leased addresses are others now.
+    /// Handles a report of the DHCP client, and queues its Services. Returns whether the leased addresses changed.
     mutating func noteLease(_ report: DHCP.Client.Report, in turn: inout Turn) -> Bool {
         let services = dhcpLeases.note(report, in: &turn)
         if case .granted(_, let address, _, _) = report { conflictDetection.reconsider(.v4(address), at: turn.now) }

@@ -5,14 +5,14 @@ import DHCP
 import KubeWatch
 import Wire
 
-/// The leases that a DHCP server gives to Services. The leader asks for them, each in the name of its Service. Another
-/// leader asks in the same names, and gets the same addresses. While the API server is away, nobody leads: then each
-/// node renews the leases of the addresses that it answers for. So does a node at whose address another host appears,
-/// for a short time, to learn whose address it is.
+/// The leases that a DHCP server gives to Services. The leader requests them, each in the name of its Service. Another
+/// leader uses the same names, and gets the same addresses. While the API server is down, nobody leads: then each node
+/// renews the leases of the addresses that it announces. So does a node at whose address another host appears, for a
+/// short time, to learn whose address it is.
 struct DHCPLeases {
     /// How long a lease that no Service needs is kept: charts delete Services and create them anew.
     private static let patience = Duration.seconds(10)
-    /// How long an address is answered for beside its successor if it is not known how long its lease lasts.
+    /// How long an address is announced beside its successor if it is not known how long its lease lasts.
     private static let formerTime = Duration.seconds(600)
 
     /// Whose name a lease is in: `NAMESPACE/NAME` of a Service, `NAMESPACE/NAME/NAMESPACE` if the router knows another
@@ -26,7 +26,7 @@ struct DHCPLeases {
         var pool: String
         /// The address that the server has given.
         var address: IPAddress?
-        /// Until when.
+        /// When the lease expires.
         var until: Instant?
         /// No server offers one.
         var isUnanswered = false
@@ -38,12 +38,12 @@ struct DHCPLeases {
 
     private(set) var entries: [Holder: Entry] = [:]
     private var holders: [MACAddress: Holder] = [:]
-    /// The addresses that a server has replaced by others, with their pools, and until when they are answered for.
+    /// The addresses that a server has replaced by others, with their pools, and until when they are announced.
     private(set) var former: [IPAddress: (pool: String, until: Instant)] = [:]
-    /// What tells this cluster from others in one network.
+    /// Distinguishes this cluster from others in one network.
     var clusterID = ""
     private(set) var place: DHCP.Place?
-    /// The name of the interface there.
+    /// The name of the interface at `place`.
     private(set) var interface: String?
     /// The names that other devices have at the router.
     private var takenNames: Set<String> = []
@@ -57,7 +57,7 @@ struct DHCPLeases {
     var gateway = GatewayWatch()
     var disputes = LeaseDisputes()
 
-    /// Whether there is nothing to keep or to give back.
+    /// Whether there is no lease to keep or to release.
     var isEmpty: Bool { entries.isEmpty && history.isEmpty }
 
     var nextDeadlines: [Instant?] { [reviewDue, gateway.dueAt] + disputes.nextDeadlines }
@@ -66,7 +66,7 @@ struct DHCPLeases {
         DHCP.Identity(digest: SHA256.digest(Array("\(clusterID)\n\(holder)".utf8)), hostName: name)
     }
 
-    /// Asks at this place, an interface of this `name`, from now on.
+    /// Sets the interface on which the DHCP client sends its requests, and its `name`.
     mutating func use(_ new: DHCP.Place?, name: String?, in turn: inout Turn) {
         interface = name
         guard new != place else { return }
@@ -74,7 +74,7 @@ struct DHCPLeases {
         turn.emit(.dhcp(.use(new)))
     }
 
-    /// Asks for a lease for the Service `key` in the name of `holder`, if possible of `address`.
+    /// Queues a request for a lease for the Service `key` in the name of `holder`, if possible of `address`.
     mutating func ask(for key: ObjectKey, as holder: Holder, pool: String, of address: IPAddress? = nil) {
         if entries[holder] != nil {
             entries[holder]?.services.insert(key)
@@ -87,9 +87,9 @@ struct DHCPLeases {
         entry.address = address
         entries[holder] = entry
         holders[identity.hardwareAddress] = holder
-        var wish: IPv4Address?
-        if case .v4(let address)? = address { wish = address }
-        requests.append(.lease(identity, of: wish))
+        var preferred: IPv4Address?
+        if case .v4(let address)? = address { preferred = address }
+        requests.append(.lease(identity, of: preferred))
     }
 
     /// Hands the new requests to the DHCP client.
@@ -98,8 +98,8 @@ struct DHCPLeases {
         requests = []
     }
 
-    /// In whose name the Service `key` asks for a lease of its own. Two devices of one name would take it from each
-    /// other in the router's list, so the second one's has its namespace too.
+    /// The holder name for a lease that the Service `key` does not share. Two devices of one name would displace each
+    /// other in the router's list, so the second one's name includes its namespace.
     func ownHolder(of key: ObjectKey) -> Holder {
         let (short, long) = (key.description, Self.longHolder(of: key))
         if entries[short] != nil { return short }
@@ -109,7 +109,7 @@ struct DHCPLeases {
 
     private static func longHolder(of key: ObjectKey) -> Holder { "\(key)/\(key.namespace)" }
 
-    /// Whose name `address` is leased in; nil if it is not.
+    /// The holder of the lease of `address`; nil if it is not leased.
     func holder(of address: IPAddress) -> Holder? { entries.first { $0.value.address == address }?.key }
 
     /// Whether this node holds the lease of `address`, or of its successor.
@@ -120,19 +120,19 @@ struct DHCPLeases {
         former[address] != nil || entries.values.contains { $0.address == address && $0.isRefused }
     }
 
-    /// Has the server asked whether `address` is still ours, unless that was done lately. `station` claims it.
-    mutating func dispute(_ address: IPAddress, claimedBy station: MACAddress?, at now: Instant) {
-        guard disputes.begin(address, claimedBy: station, at: now), let holder = holder(of: address) else { return }
+    /// Asks the server whether `address`, which `macAddress` claims, is still ours, unless that was done lately.
+    mutating func dispute(_ address: IPAddress, claimedBy macAddress: MACAddress?, at now: Instant) {
+        guard disputes.begin(address, claimedBy: macAddress, at: now), let holder = holder(of: address) else { return }
         if let entry = entries[holder] { requests.append(.verify(entry.identity)) }
     }
 
-    /// Takes what became of a question by ARP. A gateway that was away may have lost its leases.
+    /// Handles the result of an ARP probe. If the gateway is back, verifies all leases: it may have lost them.
     mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) {
         guard gateway.hear(report, at: now) else { return }
         requests += entries.sorted { $0.key < $1.key }.map { .verify($0.value.identity) }
     }
 
-    /// Notes a report. Returns the Services that it is about; empty if nothing has changed.
+    /// Applies a report of the DHCP client. Returns the affected Services; empty if nothing has changed.
     mutating func note(_ report: DHCP.Client.Report, in turn: inout Turn) -> Set<ObjectKey> {
         switch report {
         case .nameTaken(let identity):
@@ -179,7 +179,7 @@ struct DHCPLeases {
         }
     }
 
-    /// Notes that a Service has `address` beside its present one, because an earlier leader moved it.
+    /// Records that a Service has `address` beside its present one, because an earlier leader moved it.
     mutating func noteFormer(_ address: IPAddress, of pool: String, at now: Instant) {
         guard former[address] == nil else { return }
         let until = now.advanced(by: Self.formerTime)
@@ -188,13 +188,13 @@ struct DHCPLeases {
         disputes.lookForHost(at: address, now: now)
     }
 
-    /// `address` of `pool` is another host's: its Services lose it now, whether they have another one or not.
+    /// Leaves `address` of `pool` to another host: its Services lose it now, whether they have another one or not.
     mutating func surrender(_ address: IPAddress, of pool: String, at now: Instant) {
         if let holder = holder(of: address) { entries[holder]?.address = nil }
         former[address] = (pool, now)
     }
 
-    /// Another host uses `address`: the server is told, and asked for another. Returns whether it was leased.
+    /// Declines `address`, which another host uses, and requests another. Returns whether it was leased.
     mutating func decline(_ address: IPAddress, in turn: inout Turn) -> Bool {
         guard let holder = holder(of: address), let identity = entries[holder]?.identity else { return false }
         entries[holder]?.address = nil
@@ -202,7 +202,7 @@ struct DHCPLeases {
         return true
     }
 
-    /// Follows the pools and the Services, if they have changed. Returns whether either has.
+    /// Updates the cached pools and the history, if the pools or the Services have changed. Returns whether either has.
     mutating func follow(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
         let isChanged = new.pools != pools || turn.changes.contains(.services)
         pools = new.pools
@@ -215,28 +215,28 @@ struct DHCPLeases {
     /// Gives the leases of a pool that was renamed to the first leased pool. Returns whether there were any.
     mutating func moveToPresentPools() -> Bool {
         let names = pools.filter(\.isLeased).map(\.name)
-        guard let heir = names.first else { return false }
+        guard let successor = names.first else { return false }
         let moved = entries.filter { !names.contains($0.value.pool) }.keys
         let movedFormer = former.filter { !names.contains($0.value.pool) }.keys
-        for holder in moved { entries[holder]?.pool = heir }
-        for address in movedFormer { former[address]?.pool = heir }
+        for holder in moved { entries[holder]?.pool = successor }
+        for address in movedFormer { former[address]?.pool = successor }
         return !moved.isEmpty || !movedFormer.isEmpty
     }
 
-    /// Looks soon whether leases are still needed.
+    /// Schedules a check of whether the leases are still needed.
     mutating func review(at now: Instant) {
         guard !entries.isEmpty || history.hasEnded else { return }
         reviewDue = .earlier(reviewDue, now.advanced(by: Self.patience))
     }
 
-    /// Gives back the leases that no Service needs, if it is time to look. Returns whether there was one, or an address
-    /// that a server has replaced is over.
+    /// Releases the leases that no Service needs, if that check is due. Returns whether there was one, or a replaced
+    /// address has expired.
     mutating func release(
         keeping kept: Set<Holder>, in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
     ) -> Bool {
         guard let due = reviewDue, due <= turn.now else { return false }
         takenNames = []
-        // The leader before this one may have ended before it gave these back.
+        // The previous leader may have stopped before it released these.
         for (holder, address) in history.takeEnded(at: turn.now) where entries[holder] == nil {
             let identity = identity(of: holder, named: "")
             requests += [.lease(identity, of: address), .release(identity)]
@@ -260,7 +260,7 @@ struct DHCPLeases {
     /// Forgets an address that a server has replaced, once no Service has it.
     mutating func forget(_ address: IPAddress) { former[address] = nil }
 
-    /// Whether `address`, which a server has replaced, is to be given up now.
+    /// Whether `address`, which a server has replaced, is to be dropped now.
     func isOver(_ address: IPAddress, at now: Instant) -> Bool { former[address].map { $0.until <= now } ?? false }
 
     /// Leaves the leases of all but these Services to other nodes.
@@ -275,7 +275,7 @@ struct DHCPLeases {
         }
     }
 
-    /// Another node goes on with the leases.
+    /// Forgets all leases without releasing them: another node renews them.
     mutating func abandon(in turn: inout Turn) {
         if !entries.isEmpty || !former.isEmpty { hasAbandoned = true }
         former = [:]
@@ -288,7 +288,7 @@ struct DHCPLeases {
         turn.emit(.dhcp(.forgetAll))
     }
 
-    /// Whether leases were left to other nodes since the last call. The Services tell their addresses from then on.
+    /// Whether leases were left to other nodes since the last call. Their addresses are then read from the Services.
     mutating func takeAbandoned() -> Bool {
         defer { hasAbandoned = false }
         return hasAbandoned

@@ -2,19 +2,19 @@ import ClusterState
 import Wire
 
 /// The leased addresses that may be another host's. Either a host was seen, and the router is asked; or the router has
-/// refused the address, and a host is looked for.
+/// refused the address, and it is probed by ARP.
 struct LeaseDisputes {
-    /// How long the router's answer is awaited before the address is defended: enough for two requests.
+    /// How long the router's reply is awaited before the address is defended: enough for two requests.
     private static let patience = Duration.seconds(8)
     /// How long until the router is asked about the same address again.
     private static let lifetime = Duration.seconds(30)
-    /// How many addresses are asked for by ARP at once, and how long until the next ones are.
+    /// How many addresses are probed by ARP at once, and how long until the next ones are.
     private static let searchLimit = 8
     private static let searchPause = Duration.milliseconds(500)
 
     private struct Dispute {
         var station: MACAddress?
-        /// Until when the router's answer is awaited; nil once that has been acted on.
+        /// Until when the router's reply is awaited; nil once that has been acted on.
         var openUntil: Instant?
         var isConfirmed = false
         var endsAt: Instant
@@ -27,35 +27,35 @@ struct LeaseDisputes {
     /// Whether the router was asked about no address lately.
     var isEmpty: Bool { disputes.isEmpty }
 
-    /// The addresses that it was asked about, in no order.
+    /// The addresses that the router was asked about, in no order.
     var addresses: [IPAddress] { Array(disputes.keys) }
 
     var nextDeadlines: [Instant?] {
         disputes.values.map { $0.openUntil ?? $0.endsAt } + [searches.isEmpty ? nil : searchAt]
     }
 
-    /// `station`, if it is known, uses `address`. Returns whether to ask the router.
-    mutating func begin(_ address: IPAddress, claimedBy station: MACAddress?, at now: Instant) -> Bool {
+    /// Records that another host uses `address`, with its MAC address if known. Returns whether to ask the router.
+    mutating func begin(_ address: IPAddress, claimedBy claimant: MACAddress?, at now: Instant) -> Bool {
         guard disputes[address] == nil else { return false }
         disputes[address] = Dispute(
-            station: station, openUntil: now.advanced(by: Self.patience), endsAt: now.advanced(by: Self.lifetime))
+            station: claimant, openUntil: now.advanced(by: Self.patience), endsAt: now.advanced(by: Self.lifetime))
         return true
     }
 
-    /// Whether the router's answer about `address` is awaited.
+    /// Whether the router's reply about `address` is awaited.
     func isOpen(_ address: IPAddress) -> Bool { disputes[address]?.openUntil != nil }
 
-    /// The router has given or renewed `address`.
+    /// Records that the router has granted or renewed `address`.
     mutating func confirm(_ address: IPAddress, at now: Instant) {
         guard disputes[address]?.isConfirmed == false else { return }
         disputes[address]?.isConfirmed = true
         disputes[address]?.openUntil = now
     }
 
-    /// `address` was left to the other host.
+    /// Ends the dispute over `address`, which was left to the other host.
     mutating func end(_ address: IPAddress) { disputes[address] = nil }
 
-    /// The addresses that the router has just confirmed, or said nothing about in time, ascending.
+    /// Returns, once each and ascending, the addresses that the router has confirmed or not replied about in time.
     mutating func takeSettled(at now: Instant) -> [(address: IPAddress, station: MACAddress?, isConfirmed: Bool)] {
         guard !disputes.isEmpty else { return [] }
         let settled = disputes.filter { $0.value.openUntil.map { $0 <= now } ?? false }.sorted { $0.key < $1.key }
@@ -64,14 +64,14 @@ struct LeaseDisputes {
         return settled.map { ($0.key, $0.value.station, $0.value.isConfirmed) }
     }
 
-    /// Has `address` asked for by ARP soon: the host that has it may send nothing by itself.
+    /// Schedules an ARP probe of `address`: the host that has it may send nothing by itself.
     mutating func lookForHost(at address: IPAddress, now: Instant) {
         // A deadline has to lie ahead to count.
         if searches.isEmpty { searchAt = max(searchAt, now.advanced(by: .milliseconds(1))) }
         searches.insert(address)
     }
 
-    /// The addresses to ask for now, ascending.
+    /// Removes and returns the addresses to probe now, ascending.
     mutating func takeSearches(at now: Instant) -> [IPAddress] {
         guard !searches.isEmpty, searchAt <= now else { return [] }
         let next = Array(searches.sorted().prefix(Self.searchLimit))

@@ -3,8 +3,8 @@ import DHCP
 import KubeWatch
 import Wire
 
-/// The leases that Services have, or had until lately, as every node sees them. A leader may end before it has given a
-/// lease back, and then no object tells the next one about it.
+/// The leases that Services have, or had until lately, as every node sees them. A leader may stop before it has
+/// released a lease, and then no object tells the next one about it.
 struct LeaseHistory {
     /// How long a lease that has ended is remembered: longer than a change of leader takes.
     private static let lifetime = Duration.seconds(300)
@@ -14,13 +14,13 @@ struct LeaseHistory {
 
     var isEmpty: Bool { current.isEmpty && ended.isEmpty }
 
-    /// In whose name the Services have their addresses.
+    /// The lease holder of each address that a Service has.
     var holders: [IPAddress: DHCPLeases.Holder] { Dictionary(current.map { (.v4($1), $0) }, uniquingKeysWith: min) }
 
-    /// Whether a lease has ended that may not have been given back.
+    /// Whether a lease has ended that may not have been released.
     var hasEnded: Bool { !ended.isEmpty }
 
-    /// Notes the leases that the Services have now.
+    /// Records the leases that the Services have now, and those that have ended.
     mutating func follow(_ cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
         var new: [DHCPLeases.Holder: IPv4Address] = [:]
         for service in cluster.services.values where service.isLoadBalancer {
@@ -42,13 +42,13 @@ struct LeaseHistory {
         current = new
     }
 
-    /// The leases that have ended lately, in the order of their holders.
+    /// Removes and returns the leases that have ended lately, in the order of their holders.
     mutating func takeEnded(at now: Instant) -> [(holder: DHCPLeases.Holder, address: IPv4Address)] {
         defer { ended = [:] }
         return ended.filter { $0.value.at.duration(to: now) < Self.lifetime }.sorted { $0.key < $1.key }
             .map { ($0.key, $0.value.address) }
     }
 
-    /// The lease of `holder` was given back.
+    /// Forgets the lease of `holder`, which was released.
     mutating func forget(_ holder: DHCPLeases.Holder) { current[holder] = nil }
 }

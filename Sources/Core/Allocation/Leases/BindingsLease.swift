@@ -2,16 +2,16 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Stores the bindings in the Lease `lbd-bindings`, which nobody holds, so that they outlast leaders and daemons. The
-/// leader writes it, and only after a change: renewals would wear out the API server's disk.
+/// Stores the address history in the Lease `lbd-bindings`, which nobody holds, so that it outlasts leaders and daemons.
+/// The leader writes it, and only after a change: renewals would wear out the API server's disk.
 struct BindingsLease {
     /// How long changes wait for others to be written with them.
     private static let delay = Duration.seconds(2)
-    /// How long after a write the next one may leave.
+    /// The least time between two writes.
     private static let pause = Duration.seconds(10)
-    /// How long after a write that failed the next one may leave.
+    /// The time between a failed write and the next one.
     private static let retryPause = Duration.seconds(60)
-    /// How often the bindings age.
+    /// How often the history ages.
     private static let ageing = Duration.seconds(3_600 * Int64(ageingHours))
     static let ageingHours = 6
 
@@ -19,7 +19,7 @@ struct BindingsLease {
     private var lease: Lease?
     private var isWriting = false
     private var agesAt = Instant.zero.advanced(by: ageing)
-    /// When to compare the Lease with the bindings; nil while nothing has changed.
+    /// When to compare the Lease with the history; nil while nothing has changed.
     private var changeDue: Instant?
     private var writableAt = Instant.zero
 
@@ -30,32 +30,32 @@ struct BindingsLease {
     /// Whether `key` is that of this Lease.
     func concerns(_ key: ObjectKey) -> Bool { key == self.key }
 
-    /// Takes the Lease as the watch shows it. Returns what it says, if that is news.
+    /// Stores the Lease as the watch shows it. Returns its text, if that has changed.
     mutating func observe(_ new: Lease) -> String? {
         if let lease, new.metadata.isOlder(than: lease.metadata) { return nil }
         defer { lease = new }
         return new.addresses == lease?.addresses ? nil : new.addresses
     }
 
-    /// The Lease was deleted, which is how people have all bindings forgotten.
+    /// Handles the deletion of the Lease, which is how people clear the history.
     mutating func vanished() {
         lease = nil
         changeDue = nil
     }
 
-    /// The bindings have changed.
+    /// Schedules a write, since the history has changed.
     mutating func note(at now: Instant) {
         if changeDue == nil { changeDue = now.advanced(by: Self.delay) }
     }
 
-    /// Whether the bindings age now. If so, the next time is scheduled.
+    /// Whether the history is to age now. If so, the next time is scheduled.
     mutating func takeAgeing(at now: Instant) -> Bool {
         guard agesAt <= now else { return false }
         agesAt = now.advanced(by: Self.ageing)
         return true
     }
 
-    /// Whether the leader is to write the bindings now.
+    /// Whether the leader is to write the history now.
     func isDue(at now: Instant) -> Bool {
         !isWriting && writableAt <= now && changeDue.map { $0 <= now } ?? false
     }
@@ -84,7 +84,7 @@ struct BindingsLease {
         lease = written
     }
 
-    /// When `takeAgeing` or, for the leader, `isDue` may have something to say.
+    /// When `popDueAgeing` or, for the leader, `isWriteDue` may become true.
     func nextDeadlines(isLeader: Bool) -> [Instant] {
         guard isLeader, !isWriting, let changeDue else { return [agesAt] }
         return [agesAt, max(changeDue, writableAt)]

@@ -4,12 +4,12 @@ import Wire
 
 /// Which daemon allocates: the holder of the Lease `lbd-controller`, written as client-go's leader election writes it.
 ///
-/// A Lease is no fence: a leader that was stopped for a while does not know that another has followed. So a leader acts
-/// only until `deadline`, ten seconds after it *sent* the last renewal that succeeded; a follower takes the Lease only
-/// when it has not seen it change for fifteen seconds on its own boot clock, then waits as long as a write of the
-/// former leader may still be on its way, then lists the Services anew, and only then decides anything. How long that
-/// may be, the leader says in its Lease: leaseDurationSeconds is the time for which it may act and the time that a
-/// write may take after that.
+/// A Lease is no fence: a leader that was stopped for a while does not know that it has been replaced. So a leader acts
+/// only until `deadline`, ten seconds after it *sent* the last renewal that succeeded. A follower acquires the Lease
+/// only when it has not seen it change for fifteen seconds on its own boot clock. It then waits as long as a write of
+/// the former leader may still be on its way, lists the Services anew, and only then decides anything. The leader
+/// states that time in its Lease: leaseDurationSeconds is the time for which it may act plus the time that a write may
+/// take after that.
 struct Leadership {
     /// What this daemon is at present.
     enum Role: Hashable {
@@ -62,7 +62,7 @@ struct Leadership {
     var isLeader: Bool { role == .leader }
     var holdsLease: Bool { role != .follower }
     var hasWriteUnderWay: Bool { attempt != nil }
-    /// Whether it holds the Lease and does not wait for the last writes of another, a former leader or another
+    /// Whether this daemon holds the Lease and no longer waits for the last writes of a former leader or another
     /// controller.
     var isSettled: Bool { isLeader || needsList }
 
@@ -82,7 +82,7 @@ struct Leadership {
         holdsLease ? renewedAt.advanced(by: timing.renewDeadline) : nil
     }
 
-    /// Gives up the role where the deadline has passed. Nothing decided before may leave after this.
+    /// Steps down if the deadline has passed, and drops the connections so that no earlier write is sent afterwards.
     mutating func enforceDeadline(in turn: inout Turn) {
         guard let deadline, deadline <= turn.now else { return }
         turn.emit(.dropConnections(reason: "the leader's Lease was not renewed in time"))
@@ -95,7 +95,7 @@ struct Leadership {
         turn.record(.warning, .leadershipLost, "no longer the leader: \(reason)")
     }
 
-    // MARK: What the watch tells
+    // MARK: Watch events
 
     mutating func observe(_ new: Lease, in turn: inout Turn) {
         if let lease, new.metadata.isOlder(than: lease.metadata) { return }
@@ -118,12 +118,12 @@ struct Leadership {
         plan(in: &turn)
     }
 
-    /// All lists are complete for the first time: whether there is a Lease is known now.
+    /// Starts the election. Called when all lists are complete for the first time, so the Lease's state is known.
     mutating func begin(in turn: inout Turn) {
         plan(in: &turn)
     }
 
-    /// When to try to get the Lease next.
+    /// Schedules the next attempt to acquire the Lease.
     private mutating func plan(in turn: inout Turn) {
         let soon = turn.rng.jittered(.milliseconds(100), by: 1)
         switch lease?.holderIdentity {
@@ -132,14 +132,14 @@ struct Leadership {
         }
     }
 
-    // MARK: What it does
+    // MARK: Acquiring, renewing and releasing
 
-    /// Does what is due. `isReady` says that this daemon may take part, `isYielding` that another controller allocates.
-    /// When that controller is gone, it counts as a former leader: its last writes come into effect first, then the
-    /// Services are listed.
+    /// Advances the role, and acquires or renews the Lease if that is due. `isReady`: this daemon may take part.
+    /// `isYielding`: another controller allocates. When that controller is gone, it counts as a former leader: its last
+    /// writes take effect first, then the Services are listed.
     mutating func act(isReady: Bool, isYielding: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         if isYielding, holdsLease {
-            // Writes that were decided before the controller was seen, as after a freeze, must not leave any more.
+            // Writes that were decided before the controller was seen, as after a freeze, must not be sent.
             if isLeader, outbox.statusCount > 0 {
                 turn.emit(.dropConnections(reason: "MetalLB's controller assigns addresses to Services"))
             }
@@ -194,19 +194,19 @@ struct Leadership {
     /// How long after it was sent a write of this leader may come into effect.
     var writeLimit: Duration { hasSlowWrites ? timing.slowRequestTimeout : timing.requestTimeout }
 
-    /// The same for the leader that holds `lease`, by what the Lease says.
+    /// The write timeout of the leader that holds `lease`, as the Lease states it.
     private func writeLimit(in lease: Lease) -> Duration {
-        let told = Duration.seconds(lease.durationSeconds) - timing.renewDeadline
-        return min(max(told, timing.requestTimeout), timing.slowRequestTimeout)
+        let stated = Duration.seconds(lease.durationSeconds) - timing.renewDeadline
+        return min(max(stated, timing.requestTimeout), timing.slowRequestTimeout)
     }
 
-    /// A write takes longer than `requestTimeout`: from now on the Lease says that writes may.
+    /// Records that a write takes longer than `requestTimeout`: from now on the Lease states the longer timeout.
     mutating func noteSlowWrite() {
         hasSlowWrites = true
     }
 
-    /// Lets the next leader begin without a wait. Call it only when no write of this leader can come into effect any
-    /// more.
+    /// Releases the Lease, so that the next leader begins without a wait. Call it only when no write of this leader can
+    /// still take effect.
     mutating func release(through outbox: inout Outbox, in turn: inout Turn) {
         guard attempt == nil, var lease, holdsLease else { return }
         attempt = .release
@@ -218,13 +218,13 @@ struct Leadership {
         turn.record(.info, .leadershipLost, "no longer the leader: handed over")
     }
 
-    /// Ends all attempts to get or keep the Lease; `release` may follow.
+    /// Ends all attempts to acquire or renew the Lease; `releaseLease` may follow.
     mutating func retire() {
         isRetired = true
     }
 
-    /// The Services have been listed with quorum, by a list asked for at `sentAt`. Returns whether this daemon leads
-    /// from now on.
+    /// Handles a quorum list of the Services that was requested at `sentAt`. Returns whether this daemon leads from now
+    /// on.
     mutating func listed(sentAt: Instant) -> Bool {
         guard case .listing(let since) = role, since <= sentAt else { return false }
         role = .leader
@@ -236,7 +236,7 @@ struct Leadership {
         if case .listing = role { true } else { false }
     }
 
-    // MARK: How its writes end
+    // MARK: Write results
 
     mutating func finished(_ sent: Outbox.Sent, _ outcome: Outcome, in turn: inout Turn) {
         let attempt = self.attempt
@@ -256,7 +256,7 @@ struct Leadership {
         case .forbidden, .rejected, .notFound:
             nextAttempt = turn.now.advanced(by: turn.rng.jittered(timing.retryPeriod * 2, by: 0.2))
         case .busy, .conflict, .unanswered:
-            // The watch will show the newest version; `act` tries again with that.
+            // The watch will show the newest version; `acquireOrRenewIfDue` tries again with that.
             break
         }
     }
@@ -266,7 +266,7 @@ struct Leadership {
         guard var written = write?.lease, let metadata else { return }
         if let lease, metadata.isOlder(than: lease.metadata) { return }
         written.metadata = metadata
-        // The watch will tell the times that the server keeps; they are compared only with themselves.
+        // The watch will deliver the server's timestamps; they are compared only with each other.
         lease = written
         hasSeenLease = true
         observedAt = now
@@ -280,7 +280,7 @@ struct Leadership {
         turn.record(.notice, .leadershipGained, "this node is now the leader: it assigns addresses to Services")
     }
 
-    /// When `act` or `enforceDeadline` has something to do.
+    /// When `acquireOrRenewIfDue` or `stepDownIfRenewalOverdue` has something to do.
     var nextDeadlines: [Instant] {
         var deadlines = [nextAttempt, deadline].compactMap { $0 }
         if case .settling(let until) = role { deadlines.append(until) }
@@ -289,12 +289,12 @@ struct Leadership {
 }
 
 extension Leadership {
-    /// Whatever would let two nodes lead at once. Always empty after an event.
+    /// The broken invariants by which two nodes could lead at once. Always empty after an event.
     func violations(at now: Instant) -> [String] {
         guard holdsLease else { return [] }
         var violations: [String] = []
         if lease?.holderIdentity != identity { violations.append("leads without the Lease") }
-        // An answer may come so late that the Lease is too old at once. The next event ends that, before it decides
+        // A response may come so late that the deadline has already passed. The next event steps down before it decides
         // anything.
         if isLeader, deadline.map({ $0 <= now }) ?? true {
             violations.append("leads although its Lease was not renewed in time")

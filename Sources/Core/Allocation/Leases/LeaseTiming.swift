@@ -1,8 +1,8 @@
 import ClusterState
 
-/// The times of leadership: client-go's, and the request time-out of lbd's own writes.
+/// The timing of leader election: client-go's, and the request timeout of lbd's own writes.
 package struct LeaseTiming: Hashable, Sendable {
-    /// How long an unchanged Lease keeps others away.
+    /// How long an unchanged Lease keeps others from acquiring it.
     package var leaseDuration = Duration.seconds(15)
     /// How long after sending its last renewal a leader may act. Shorter than `leaseDuration`.
     package var renewDeadline = Duration.seconds(10)

@@ -6,7 +6,7 @@ package struct FeatureLeases: Sendable {
     /// As the watch last showed them.
     package private(set) var byName: [String: Lease] = [:]
 
-    /// Notes the Lease at `key`, if it is a feature's; nil if it was deleted.
+    /// Stores the Lease at `key`, if it is a feature's. `new` is nil if it was deleted.
     mutating func observe(_ new: Lease?, at key: ObjectKey, in turn: inout Turn) {
         guard key.namespace == namespace, key.name.hasPrefix("lbd-"), !key.name.hasPrefix(Lease.nodePrefix),
             key.name != Lease.leaderName, key.name != Lease.historyName, new != byName[key.name]
