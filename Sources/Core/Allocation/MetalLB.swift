@@ -2,7 +2,7 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// What is seen of a MetalLB in the cluster: its Pods.
+/// The running Pods of a MetalLB in the cluster.
 struct MetalLB {
     /// The Pods of its controller that run.
     private var controllers: Set<ObjectKey> = []
@@ -13,9 +13,9 @@ struct MetalLB {
     /// Whether it is known if a controller runs: its Pods were listed, or the server does not show them, which counts
     /// as none.
     private(set) var isKnown = false
-    /// Whether it is known at present. While the watch on Pods is broken, a controller may start unseen.
+    /// Whether that knowledge is up to date. While the watch on Pods is broken, a controller may start unseen.
     private(set) var isCurrent = false
-    /// Whether a speaker answers for addresses by itself, as far as this was noted.
+    /// Whether a speaker announces addresses independently of lbd, as last recorded.
     private var isServing = false
     /// The controller that was last reported in the journal.
     private var toldController: ObjectKey?
@@ -23,11 +23,11 @@ struct MetalLB {
     /// The controller that runs: the first by name.
     var controller: ObjectKey? { controllers.min() }
 
-    /// The first node by name whose speaker runs and is not in the gossip group, by `isHeard`. It and lbd could then
-    /// both answer for an address.
+    /// The first node by name whose speaker runs and is not in the gossip group, according to `isHeard`. That speaker
+    /// and lbd could both announce an address.
     func stranger(isHeard: (String) -> Bool) -> String? { speakers.values.filter { !isHeard($0) }.min() }
 
-    /// How long after the last speaker the nodes are chosen as it chose them: it may still answer for a while.
+    /// How long MetalLB's election order is kept after the last speaker, which may still announce for a while.
     private static let echo = Duration.seconds(60)
 
     /// Whether speakers run, or did until lately.
@@ -36,14 +36,14 @@ struct MetalLB {
         return spokeAt.map { $0.duration(to: now) < Self.echo } ?? false
     }
 
-    /// Notes whether a speaker answers for addresses by itself. Returns whether that is news.
+    /// Records whether a speaker announces addresses independently of lbd. Returns whether that has changed.
     mutating func note(isServing new: Bool) -> Bool {
         defer { isServing = new }
         return new != isServing
     }
 
-    /// Takes a version of a Pod in its namespace. A Pod that is being deleted gives no more addresses; if its node is
-    /// gone, it stays in that state for ever.
+    /// Stores a version of a Pod in MetalLB's namespace. One that is being deleted does not count: it assigns no more
+    /// addresses, and if its node is gone, it stays in that state for ever.
     mutating func update(_ pod: Pod) {
         removePod(pod.metadata.key)
         guard pod.phase == "Running", !pod.isBeingDeleted else { return }
@@ -70,7 +70,7 @@ struct MetalLB {
         isCurrent = false
     }
 
-    /// The server does not show Pods.
+    /// The server refuses to list Pods, which counts as having none.
     mutating func forbidden() {
         isKnown = true
         isCurrent = true
@@ -78,8 +78,8 @@ struct MetalLB {
         speakers = [:]
     }
 
-    /// Reports that MetalLB's controller keeps the allocation, and when it is gone. Only the node that holds the
-    /// leader's Lease reports: `isHolder` says whether that is this one.
+    /// Logs that MetalLB's controller still assigns addresses, and when it is gone. Only the node that holds the
+    /// leader's Lease logs: `isHolder` says whether that is this one.
     mutating func tell(isHolder: Bool, in turn: inout Turn) {
         let controller = isHolder ? controller : nil
         defer { toldController = controller }

@@ -11,7 +11,7 @@ public enum Event: Hashable, Sendable {
     /// The daemon has started; the first event. `saved` is nil if the state folder was empty, `handover` if no earlier
     /// daemon since the boot has left one.
     case started(saved: Saved?, handover: RestartHandover?)
-    /// A pools configuration was read and is valid in itself, but for these mistakes.
+    /// A pools configuration was read and is valid in itself, apart from the problems in `mistakes`.
     case pools(Pools, from: PoolsSource, mistakes: [PoolsMistake] = [])
     /// A pools configuration was read and is not valid; `problem` is its first error, `FILE:LINE:COLUMN: error: …`.
     case poolsRefused(problem: String, from: PoolsSource)
@@ -26,30 +26,30 @@ public enum Event: Hashable, Sendable {
     case gossip(SWIM.Report)
     /// The gossip's port has been opened, or another program has it, such as a speaker of MetalLB.
     case gossipPort(isOpen: Bool)
-    /// The beats on the network show something.
+    /// A report of the heartbeat's failure detector.
     case heartbeat(Heartbeat.Report)
     /// The gateways that `NetworkDirective.findGateways` asked for; none where the routing tables have none. `hosts`
-    /// are questions for clients that were heard lately: they may answer where a gateway is silent.
+    /// are clients that were seen lately: they may reply where a gateway does not.
     case gateways([Gateway], hosts: [ScopedAddress] = [])
-    /// An answer to a question of `NetworkDirective.ask`, or its end.
+    /// A reply to a request of `NetworkDirective.ask`, or the end of that request.
     case asked(ARP.Resolver.Report)
     /// The end of a `NetworkDirective.connect`.
     case connected(SocketAddress, ConnectOutcome)
-    /// The vendor of an Ethernet address, if it is known. Comes before anything that the station sent.
+    /// The vendor of an Ethernet address, if it is known. Comes before anything that this host sent.
     case vendor(MACAddress, String)
     /// Results of `NetworkDirective.probe`, and claims that `NetworkDirective.watch` has shown.
     case probed([ARP.Prober.Report])
-    /// The DHCP client tells what became of a lease.
+    /// The DHCP client reports what became of a lease.
     case dhcp(DHCP.Client.Report)
     /// Another daemon has sent this by `Directive.post`.
     case posted([UInt8])
-    /// News of the BGP sessions.
+    /// A report of the BGP sessions.
     case peering(PeeringReport)
     /// All network interfaces, at start and after each change of one.
     case links([Link])
     /// Whether kube-proxy on this node reports that it is healthy: at the start, and after each change.
     case kubeProxy(isHealthy: Bool)
-    /// Whether the kernel itself answers ARP for the addresses of Services, as `NetworkDirective.checkKernel` asked.
+    /// Whether the kernel itself replies to ARP for the addresses of Services: see `NetworkDirective.checkKernel`.
     case kernel(isAnswering: Bool)
     /// The check of the entry of `hostAddresses` with this number has another result than before.
     case checked(CheckResult, entry: Int)

@@ -1,15 +1,15 @@
 import KubeWatch
 import Wire
 
-/// The cluster as the watches have told it.
+/// The cache of the cluster's objects, filled by the watches.
 package struct Cluster: Sendable {
     /// The lists that a daemon waits for before it takes part.
     package static let neededKinds = essentialKinds.union([.lease, .configMap])
-    /// Those of them that it cannot do without, even if the server refuses them.
+    /// The needed kinds that the daemon cannot do without, even if the server refuses them.
     package static let essentialKinds: Set<Kind> = [.service, .endpointSlice, .node]
 
     package private(set) var services: [ObjectKey: Service] = [:]
-    /// The addresses in spec.externalIPs of Services that are no load balancers, with one of those that has each.
+    /// The addresses in spec.externalIPs of Services that are not load balancers, each with one Service that has it.
     package private(set) var externalIPs: [IPAddress: ObjectKey] = [:]
     /// The Service that changed last.
     private var latestService: Service?
@@ -25,8 +25,8 @@ package struct Cluster: Sendable {
     private var interruptedKinds: Set<Kind> = []
     /// The newest history of the server's resourceVersions that a Service was seen in.
     private var serviceHistory: UInt32 = 0
-    /// Whether some Services are known as they are since the server was restored from a backup, and others as they were
-    /// before: two that seem to have one address may not both be right.
+    /// Whether some cached Services are from before the server was restored from a backup, and others from after it. If
+    /// two then seem to have the same address, one of them may be out of date.
     package private(set) var isBetweenHistories = false
     package private(set) var forbiddenKinds: Set<Kind> = []
     /// Whether the server has refused to list the endpoints since they were last listed.
@@ -81,8 +81,8 @@ package struct Cluster: Sendable {
 
     // MARK: Services
 
-    /// Takes a version of a Service. Returns false for one that is older than the one at hand: a list and a watch, or a
-    /// write's answer and the watch, may overtake each other.
+    /// Stores a version of a Service. Returns false if it is older than the cached one: a list and a watch, or a
+    /// write's response and the watch, may overtake each other.
     package mutating func update(_ service: Service) -> Bool {
         let key = service.metadata.key
         if let known = services[key], service.metadata.isOlder(than: known.metadata) { return false }
@@ -113,7 +113,7 @@ package struct Cluster: Sendable {
 
     // MARK: Endpoints
 
-    /// Takes a slice. Returns the Services whose endpoints may have changed.
+    /// Stores a slice. Returns the Services whose endpoints may have changed.
     mutating func update(_ slice: EndpointSlice) -> [ObjectKey] {
         var slice = slice
         if slice.ports == latestPorts { slice.ports = latestPorts } else { latestPorts = slice.ports }
@@ -145,14 +145,14 @@ package struct Cluster: Sendable {
     /// The nodes on which the Service `key` has endpoints, ready or not.
     package func endpointNodes(of key: ObjectKey) -> Set<String> { Set(slices.endpoints(of: key).compactMap(\.nodeName)) }
 
-    /// How many endpoints of the Service `key` serve: of the family that has more, since with both each has its own
-    /// slice.
+    /// How many endpoints of the Service `key` serve. A dual-stack Service has slices for each family, and the larger
+    /// count is returned.
     package func readyEndpointCount(of key: ObjectKey) -> Int {
         var counts: [AddressFamily: Int] = [:]
         var known: Set<String> = []
         for slice in slices[key] {
             for endpoint in slice.endpoints where endpoint.isServing {
-                // The same may stand in several slices (Kubernetes documentation, EndpointSlices, "Duplicate
+                // An endpoint may appear in several slices (Kubernetes documentation, EndpointSlices, "Duplicate
                 // endpoints").
                 guard endpoint.address.map({ known.insert($0).inserted }) ?? true else { continue }
                 counts[slice.addressFamily, default: 0] += 1
@@ -163,7 +163,7 @@ package struct Cluster: Sendable {
 
     // MARK: Nodes
 
-    /// Takes a Node. Returns whether anything that matters has changed.
+    /// Stores a Node. Returns whether anything that matters has changed.
     mutating func update(_ node: Node) -> Bool {
         let old = nodes.updateValue(node, forKey: node.metadata.key.name)
         return old?.isExcluded != node.isExcluded || old?.isNetworkUnavailable != node.isNetworkUnavailable
@@ -182,8 +182,8 @@ package struct Cluster: Sendable {
 }
 
 extension Service {
-    /// The same Service. Lists and maps that are equal to those of `other`, as the annotation of the pool mostly is,
-    /// have one storage with them.
+    /// A copy that shares the storage of those lists and maps that are equal in `other`, as the annotation of the pool
+    /// mostly is.
     fileprivate func sharingStorage(with other: Service) -> Service {
         var shared = self
         if labels == other.labels { shared.labels = other.labels }

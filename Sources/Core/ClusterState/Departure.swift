@@ -1,13 +1,13 @@
 import Wire
 
-/// The hand-over at SIGTERM: this node gives up its Leases, so that the others take over at once, and answers until
-/// they do.
+/// The handover at SIGTERM: this node gives up its Leases, so that the others take over at once, and keeps announcing
+/// until they do.
 package struct Departure: Sendable {
-    /// How long to wait until the API server and the gossip group have heard of it.
+    /// How long to wait for the API server and the gossip group to learn of the shutdown.
     package static let limit = Duration.seconds(2)
     /// How long the others may take to announce after this node's Lease is gone.
     static let grace = Duration.milliseconds(50)
-    /// How long MetalLB's speakers may take to announce after they have heard the farewell of this node.
+    /// How long MetalLB's speakers may take to announce after this node has left the gossip group.
     package static let speakerGrace = Duration.milliseconds(300)
     /// How long to wait, in all, for the leader's Lease to be released.
     static let releaseLimit = Duration.milliseconds(2_500)
@@ -23,7 +23,7 @@ package struct Departure: Sendable {
     package var isShutdown = false
     /// When this node's Lease was gone, or was given up on.
     package var leftAt: Instant?
-    /// When this node said farewell to the gossip group while it still answered.
+    /// When this node left the gossip group while it was still announcing.
     package var farewellAt: Instant?
     /// When the handover was complete, or was given up on.
     package var handedOverAt: Instant?
@@ -31,13 +31,13 @@ package struct Departure: Sendable {
     /// A shutdown that begins at `startedAt`.
     package init(startedAt: Instant, isShutdown: Bool) { (self.startedAt, self.isShutdown) = (startedAt, isShutdown) }
 
-    /// When to stop answering.
+    /// When to stop announcing.
     package var silenceAt: Instant { (leftAt ?? startedAt.advanced(by: Self.limit)).advanced(by: Self.grace) }
 
-    /// The earliest time for the farewell.
+    /// The earliest time to leave the gossip group.
     package var earliestEnd: Instant { startedAt.advanced(by: isShutdown ? Self.shutdownGrace : .zero) }
 
-    /// When to end even if the last messages are still under way.
+    /// When to end even if the last messages are still in flight.
     package var latestEnd: Instant {
         max(startedAt.advanced(by: Self.releaseLimit), (handedOverAt ?? startedAt).advanced(by: Self.endGrace))
     }

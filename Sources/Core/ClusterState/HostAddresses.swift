@@ -2,8 +2,8 @@ import Wire
 
 /// What this node knows of the addresses in its `hostAddresses`.
 ///
-/// They are elected by the gossip alone, without the API server: one of them may be the API server's own. A new daemon
-/// first asks the others for their registers. An address that no node has had is probed before it is answered for.
+/// Their owners are elected by the gossip alone, since one of the addresses may be the API server's own. A new daemon
+/// first fetches the others' owner records. An address that no node has had is probed before it is announced.
 package struct HostAddresses: Sendable {
     /// The entries of the settings.
     private let entries: [HostAddress]
@@ -27,13 +27,13 @@ package struct HostAddresses: Sendable {
 
     package func includes(_ address: IPAddress) -> Bool { entryByAddress[address] != nil }
 
-    /// The first address of the same entry: its order counts for all of them, so that they go to one host.
+    /// The first address of the same entry. Its hash order is used for all of them, so that they go to one host.
     package func subject(of address: IPAddress) -> IPAddress {
         entryByAddress[address].flatMap { entries[$0].addresses.first } ?? address
     }
 
-    /// Notes the result of the check with this number. Returns the addresses that it is about, if the others are to
-    /// hear of it.
+    /// Records the result of the check with this number. Returns the entry's addresses if the verdict has changed, and
+    /// so has to be published.
     mutating func note(_ result: CheckResult, of entry: Int) -> [IPAddress] {
         guard entries.indices.contains(entry) else { return [] }
         let old = results[entry]
@@ -41,14 +41,14 @@ package struct HostAddresses: Sendable {
         return old?.verdict == result.verdict ? [] : entries[entry].addresses
     }
 
-    /// The previous daemon answered for `address` until just now: the check passes until it is known to fail.
+    /// Assumes that the check passes until it is known to fail: the previous daemon announced `address` until just now.
     mutating func inherit(_ address: IPAddress) {
         if let entry = entryByAddress[address], results[entry] == nil { results[entry] = CheckResult(.passes) }
     }
 
     package func result(at address: IPAddress) -> CheckResult? { entryByAddress[address].flatMap { results[$0] } }
 
-    /// What the others are told: each address, and how its check stands.
+    /// The verdict of each address's check, which is published to the other nodes.
     package var verdicts: [IPAddress: CheckResult.Verdict] {
         entryByAddress.mapValues { results[$0]?.verdict ?? .starting }
     }

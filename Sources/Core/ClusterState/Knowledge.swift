@@ -1,23 +1,23 @@
 import Wire
 
-/// The daemon's life cycle: what it goes by when it decides about the addresses of Services.
+/// The daemon's life cycle, which determines the data by which it decides about the addresses of Services.
 package enum Knowledge: Sendable {
-    /// The lists of the API server are not complete. It keeps what the previous daemon handed over. If the server stays
-    /// silent, memory counts from `offlineAt`.
+    /// The API server's lists are not complete, and the daemon keeps what the previous one handed over. If the server
+    /// stays unreachable, the saved state is used from `offlineAt`.
     case starting(offlineAt: Instant?)
-    /// It serves what the previous daemon knew last: see `OfflineStart`. Once the server answers, that lasts `until`
-    /// the lists should be complete.
+    /// The daemon serves from the state that the previous one saved: see `OfflineStart`. Once the server responds, that
+    /// lasts `until` the lists should be complete.
     case offline(until: Instant?)
     /// All lists were complete once.
     case current
     /// Another host has this node's name, so this one takes no part.
     case aside
-    /// It hands its addresses over, by what it knew when it was told to stop.
+    /// The daemon hands its addresses over, using the state that it was in when it was asked to stop.
     indirect case leaving(Departure, from: Knowledge)
     /// The process ends. Later events are ignored.
     case over
 
-    /// What it knows, whether it is leaving or not.
+    /// The state before `leaving`; otherwise the current one.
     private var basis: Knowledge { if case .leaving(_, from: let before) = self { before } else { self } }
 
     package var isCurrent: Bool { if case .current = basis { true } else { false } }
@@ -29,14 +29,14 @@ package enum Knowledge: Sendable {
     package var takesPart: Bool { isCurrent || isOffline }
     package var phase: DaemonPhase { isLeaving ? .leaving : isCurrent ? .current : isAside ? .aside : .starting }
 
-    /// How far the departure has come; nil while there is none.
+    /// The progress of the graceful shutdown; nil while there is none.
     package var departure: Departure? { if case .leaving(let departure, from: _) = self { departure } else { nil } }
 
-    /// Begins or continues the departure.
+    /// Begins the graceful shutdown, or stores its progress.
     mutating func leave(_ departure: Departure) { self = .leaving(departure, from: basis) }
 
-    /// Goes from `starting` to `offline` or back, once the API server has been silent, or not, for long enough. Returns
-    /// whether it did.
+    /// Switches between `starting` and `offline` once the API server has been unreachable (`isSilent`), or reachable,
+    /// for long enough. Returns whether it switched.
     mutating func followServer(isSilent: Bool, at now: Instant) -> Bool {
         let wasOffline = isOffline
         switch self {
@@ -50,7 +50,7 @@ package enum Knowledge: Sendable {
         return isOffline != wasOffline
     }
 
-    /// When `followServer` may have something to do.
+    /// When `updateOfflineMode` may have something to do.
     var serverDeadline: Instant? {
         switch basis {
         case .starting(let due), .offline(let due): due

@@ -1,14 +1,14 @@
 import ARP
 
-/// The limits of serving from memory, by what the previous daemon knew last: the lists are not complete, and the API
-/// server is silent or forbids them.
+/// The limits of serving from the state that the previous daemon saved, while the lists are not complete and the API
+/// server is unreachable or forbids them.
 ///
-/// That memory is old. So this node comes after all others, and answers for no address that another host may have taken
+/// That state is old. So this node comes after all others, and announces no address that another host may have taken
 /// meanwhile.
 enum OfflineStart {
-    /// How long the API server has to be silent before memory counts. By then the gossip has found the others.
+    /// How long the server must be unreachable before the saved state is used. By then the gossip has found the others.
     static let patience = Duration.seconds(10)
-    /// How long memory still counts after the API server answers again, while the lists are not complete.
+    /// How long the saved state is still used after the API server is back, while the lists are not complete.
     static let listLimit = Duration.seconds(60)
     /// How many addresses are remembered: as many as are probed at once.
     static let addressLimit = Prober.probeLimit

@@ -23,6 +23,6 @@ package struct Pacer: Sendable {
         if yields, pausedUntil <= now { pausedUntil = now.advanced(by: Self.pause) }
     }
 
-    /// The timer has fired.
+    /// Ends the pause. Call this when the timer has fired.
     package mutating func resume() { pausedUntil = .zero }
 }

@@ -2,13 +2,13 @@ public import KubeWatch
 public import Wire
 
 /// The state that the Balancer keeps over a restart of the daemon. If it is lost, at most one Kubernetes Event a
-/// Service is repeated; and if all daemons start while the API server is away, nobody answers for some addresses.
+/// Service is repeated; and if all daemons start while the API server is away, nobody announces some addresses.
 public struct Saved: Hashable, Sendable {
     /// What it takes to renew the Services' DHCP leases.
     public struct Leases: Hashable, Sendable {
         /// What tells this cluster from others in the requests.
         public var clusterID: String
-        /// In whose name each address is leased.
+        /// The client identity of each address's lease.
         public var holders: [IPAddress: String]
 
         /// The leases of these `holders`.
@@ -19,9 +19,9 @@ public struct Saved: Hashable, Sendable {
 
     /// The Services that this node announced last: uid to addresses, ascending as text.
     public var announced: [String: [String]]
-    /// The addresses that this node could answer for when it last knew, and their Services, ascending.
+    /// The addresses that this node could announce when it was last up to date, and their Services, ascending.
     public var remembered: [IPAddress: [ObjectKey]]
-    /// The leases of all Services, when this node last knew.
+    /// The leases of all Services when this node was last up to date.
     public var leases = Leases()
 
     /// The state to keep. Addresses beyond `OfflineStart.addressLimit` are dropped.

@@ -2,7 +2,7 @@ import KubeWatch
 import Wire
 
 extension EndpointSlices {
-    /// How many pods are asked whether a node is reachable. A NetworkPolicy may shield some of them.
+    /// How many pods are probed to see whether a node is reachable. A NetworkPolicy may shield some of them.
     private static let podLimit = 8
 
     /// An address and port of each of a few serving pods on `node`, other than those with its `own` addresses.

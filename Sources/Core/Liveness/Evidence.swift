@@ -5,37 +5,37 @@ import Wire
 package struct Evidence: Hashable, Sendable {
     /// How the gossip and the heartbeats see its daemon.
     package enum Status: Sendable {
-        /// It has never been a member.
+        /// The daemon has never been a member.
         case unknown
-        /// It is a live member, and no heartbeat is missing.
+        /// The daemon is a live member, and no heartbeat is missing.
         case heard
         /// The gossip suspects it, or its heartbeats have stopped while it had no address.
         case suspected
         /// The gossip calls it dead, or its heartbeats have stopped while it had addresses.
         case silent
-        /// It has left the group.
+        /// The daemon has left the group.
         case left
     }
 
     /// How the gossip and the heartbeats see its daemon.
     package var status: Status
-    /// When the daemon fell silent or left.
+    /// When the daemon was declared dead or left.
     package var since = Instant.zero
     /// Whether no node receives its heartbeats any more.
     package var hasMissedHeartbeats = false
-    /// The random number of the daemon's process; nil if another process has been heard since.
+    /// The random number of the daemon's process; nil if another process has been seen since.
     package var process: UInt64?
     /// What the daemon has last published about its node.
     package var presence: Presence?
-    /// Whether it is ready to announce addresses: it is neither starting nor stopping.
+    /// Whether the daemon is ready to announce addresses: it is neither starting nor stopping.
     package var takesPart = false
-    /// Whether its heartbeats say that it announces some.
+    /// Whether its heartbeats say that it announces addresses.
     package var isAnnouncing = false
-    /// Whether a silent daemon still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
+    /// Whether a daemon declared dead still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
     package var isReplying = false
     /// The earliest that its Lease's last renewal can have been written; nil if none was seen, or it has expired.
     package var leaseRenewedAt: Instant?
-    /// The process that has written it.
+    /// The process that wrote that renewal.
     package var leaseProcess: UInt64?
     /// Whether that Lease says that its gateway does not reply.
     package var lacksGateway = false

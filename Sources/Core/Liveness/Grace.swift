@@ -2,31 +2,31 @@ import ARP
 import Model
 import Wire
 
-/// Lets an owner keep its addresses while only its daemon is silent. Its kernel goes on forwarding, so a failover would
-/// only pause the connections.
+/// Lets an owner keep its addresses while only its daemon is unreachable. Its kernel goes on forwarding, so a failover
+/// would only pause the connections.
 ///
 /// The kernel has to reply without a gap, on each network of the clients, from a MAC address that the daemon announces.
 struct Grace {
     private enum Phase {
         case idle
-        /// Heartbeats are missing. The requests run beside the heartbeat's inquiry, so they delay no failover.
+        /// Heartbeats are missing. The requests run beside the heartbeat's probe round, so they delay no failover.
         case overdue(until: Instant)
-        /// This process is silent. If it `isReplaced` already, that is as good as a first reply.
+        /// This process has stopped responding. If it `isReplaced` already, that is as good as a first reply.
         case running(process: UInt64?, isReplaced: Bool)
     }
 
-    /// How long the heartbeat's inquiry takes at most.
+    /// How long the heartbeat's probe round takes at most.
     private static let inquiryLimit = Duration.milliseconds(600)
 
     private var phase = Phase.idle
     private var endsAt = Instant.zero
-    /// Until then a new silence continues the last one, because the daemon may keep crashing.
+    /// Until then a new stall continues the last grace period, because the daemon may keep crashing.
     private var renewableAt = Instant.zero
-    /// The host's address on each network, and those of them to ask for now.
+    /// The host's address on each network, and those of them to resolve now.
     private var addresses: [ScopedAddress] = []
     private var due: [ScopedAddress] = []
     private var macAddresses: [MACAddress] = []
-    /// By this node's interface.
+    /// The last reply on each of this node's interfaces.
     private var replies: [UInt32: (from: MACAddress, at: Instant)] = [:]
 
     /// While the owner keeps its addresses: its MAC address on each of this node's interfaces, as far as it is known.
@@ -45,23 +45,23 @@ struct Grace {
         }
     }
 
-    /// The daemon's heartbeats are overdue.
-    mutating func suspect(_ evidence: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+    /// Starts to probe the owner's kernel, because its daemon's heartbeats are overdue.
+    mutating func suspect(_ evidence: Evidence, in localNode: Hosts.Surroundings, at now: Instant) {
         if case .running = phase { return }
-        guard prepare(for: evidence, in: surroundings) else { return }
+        guard prepare(for: evidence, in: localNode) else { return }
         // An older reply may be from before a power cut.
         replies = replies.filter { now <= $0.value.at.advanced(by: Resolver.patience) }
         phase = .overdue(until: now.advanced(by: Self.inquiryLimit))
     }
 
-    mutating func follow(_ new: Evidence, after old: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+    mutating func follow(_ new: Evidence, after old: Evidence, in localNode: Hosts.Surroundings, at now: Instant) {
         let isOtherProcess = new.process == nil || new.process != old.process
         switch phase {
         case .overdue where new.status == .silent:
             start(old.process, isReplaced: false, at: now)
         // systemd may restart a crashed daemon before its heartbeats are missed.
         case .idle, .overdue:
-            if isOtherProcess, !new.takesPart, old.isAnnouncing, prepare(for: old, in: surroundings) {
+            if isOtherProcess, !new.takesPart, old.isAnnouncing, prepare(for: old, in: localNode) {
                 start(old.process, isReplaced: true, at: now)
             }
         case .running(let process, _):
@@ -72,20 +72,20 @@ struct Grace {
         if new.process != old.process, now < renewableAt { renewableAt = now.advanced(by: Hosts.graceLimit) }
     }
 
-    /// Chooses the addresses to ask for. Returns whether this owner can be waited for.
-    private mutating func prepare(for evidence: Evidence, in surroundings: Hosts.Surroundings) -> Bool {
-        guard surroundings.waitsForOwners, evidence.takesPart, let presence = evidence.presence,
-            !presence.macAddresses.isEmpty
+    /// Chooses the addresses to resolve. Returns whether this owner can get a grace period.
+    private mutating func prepare(for evidence: Evidence, in localNode: Hosts.Surroundings) -> Bool {
+        guard localNode.waitsForOwners, evidence.takesPart, let attributes = evidence.presence,
+            !attributes.macAddresses.isEmpty
         else { return false }
-        let (networks, pools) = (surroundings.networks, surroundings.pools)
-        let near = presence.prefixes.filter { pools.contains(where: $0.touches) }.map(\.address)
+        let (networks, pools) = (localNode.networks, localNode.pools)
+        let near = attributes.prefixes.filter { pools.contains(where: $0.touches) }.map(\.address)
             .filter { !networks.addresses.contains($0) }.compactMap(networks.scoped)
-        // The address of the `Probe` comes first, so that one request serves both.
+        // The address of the `HostProbe` comes first, so that one request serves both.
         let known = evidence.addresses.compactMap(networks.scoped) + near
         addresses = Set(near.map(\.interfaceIndex)).sorted().compactMap { index in
             known.first { $0.interfaceIndex == index }
         }
-        (due, macAddresses) = (addresses, presence.macAddresses)
+        (due, macAddresses) = (addresses, attributes.macAddresses)
         if addresses.isEmpty { end() }
         return !addresses.isEmpty
     }
@@ -96,7 +96,7 @@ struct Grace {
         phase = .running(process: process, isReplaced: isReplaced)
     }
 
-    /// Ends it until the daemon has been heard again. A later reply may come from a host that has rebooted.
+    /// Ends the grace period until the daemon is alive again. A later reply may come from a host that has rebooted.
     mutating func end() { (phase, addresses, due, replies) = (.idle, [], [], [:]) }
 
     mutating func hear(_ report: Resolver.Report, at now: Instant) {
@@ -115,7 +115,7 @@ struct Grace {
         if let deadline = nextDeadline, deadline <= now { end() }
     }
 
-    /// The addresses to ask for now.
+    /// Removes and returns the addresses to resolve now.
     mutating func takeDue() -> [ScopedAddress] {
         defer { due = [] }
         return due

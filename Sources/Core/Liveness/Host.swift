@@ -2,7 +2,7 @@ import ARP
 import Model
 import Wire
 
-/// The state machine of one host: it combines the `Evidence` about its daemon with the `Probe` of its kernel.
+/// The state machine of one host: it combines the `NodeEvidence` about its daemon with the `HostProbe` of its kernel.
 struct Host {
     /// How late the last renewal of a daemon that has died may arrive.
     private static let renewalDelay = Duration.seconds(3)
@@ -13,7 +13,7 @@ struct Host {
     var grace = Grace()
     private(set) var partition: Partition?
     private(set) var evidence = Evidence()
-    /// When a silent daemon that replies counts as blocked. Until then it may be just back from a brief outage.
+    /// When a daemon declared dead that replies counts as blocked. Until then it may be back from a brief outage.
     private var blockedAt: Instant?
     private(set) var daemon = HostState.Daemon.absent
 
@@ -24,17 +24,17 @@ struct Host {
             .compactMap { $0 }.min()
     }
 
-    /// The verdict, on a node that `isIsolated` or not.
+    /// The host's state. `isIsolated` says whether this node reaches nobody.
     func state(isIsolated: Bool) -> HostState {
         let isCertain = probe.reachability != .unreachable || probe.isCertain && !isIsolated
         return HostState(daemon, probe.reachability, process: evidence.process, isCertain: isCertain)
     }
 
-    mutating func follow(_ new: Evidence, in surroundings: Hosts.Surroundings, at now: Instant) {
+    mutating func follow(_ new: Evidence, in localNode: Hosts.Surroundings, at now: Instant) {
         let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
         evidence = new
-        aim(in: surroundings, at: now)
-        grace.follow(new, after: old, in: surroundings, at: now)
+        aim(in: localNode, at: now)
+        grace.follow(new, after: old, in: localNode, at: now)
         blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: Hosts.heartbeatTime) : nil
         if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
             != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
@@ -42,19 +42,19 @@ struct Host {
             if new.status == .heard, !new.isShuttingDown {
                 probe.findDaemon(at: now)
             } else {
-                // Silence says little on Wi-Fi, and heartbeats end before a shutdown does.
+                // Missed heartbeats say little on Wi-Fi, and heartbeats end before a shutdown does.
                 let isSudden = new.hasMissedHeartbeats && new.presence?.isWireless != true && !new.isShuttingDown
                 probe.loseDaemon(isSudden: isSudden, at: now)
             }
         }
         if new.isShuttingDown, !old.isShuttingDown { probe.hurriesUntil = now.advanced(by: Self.shutdownTime) }
-        if wasPolling || !hadTarget { learnMACAddresses(in: surroundings, at: now) }
+        if wasPolling || !hadTarget { learnMACAddresses(in: localNode, at: now) }
     }
 
-    /// Its heartbeats are overdue.
-    mutating func suspect(in surroundings: Hosts.Surroundings, at now: Instant) {
+    /// Starts probes, because the daemon's heartbeats are overdue.
+    mutating func suspect(in localNode: Hosts.Surroundings, at now: Instant) {
         if case .neighbour = probe.target { probe.request(at: now) }
-        grace.suspect(evidence, in: surroundings, at: now)
+        grace.suspect(evidence, in: localNode, at: now)
     }
 
     mutating func hear(_ report: Resolver.Report, period: Duration, at now: Instant) {
@@ -62,22 +62,22 @@ struct Host {
         grace.hear(report, at: now)
     }
 
-    /// Probes a host once while all is well, so that `Links` knows its interfaces.
-    mutating func learnMACAddresses(in surroundings: Hosts.Surroundings, at now: Instant) {
-        if !probe.isPolling, surroundings.isSmall, case .neighbour = probe.target { probe.request(at: now) }
+    /// Probes a host once while all is well, so that `HostLinks` knows its interfaces.
+    mutating func learnMACAddresses(in localNode: Hosts.Surroundings, at now: Instant) {
+        if !probe.isPolling, localNode.isSmall, case .neighbour = probe.target { probe.request(at: now) }
     }
 
-    private mutating func aim(in surroundings: Hosts.Surroundings, at now: Instant) {
+    private mutating func aim(in localNode: Hosts.Surroundings, at now: Instant) {
         let isMember = evidence.status != .unknown
-        guard let neighbour = evidence.addresses.lazy.compactMap(surroundings.networks.scoped).first else {
+        guard let neighbour = evidence.addresses.lazy.compactMap(localNode.networks.scoped).first else {
             let address = isMember || evidence.isProbedByTCP ? evidence.addresses.first : nil
             return probe.aim(at: address.map(Probe.Target.routed), isUnplugged: false, now: now)
         }
-        let isUnplugged = surroundings.isUnplugged || evidence.presence?.prefixes.hasLost(neighbour.address) == true
+        let isUnplugged = localNode.isUnplugged || evidence.presence?.prefixes.hasLost(neighbour.address) == true
         probe.aim(at: .neighbour(neighbour), isUnplugged: isMember && isUnplugged, now: now)
     }
 
-    /// Notes the deadlines that have passed, and judges the daemon.
+    /// Handles the deadlines that have passed, and updates the daemon's state.
     mutating func advance(to now: Instant, isIsolated: Bool) {
         probe.advance(to: now)
         // The grace time of an unreachable host begins when this node is no longer isolated.
@@ -89,13 +89,13 @@ struct Host {
         daemon = judgeDaemon(at: now)
     }
 
-    /// Whether the gateways are asked beside the round that is about to begin.
+    /// Whether the gateways are probed along with the round that is about to begin.
     var needsGateway: Bool {
         guard evidence.presence?.hasGrace == true, evidence.status != .left else { return false }
         return daemon == .alive || probe.reachability != .reachable || probe.missCount > 0
     }
 
-    /// Follows the partition between the two nodes. Returns whether it has just ended, and this node's side had no
+    /// Updates the partition between the two nodes. Returns whether it has just ended, and this node's side had no
     /// gateway.
     mutating func followPartition(_ hasGateways: Bool, repliedAt gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
         if let due = partition?.forgottenAt, due <= now { partition = nil }
@@ -132,7 +132,7 @@ struct Host {
         }
     }
 
-    /// Whether the Lease was renewed after all that speaks against the daemon. A process that has left never returns.
+    /// Whether the Lease was renewed after all evidence against the daemon. A process that has left never returns.
     private var hasRenewedLease: Bool {
         let hasSuccessor = evidence.leaseProcess == nil || evidence.leaseProcess != evidence.process
         guard evidence.status == .silent || evidence.status == .left && hasSuccessor,

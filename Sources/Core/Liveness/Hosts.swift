@@ -6,16 +6,16 @@ import Wire
 /// Decides the state of each other host, and whether this node reaches the clients' network. Nothing else in the daemon
 /// probes a host.
 ///
-/// Pass it what happens, then call `act` and read `states`.
+/// Pass it what happens, then call `probeAndUpdateStates` and read `states`.
 package struct Hosts: Sendable {
-    /// What it asks of the daemon.
+    /// The actions that the daemon is to carry out.
     package enum Directive: Hashable, Sendable {
-        /// Ask for this address by ARP or NDP.
+        /// Resolve this address by ARP or NDP.
         case ask(ScopedAddress)
         /// Try a TCP connection.
         case connect(SocketAddress)
-        /// A partition has ended in which this node had no gateway. Announce nothing until the other side has told
-        /// what it owns.
+        /// A partition has ended in which this node had no gateway. Announce nothing until the other side has sent its
+        /// owner records.
         case resynchronize
     }
 
@@ -58,10 +58,10 @@ package struct Hosts: Sendable {
     /// From this many other hosts on, the cluster is not small.
     private static let smallLimit = 10
 
-    /// The verdict about each other host, as of the last `act`.
+    /// The state of each other host, as of the last `probeAndUpdateStates`.
     package private(set) var states: [String: HostState] = [:]
-    /// The owners whose daemons are silent or starting, and that keep their addresses meanwhile. Each has its MAC
-    /// address by this node's interface.
+    /// The owners whose daemons are unreachable or starting, and that keep their addresses meanwhile. Each has its MAC
+    /// address on each of this node's interfaces.
     package private(set) var stalledOwners: [String: [UInt32: MACAddress]] = [:]
     /// Whether this node reaches the clients' network.
     package var isolation: Isolation
@@ -69,7 +69,7 @@ package struct Hosts: Sendable {
     package private(set) var surroundings = Surroundings()
     /// Whether neither the gateway nor some other host replies, or did until just now.
     package private(set) var lacksGateway = false
-    /// When `act` has something to do.
+    /// When `probeAndUpdateStates` has something to do.
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: Host] = [:]
     private var hasNews = false
@@ -81,7 +81,7 @@ package struct Hosts: Sendable {
         (self.mutations, isolation) = (mutations, Isolation(mutations: mutations))
     }
 
-    /// Whether the fault may be this node's, so that it is to destroy nothing.
+    /// Whether the fault may be this node's, so that it must take no destructive action.
     package var mayBeCutOff: Bool { isolation.reachesNobody || lacksGateway }
 
     private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
@@ -92,7 +92,7 @@ package struct Hosts: Sendable {
         hasNews = true
     }
 
-    /// Takes the present evidence about all other nodes.
+    /// Replaces the evidence about all other nodes.
     package mutating func follow(_ evidence: [String: Evidence], in new: Surroundings, at now: Instant) {
         surroundings = new
         surroundings.isSmall = evidence.count < Self.smallLimit
@@ -104,19 +104,19 @@ package struct Hosts: Sendable {
         hasNews = true
     }
 
-    /// The heartbeats of the owner `name` are overdue.
+    /// Starts probes, because the heartbeats of the owner `name` are overdue.
     package mutating func suspect(_ name: String, at now: Instant) {
         hosts[name]?.suspect(in: surroundings, at: now)
         hasNews = true
     }
 
-    /// Takes a reply to ARP or NDP, or the end of a request, also if another part of the daemon asked.
+    /// Handles a reply to ARP or NDP, or the end of a request, also if another part of the daemon sent it.
     package mutating func hear(_ report: Resolver.Report, at now: Instant) {
         if case .answered(let address, _) = report, surroundings.gateways.contains(address) { gatewayRepliedAt = now }
         update(at: now) { $0.hear(report, period: $1, at: now) }
     }
 
-    /// Takes the end of a `Directive.connect`.
+    /// Handles the outcome of a `Directive.connect`.
     package mutating func hear(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant) {
         update(at: now) { $0.probe.hear(outcome, from: address, period: $1, at: now) }
     }
@@ -142,10 +142,10 @@ package struct Hosts: Sendable {
         hosts[name]?.partition.map { $0.process != nil && !$0.hasKeptGateway } ?? false
     }
 
-    /// Whether `act` may do or change anything.
+    /// Whether `probeAndUpdateStates` may do or change anything.
     package func isDue(at now: Instant) -> Bool { hasNews || nextDeadline.map { $0 <= now } ?? false }
 
-    /// Does what is due, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
+    /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
     package mutating func act(at now: Instant, slices: EndpointSlices) -> [Directive] {
         let (isIsolated, hasGateways) = (isolation.reachesNobody, !gateways.isEmpty)
         var mayHaveLost = false
@@ -171,7 +171,7 @@ package struct Hosts: Sendable {
         return directives
     }
 
-    /// The gateways whose silence means something.
+    /// The gateways, without those that have never replied: a missing reply from those means nothing.
     private var gateways: [ScopedAddress] { surroundings.gateways.filter { !isolation.isMute($0.address) } }
 
     /// Begins and continues the rounds that are due.

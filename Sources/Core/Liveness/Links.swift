@@ -5,20 +5,20 @@ import Wire
 struct Links {
     /// The MAC addresses that have replied while all was well.
     private var usual: Set<MACAddress> = []
-    /// Those that have replied to the last question.
+    /// The MAC addresses that have replied to the last request.
     private(set) var answers: Set<MACAddress> = []
     /// Whether the daemon on either side says that it has lost its link.
     var isUnplugged = false
 
-    /// Whether a reply from `stations` leaves open that the pods can be reached.
-    func isDoubtful(_ stations: Set<MACAddress>) -> Bool { isUnplugged || !usual.isSubset(of: stations) }
+    /// Whether replies from only these `senders` leave in doubt that the pods can be reached.
+    func isDoubtful(_ senders: Set<MACAddress>) -> Bool { isUnplugged || !usual.isSubset(of: senders) }
 
-    /// Notes who has replied to a question.
-    mutating func note(_ stations: Set<MACAddress>, isAllWell: Bool) {
-        answers = stations
-        if isAllWell { usual.formUnion(stations) }
+    /// Records the senders of the replies to a request.
+    mutating func note(_ senders: Set<MACAddress>, isAllWell: Bool) {
+        answers = senders
+        if isAllWell { usual.formUnion(senders) }
     }
 
-    /// The host is reachable by the links that replied last.
+    /// Call this when the host has proved reachable by the links that replied last.
     mutating func settle() { if !isUnplugged { usual = answers } }
 }

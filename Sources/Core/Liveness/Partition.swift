@@ -11,11 +11,11 @@ struct Partition {
 
     /// Whether a gateway has replied in each round of the probe that the host has missed.
     private(set) var hasKeptGateway: Bool
-    /// Whether one has in the last of them.
+    /// Whether a gateway has replied in the last of those rounds.
     private(set) var hasGateway: Bool
     /// That round; nil until the host is unreachable.
     private(set) var lastRound: Instant?
-    /// The other node's process, until it is heard again.
+    /// The other node's process, until it is reachable again.
     var process: UInt64?
     /// When the partition is forgotten; nil while it lasts.
     private(set) var forgottenAt: Instant?
@@ -40,7 +40,7 @@ struct Partition {
         lastRound = round
     }
 
-    /// This node was stalled, and does not know what has happened meanwhile.
+    /// Call this when this node was stalled, and does not know what has happened meanwhile.
     mutating func distrust() { hasKeptGateway = false }
 
     mutating func end(at now: Instant) { forgottenAt = forgottenAt ?? now.advanced(by: Self.exchangeTime) }

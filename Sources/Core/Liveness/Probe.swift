@@ -14,7 +14,7 @@ struct Probe {
     private enum Step: Equatable {
         case idle
         case resolving
-        /// The host is behind a router, or its reply was doubtful: see `Links`.
+        /// The host is behind a router, or its reply was doubtful: see `HostLinks`.
         case toConnect
         /// One of these addresses has to reply.
         case connecting(Set<SocketAddress>)
@@ -33,7 +33,7 @@ struct Probe {
     /// When the host last became unreachable.
     private(set) var failedAt = Instant.zero
     private(set) var target: Target?
-    /// Until when a change is expected.
+    /// Until when a change is expected, so that the rounds follow each other closely.
     var hurriesUntil = Instant.zero
     private var links = Links()
     private var isDaemonAlive = false
@@ -54,7 +54,7 @@ struct Probe {
     /// Whether the last result is old, because this process was stalled or the daemon is back.
     private(set) var isStale = false
 
-    /// A probe whose first round is at `dueAt`, unless the daemon is heard by then.
+    /// A probe whose first round is at `dueAt`, unless the daemon is alive by then.
     init(_ reachability: HostState.Reachability = .unknown, dueAt: Instant) {
         (self.reachability, self.dueAt) = (reachability, dueAt)
     }
@@ -63,7 +63,7 @@ struct Probe {
     var isPolling: Bool { !isDaemonAlive || links.isUnplugged || reachability == .unreachable }
     var isRunning: Bool { step != .idle }
 
-    /// False if the last result is old, or only pods are silent, which a NetworkPolicy could cause.
+    /// False if the last result is old, or only pods fail to reply, which a NetworkPolicy could cause.
     var isCertain: Bool { !isStale && (!links.isUnplugged || links.answers.isEmpty) }
 
     /// When the next round begins.
@@ -103,14 +103,14 @@ struct Probe {
         if isSudden, recent == nil, case .neighbour = target { verdictAt = start.advanced(by: Self.confirmationTime) }
     }
 
-    /// Notes the deadlines that have passed.
+    /// Handles the deadlines that have passed.
     mutating func advance(to now: Instant) {
         if let due = verdictAt, due <= now { fail(at: now) }
         guard let due = resultDueAt, due <= now, reachability == .unreachable else { return }
         (resultDueAt, isStale, hurriesUntil) = (nil, true, now.advanced(by: HostState.graceTime))
     }
 
-    /// Begins the round that is due. Returns the address to ask for by ARP or NDP.
+    /// Starts the round that is due. Returns the address to resolve by ARP or NDP.
     mutating func begin(at now: Instant) -> ScopedAddress? {
         (dueAt, isRequested, begunAt, step) = (nil, false, now, .toConnect)
         guard case .neighbour(let address) = target else { return nil }
@@ -136,7 +136,7 @@ struct Probe {
         return addresses.sorted()
     }
 
-    /// Notes a reply to ARP or NDP, or the end of a round. The next is after `period`, unless a change is expected.
+    /// Handles a reply to ARP or NDP, or the end of a round. The next is after `period`, unless a change is expected.
     mutating func hear(_ report: Resolver.Report, period: Duration, at now: Instant) {
         guard target == .neighbour(report.question) else { return }
         switch report {
@@ -158,7 +158,7 @@ struct Probe {
         }
     }
 
-    /// Notes the end of a connection attempt.
+    /// Handles the outcome of a connection attempt.
     mutating func hear(_ outcome: ConnectOutcome, from address: SocketAddress, period: Duration, at now: Instant) {
         guard case .connecting(let addresses) = step, addresses.contains(address) else { return }
         guard outcome != .failed || addresses.count == 1 else {

@@ -2,8 +2,8 @@ import ARP
 import ClusterState
 import Wire
 
-/// Whether other hosts use the addresses that no Service has (RFC 5227). The leader probes the addresses that are given
-/// next, so that Services hardly ever wait.
+/// Probes whether other hosts use the addresses that no Service has (RFC 5227). The leader probes the addresses that it
+/// will assign next, so that Services hardly ever wait.
 package struct ConflictDetection: Sendable {
     /// How many addresses are probed ahead.
     static let aheadLimit = Prober.probeLimit
@@ -13,15 +13,15 @@ package struct ConflictDetection: Sendable {
     static let batchLimit = Prober.calmLimit
     /// How long an address that was found free counts as free.
     private static let lifetime = Duration.seconds(3_600)
-    /// When it is probed again.
+    /// How long after it was found free an address is probed again.
     private static let renewal = Duration.seconds(1_800)
     /// How long after it was found in use by another host an address is probed again.
     private static let patience = Duration.seconds(300)
-    /// The same for an address that a node of the cluster answered for, and will soon stop answering for.
+    /// The same for an address that a node of the cluster announced, and will soon stop announcing.
     private static let ownPatience = Duration.seconds(10)
     /// The same for an address that could not be probed.
     private static let retryPause = Duration.seconds(1)
-    /// How often findings that are too old are looked for.
+    /// How often results are checked for their age.
     private static let period = Duration.seconds(60)
 
     /// What was found out about an address.
@@ -30,7 +30,7 @@ package struct ConflictDetection: Sendable {
         case free
         /// Another host has it.
         case used(by: MACAddress)
-        /// A node of this cluster answers for it.
+        /// A node of this cluster announces it.
         case ours
         /// The probe has shown nothing.
         case unknown
@@ -49,7 +49,7 @@ package struct ConflictDetection: Sendable {
     var networks: [LocalNetworks.Network] = [] {
         didSet { if networks != oldValue { isStale = true } }
     }
-    /// Whether to look at once for addresses to probe.
+    /// Whether to call `startDueProbes` at once.
     var isStale = true
     private(set) var dueAt: Instant?
 
@@ -58,26 +58,26 @@ package struct ConflictDetection: Sendable {
         networks.first { $0.prefix.contains(address) }?.interfaceIndex
     }
 
-    /// Whether `address` may be given: nobody has it, or it cannot be probed.
+    /// Whether `address` may be assigned: nobody has it, or it cannot be probed.
     func isFree(_ address: IPAddress) -> Bool { findings[address]?.finding == .free || interface(for: address) == nil }
 
     /// The host that has `address`.
     func user(of address: IPAddress) -> MACAddress? {
-        if case .used(by: let station) = findings[address]?.finding { station } else { nil }
+        if case .used(by: let mac) = findings[address]?.finding { mac } else { nil }
     }
 
-    /// From how many addresses on that one station answers for, it is taken for a router with proxy ARP.
+    /// A host that replies for this many addresses is taken for a router with proxy ARP.
     private static let proxyLimit = 8
 
-    /// The host that answers for so many addresses that it can hardly have them all; nil if there is none.
+    /// The host that replies for so many addresses that it can hardly have them all; nil if there is none.
     private(set) var proxy: MACAddress?
 
-    private mutating func lookForProxy(at station: MACAddress) {
+    private mutating func lookForProxy(at mac: MACAddress) {
         var count = 0
-        for case .used(by: station) in findings.values.lazy.map(\.finding) {
+        for case .used(by: mac) in findings.values.lazy.map(\.finding) {
             count += 1
             guard count == Self.proxyLimit else { continue }
-            proxy = station
+            proxy = mac
             return
         }
     }
@@ -87,7 +87,7 @@ package struct ConflictDetection: Sendable {
         findings.keys.sorted().compactMap { address in user(of: address).map { (address, $0) } }
     }
 
-    /// A Service asks for `address`: it is probed first of all.
+    /// Has `address` probed before all others, because a Service asks for it.
     mutating func want(_ address: IPAddress) {
         wanted.insert(address)
         if !underWay.contains(address) { isStale = true }
@@ -96,7 +96,7 @@ package struct ConflictDetection: Sendable {
     /// Whether it can be found out if another host uses `address`.
     func canProbe(_ address: IPAddress) -> Bool { interface(for: address) != nil }
 
-    /// What is known of `address` may be old: it is probed anew.
+    /// Forgets the result for `address`, which may be out of date, and has it probed again.
     mutating func doubt(_ address: IPAddress) {
         findings[address] = nil
         want(address)
@@ -107,7 +107,7 @@ package struct ConflictDetection: Sendable {
         if user(of: address) != nil { findings[address]?.since = now.advanced(by: .zero - Self.patience) }
     }
 
-    /// A Service has given `address` up. It counts as free, since nobody else can have had it meanwhile.
+    /// Marks an address that a Service has given up as free, since nobody else can have had it meanwhile.
     mutating func release(_ address: IPAddress, at now: Instant) {
         if user(of: address) == nil { findings[address] = (.free, now) }
     }
@@ -120,22 +120,22 @@ package struct ConflictDetection: Sendable {
 
     private var limit: Int { min(Self.batchLimit + waitingCount, Self.aheadLimit) }
 
-    /// Begins more probes once the present ones leave enough room for them.
+    /// Asks for more probes once those in flight leave enough room.
     private mutating func refill() {
         if hasMore, underWay.count <= limit * 3 / 4 { isStale = true }
     }
 
-    /// Notes what was found out about `address`. Returns whether that is news.
+    /// Records the result of a probe for `address`. Returns whether it differs from the previous one.
     mutating func note(_ finding: Finding, about address: IPAddress, at now: Instant) -> Bool {
         wanted.remove(address)
         let old = findings.updateValue((finding, now), forKey: address)?.finding
-        if case .used(by: let station) = finding, old != finding, proxy == nil { lookForProxy(at: station) }
+        if case .used(by: let mac) = finding, old != finding, proxy == nil { lookForProxy(at: mac) }
         if finding == .free { proxy = nil }
         if finding == .unknown || finding == .ours { dueAt = .earlier(dueAt, now.advanced(by: Self.retryPause)) }
         return old != finding
     }
 
-    /// Whether there is something to look at.
+    /// Whether `startDueProbes` has something to do.
     func isDue(at now: Instant) -> Bool { isStale || dueAt.map { $0 <= now } ?? false }
 
     /// The probes to begin now: for the addresses that Services ask for, and for those in `ahead`, in their order.
@@ -152,7 +152,7 @@ package struct ConflictDetection: Sendable {
         return probes
     }
 
-    /// The probe for `address`, if it is due and fewer than `limit` are under way.
+    /// Starts and returns the probe for `address`, if it is due and fewer than `limit` are in flight.
     private mutating func begin(_ address: IPAddress, besides limit: Int, at now: Instant) -> ScopedAddress? {
         guard underWay.count < limit, let index = interface(for: address), mustProbe(address, at: now) else {
             return nil

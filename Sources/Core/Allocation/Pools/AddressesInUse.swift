@@ -2,18 +2,18 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// The addresses that Services have of the pools in force, to see what other pools would do to them.
+/// The addresses that Services have from the active pools, to check what new pools would do to them.
 struct AddressesInUse {
     /// An address of a Service.
     struct Use: Hashable, CustomStringConvertible {
         var service: ObjectKey
         var address: IPAddress
-        /// Whether some node can announce it. Otherwise its Service loses nothing with it.
+        /// Whether some node can announce the address. If not, removing it costs the Service nothing.
         var isProtected: Bool
 
         var description: String { "\(address) of the Service \"\(service)\"" }
 
-        /// Why pools without this address are refused, and the way out.
+        /// Why pools without this address are refused, and how to fix that.
         var refusal: String {
             "\(self) would no longer be in any pool: keep it in one until the Service has another address (annotate it "
                 + "with metallb.io/address-pool or metallb.io/loadBalancerIPs), or delete the Service"
@@ -40,18 +40,18 @@ struct AddressesInUse {
         }
     }
 
-    /// Those that none of the `new` pools holds, ascending by Service.
+    /// The uses whose address is in none of the `new` pools, ascending by Service.
     func orphans(of new: Pools) -> [Use] {
         uses.filter { new.index(holding: $0.address) == nil }
             .sorted { ($0.service, $0.address) < ($1.service, $1.address) }
     }
 
-    /// The first of those that is protected, and of a pool that stays beside IPAddressPools.
+    /// The first protected use outside the `new` pools whose pool is kept beside IPAddressPools.
     func firstStaying(orphanOf new: Pools) -> Use? {
         orphans(of: new).first { $0.isProtected && pools.pool(holding: $0.address)?.staysBesideResources == true }
     }
 
-    /// The first that no node would announce any more with the `new` pools, for want of an L2Advertisement.
+    /// The first use that no node would announce with the `new` pools, because it would have no L2Advertisement.
     func firstMuted(by new: Pools) -> Use? {
         uses.lazy.filter { use in
             use.isProtected && pools.pool(holding: use.address)?.l2Advertisements.isEmpty == false

@@ -1,11 +1,11 @@
 import ClusterState
 import Wire
 
-/// Tells the journal which IPv6 networks the pools follow.
+/// Logs the IPv6 prefixes from which the pools derive their addresses.
 struct FollowedNetworks {
     private var told: String?
 
-    /// Reports which networks of this `node` the pools follow, if that has changed.
+    /// Logs which networks of this `node` the pools follow, if that has changed.
     mutating func tell(of node: String, followedBy current: Pools, in turn: inout Turn) {
         let pools = current.pools
         let hosts = pools.flatMap(\.hosts)

@@ -1,14 +1,14 @@
 import ClusterState
 import Wire
 
-/// The addresses for which the kernel hands requests to lbd.
+/// The addresses for which the kernel's packet filters pass requests to lbd.
 struct PoolsFilter {
     /// The addresses of all pools, ascending. nil before there are pools.
     private(set) var ranges: [AddressRange]?
     /// Further addresses that the kernel's filters let through: those of the hosts themselves.
     private var reserved: [AddressRange] = []
 
-    /// Has the kernel's filters let the addresses of the pools through, if they have changed.
+    /// Lets the addresses of the pools through the kernel's filters, if they have changed.
     mutating func listen(for current: Pools, in turn: inout Turn) {
         let new = current.pools.flatMap(\.allRanges).sorted()
         guard new != ranges else { return }
@@ -16,7 +16,7 @@ struct PoolsFilter {
         turn.emit(.network(.listen(for: listened)))
     }
 
-    /// Has the filters let these addresses through too, from now on.
+    /// Lets these host addresses through the filters too, from now on.
     mutating func reserve(_ addresses: [IPAddress], in turn: inout Turn) {
         reserved = addresses.compactMap { AddressRange($0, $0) }
         if !reserved.isEmpty { turn.emit(.network(.listen(for: listened))) }

@@ -2,32 +2,32 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Decides which pools are in force. MetalLB's custom resources count while there are any, else the ConfigMap, else
-/// `pools.yaml`, which also serves until the API server has answered. The `Allocator` holds the result. A ConfigMap
-/// with a DHCP pool counts beside custom resources: see `Pools.staying`.
+/// Decides which pools are active. MetalLB's custom resources count while there are any, else the ConfigMap, else
+/// `pools.yaml`, which also serves until the API server has responded. The `Allocator` holds the result. A ConfigMap
+/// with a DHCP pool counts beside custom resources: see `Pools.keptBesideResources`.
 ///
 /// A configuration that would take an address from a Service is refused as a whole, unless no node can announce that
 /// address. Custom resources that are deleted or changed are gone from the cluster all the same: they are refused for a
 /// minute, since tools delete objects and create them anew. Then the Service gets another address.
 struct PoolsInForce {
-    /// How long custom resources that would take an address from a Service have to stay as they are.
+    /// How long custom resources that would take an address from a Service are refused.
     var orphanGrace = Duration.seconds(60)
 
-    /// A configuration that was read and is valid in itself, but for `mistakes`.
+    /// A configuration that was read and is valid in itself, apart from its `problems`.
     private struct Candidate: Hashable {
         var pools: Pools
         var source: PoolsSource
         var mistakes: [PoolsMistake] = []
     }
 
-    /// What became of a candidate.
+    /// What became of the pending configuration.
     enum Verdict: Hashable {
-        /// It is in force; `mirror` is the source to copy into `pools.yaml`. The `orphans` are Services whose address
-        /// is in no pool any more, ascending.
+        /// The pools are active; `mirror` is the source to copy into `pools.yaml`. The `orphans` are Services whose
+        /// address is in no pool any more, ascending.
         case adopted(Pools, mirror: PoolsSource?, orphans: [AddressesInUse.Use])
         /// Nothing changes.
         case unchanged
-        /// It would take an address from a Service, or there is an objection.
+        /// The pools would take an address from a Service, or there is an objection.
         case refused(problem: String)
     }
 
@@ -35,7 +35,7 @@ struct PoolsInForce {
     private(set) var chosenInterfaces: Set<String> = []
     /// The first pool whose addresses a DHCP server gives.
     private(set) var leasingPool: String?
-    /// The pools in force as they were written.
+    /// The active pools as they were written, before prefixes, Namespaces and leases are filled in.
     private var written: Pools? {
         didSet {
             chosenInterfaces = Set((written?.pools ?? []).flatMap(\.l2Advertisements).flatMap(\.interfaces))
@@ -57,11 +57,11 @@ struct PoolsInForce {
     /// The custom resources that were read last. Before that, those that cannot be read do not replace the ConfigMap.
     private var resources: Candidate?
     private var hasResources: Bool { resources != nil }
-    /// Whether pools of the ConfigMap are in force beside custom resources.
+    /// Whether pools of the ConfigMap are active beside custom resources.
     private var isCombined: Bool { hasResources && written?.pools.last?.staysBesideResources == true }
     /// The custom resources while MetalLB serves them without lbd.
     private var held: Candidate?
-    /// Until when they count although they are gone: MetalLB's removal deletes them before its speakers end.
+    /// Until when those count although they are gone: MetalLB's removal deletes them before its speakers end.
     private var heldUntil: Instant?
     /// Whether MetalLB serves custom resources without lbd.
     var isHolding: Bool { held != nil }
@@ -79,26 +79,26 @@ struct PoolsInForce {
     var mistakes = PoolsMistakes()
     var filter = PoolsFilter()
     var networks = FollowedNetworks()
-    /// The newest configuration until it is in force. It waits for the list of Services, for `blocker` to give up its
-    /// address, or for another network.
+    /// The newest configuration until it is active. It waits for the list of Services, for `blockingService` to give up
+    /// its address, or for another network.
     private var candidate: Candidate? {
         didSet { if candidate == nil { orphansDue = nil } }
     }
-    /// The Service that the candidate would take an address from.
+    /// The Service that the pending configuration would take an address from.
     private(set) var blocker: ObjectKey?
-    /// When custom resources come into force although they take an address from a Service.
+    /// When custom resources become active although they take an address from a Service.
     private(set) var orphansDue: Instant?
-    /// Why the newest configuration is not in force.
+    /// Why the newest configuration is not active.
     private var refusal: String?
-    /// The same, for people.
+    /// The most important reason why a configuration is not active, for the status.
     var problem: String? { resourcesProblem ?? refusal ?? configMapRefusal }
-    /// Why the ConfigMap is not in force although it counts.
+    /// Why the ConfigMap is not active although it counts.
     private var configMapRefusal: String? { hasResources ? (isCombined ? configMapProblem : nil) : refusal }
     /// Whether there is a ConfigMap that does not count.
     var isConfigMapIdle: Bool { hasResources && configMap != nil && !isCombined }
 
-    /// Takes a configuration that was read. Returns whether it is to be considered now. Custom resources wait while
-    /// MetalLB serves them without lbd, unless they were taken over before.
+    /// Stores a configuration that was read. Returns whether to call `adoptOrRefusePending` now. Custom resources wait
+    /// while MetalLB serves them without lbd, unless they were taken over before.
     mutating func read(
         _ pools: Pools, from source: PoolsSource, mistakes: [PoolsMistake] = [], isMetalLBServing: Bool = false
     ) -> Bool {
@@ -128,28 +128,28 @@ struct PoolsInForce {
         return true
     }
 
-    /// The ConfigMap has changed, or has been listed. Returns whether there are custom resources to consider with it.
+    /// Makes the custom resources pending again after the ConfigMap changed or was listed. Returns whether any exist.
     @discardableResult
     mutating func reconsiderResources() -> Bool {
         if hasResources { candidate = resources }
         return hasResources
     }
 
-    /// MetalLB does not serve its custom resources without lbd any more. Returns whether they are to be considered now.
+    /// Call this when MetalLB no longer serves its custom resources without lbd. Returns whether they are pending now.
     mutating func release(at now: Instant) -> Bool {
-        guard let held else { return false }
+        guard let deferred = held else { return false }
         let until = heldUntil
         self.held = nil
         heldUntil = nil
-        guard let until else { return read(held.pools, from: held.source, mistakes: held.mistakes) }
+        guard let until else { return read(deferred.pools, from: deferred.source, mistakes: deferred.mistakes) }
         guard now < until else { return false }
-        candidate = held
+        candidate = deferred
         blocker = nil
         return true
     }
 
-    /// Takes the news that a configuration is not valid. Returns whether that is a problem: a bad file is none while
-    /// the ConfigMap rules.
+    /// Records that a configuration is not valid. Returns whether that matters: a bad file does not while the ConfigMap
+    /// is used.
     mutating func refuse(_ problem: String, from source: PoolsSource) -> Bool {
         switch source {
         case .file:
@@ -172,7 +172,7 @@ struct PoolsInForce {
         return true
     }
 
-    /// No IPAddressPool is left. The pools in force stay until the ConfigMap, or the file, gives others.
+    /// No IPAddressPool is left. The active pools stay until the ConfigMap, or the file, gives others.
     mutating func resourcesVanished(at now: Instant) {
         resourcesProblem = nil
         mistaken = nil
@@ -191,9 +191,9 @@ struct PoolsInForce {
         refusal = nil
     }
 
-    /// The pools in force with all of them answered for, if some are not. MetalLB's L2Advertisements may be deleted
-    /// just before its IPAddressPools, as when its definitions go: that is not meant to silence the addresses. The
-    /// mirror gets these pools too, or they would be silent after a restart.
+    /// The active pools with a default L2Advertisement for those that have no advertisement; nil if all have one.
+    /// MetalLB's L2Advertisements may be deleted just before its IPAddressPools, as when its definitions go, which is
+    /// not meant to stop the announcements. The mirror gets these pools too, for the sake of a restart.
     private var answeredForAgain: Candidate? {
         guard var pools = written, !pools.pools.allSatisfy(\.isAnnounced) else { return nil }
         for index in pools.pools.indices where !pools.pools[index].isAnnounced {
@@ -202,7 +202,7 @@ struct PoolsInForce {
         return Candidate(pools: pools, source: .resources(text: "", beside: pools.pools))
     }
 
-    /// The ConfigMap was deleted. The pools in force stay, and the file's changes count again.
+    /// The ConfigMap was deleted. The active pools stay, and the file's changes count again.
     mutating func configMapVanished() {
         configMap = nil
         configMapPools = nil
@@ -219,92 +219,92 @@ struct PoolsInForce {
         refusal = nil
     }
 
-    /// The names of the leased pools that may come into force.
+    /// The names of the DHCP pools that may become active.
     var nextLeasingPools: Set<String> {
-        guard let candidate else { return [] }
-        let all = candidate.pools.adding(hasResources ? configMapPools?.pools.staying ?? [] : [])
+        guard let config = candidate else { return [] }
+        let all = config.pools.adding(hasResources ? configMapPools?.pools.staying ?? [] : [])
         return Set(all.pools.filter(\.isLeased).map(\.name))
     }
 
-    /// The pools in force with the present networks, Namespaces and leases; nil if they are the `current` ones.
+    /// The active pools with the present networks, Namespaces and leases; nil if they are the `current` ones.
     func changed(from current: Pools) -> Pools? { written.map(resolved).flatMap { $0 == current ? nil : $0 } }
 
     private func resolved(_ pools: Pools) -> Pools {
         pools.resolved(by: prefixes).resolved(by: namespaces).resolved(by: leased)
     }
 
-    /// Whether there is something to decide about.
+    /// Whether a configuration waits for a decision.
     var hasCandidate: Bool { candidate != nil }
 
-    /// Decides about the candidate. `inUse` is nil until the Services have been listed. `objection` says why pools must
-    /// not come into force; nil if they may.
+    /// Activates or refuses the pending configuration. `inUse` is nil until the Services have been listed. `objection`
+    /// says why pools must not become active; nil if they may.
     mutating func consider(
         with inUse: AddressesInUse?, isConfigMapListed: Bool, at now: Instant, objecting objection: (Pools) -> String?
     ) -> Verdict {
-        guard var candidate else { return .unchanged }
-        let keeper = hasResources ? addStaying(to: &candidate, inUse, isConfigMapListed: isConfigMapListed) : nil
+        guard var config = candidate else { return .unchanged }
+        let blockedBy = hasResources ? addStaying(to: &config, inUse, isConfigMapListed: isConfigMapListed) : nil
         var orphans: [AddressesInUse.Use] = []
-        let new = resolved(candidate.pools)
-        mistakes.replace(with: candidate.mistakes)
-        let isNew = written != candidate.pools
+        let new = resolved(config.pools)
+        mistakes.replace(with: config.mistakes)
+        let isNew = written != config.pools
         if written != nil, isNew {
-            if candidate.source != .file, inUse == nil { return .unchanged }
+            if config.source != .file, inUse == nil { return .unchanged }
             orphans = inUse?.orphans(of: new) ?? []
             if let orphan = orphans.first(where: \.isProtected) {
-                if !mayOrphan(candidate, at: now) { return refuse(candidate, for: orphan) }
-            } else if hasResources, let muted = inUse?.firstMuted(by: new), !mayOrphan(candidate, at: now) {
+                if !mayOrphan(config, at: now) { return refuse(config, for: orphan) }
+            } else if hasResources, let use = inUse?.firstMuted(by: new), !mayOrphan(config, at: now) {
                 // When MetalLB's definitions are deleted, the L2Advertisements may go before the pools.
-                blocker = muted.service
-                return refuse("\(muted) would no longer have an L2Advertisement\(Self.delay)")
+                blocker = use.service
+                return refuse("\(use) would no longer have an L2Advertisement\(Self.delay)")
             }
         }
         if isNew, let problem = objection(new) {
             return refuse("\(problem); correct the pools, or turn off addresses.strict in lbd.yaml")
         }
-        written = candidate.pools
+        written = config.pools
         unadvertised.note(new, at: now)
         self.candidate = nil
-        // The ConfigMap's change comes into force once no Service stands against it.
-        if keeper != nil { reconsiderResources() }
-        blocker = keeper
+        // The ConfigMap's change becomes active once no Service blocks it.
+        if blockedBy != nil { reconsiderResources() }
+        blocker = blockedBy
         refusal = nil
-        let mirror = sourceToMirror(candidate, isNew: isNew)
+        let mirror = sourceToMirror(config, isNew: isNew)
         return isNew || mirror != nil ? .adopted(new, mirror: mirror, orphans: orphans) : .unchanged
     }
 
-    /// Adds the ConfigMap's pools to a `candidate` of custom resources. They stay as they are while the ConfigMap is
+    /// Adds the ConfigMap's pools to a `config` of custom resources. They stay as they are while the ConfigMap is
     /// unknown or not valid, or would take an address from a Service. Returns that Service.
     private func addStaying(
-        to candidate: inout Candidate, _ inUse: AddressesInUse?, isConfigMapListed: Bool
+        to config: inout Candidate, _ inUse: AddressesInUse?, isConfigMapListed: Bool
     ) -> ObjectKey? {
-        guard case .resources(let text, let about, _) = candidate.source else { return nil }
+        guard case .resources(let text, let about, _) = config.source else { return nil }
         let old = written?.staying ?? []
         let new = configMapPools?.pools.staying ?? (configMap == nil && isConfigMapListed ? [] : old)
-        let orphan = old.isEmpty ? nil : inUse?.firstStaying(orphanOf: resolved(candidate.pools.adding(new)))
-        candidate.pools = candidate.pools.adding(orphan == nil ? new : old)
-        candidate.source = .resources(text: text, about: about, beside: candidate.pools.staying)
-        if !new.isEmpty { candidate.mistakes += configMapPools?.mistakes ?? [] }
+        let orphan = old.isEmpty ? nil : inUse?.firstStaying(orphanOf: resolved(config.pools.adding(new)))
+        config.pools = config.pools.adding(orphan == nil ? new : old)
+        config.source = .resources(text: text, about: about, beside: config.pools.staying)
+        if !new.isEmpty { config.mistakes += configMapPools?.mistakes ?? [] }
         guard let orphan else { return nil }
         let problem =
             configMap == nil
             ? "the cluster has no ConfigMap with the pool of \(orphan), so new nodes cannot announce it: run "
                 + "`sudo lbd enroll --dhcp`, or move the Service to an IPAddressPool"
             : "keeping the ConfigMap's previous pools: \(orphan.refusal)"
-        candidate.mistakes.append(PoolsMistake(problem))
+        config.mistakes.append(PoolsMistake(problem))
         return orphan.service
     }
 
     private static let delay = ", so the change is delayed by a minute: undo it to keep the address"
 
-    private mutating func refuse(_ candidate: Candidate, for orphan: AddressesInUse.Use) -> Verdict {
+    private mutating func refuse(_ config: Candidate, for orphan: AddressesInUse.Use) -> Verdict {
         blocker = orphan.service
         guard orphansDue == nil else { return refuse("\(orphan) would no longer be in any pool\(Self.delay)") }
-        return refuse(orphan.refusal + (candidate.source == .file ? "; after a restart the file counts as it is" : ""))
+        return refuse(orphan.refusal + (config.source == .file ? "; after a restart the file counts as it is" : ""))
     }
 
-    /// Whether `candidate` may take addresses from Services now.
-    private mutating func mayOrphan(_ candidate: Candidate, at now: Instant) -> Bool {
-        guard case .resources = candidate.source else {
+    /// Whether `config` may take addresses from Services now. The first call starts the grace period.
+    private mutating func mayOrphan(_ config: Candidate, at now: Instant) -> Bool {
+        guard case .resources = config.source else {
             orphansDue = nil
             return false
         }
@@ -313,7 +313,7 @@ struct PoolsInForce {
         return due <= now
     }
 
-    /// Keeps the candidate waiting. A problem that was reported already is not reported again.
+    /// Keeps the configuration pending. A problem that was reported already is not reported again.
     private mutating func refuse(_ problem: String) -> Verdict {
         guard problem != refusal else { return .unchanged }
         refusal = problem
@@ -328,9 +328,9 @@ struct PoolsInForce {
         return accepted.source
     }
 
-    // MARK: What is told
+    // MARK: Reporting
 
-    /// Reports mistakes in custom resources or the ConfigMap, once in a Kubernetes Event. Only the leader does that.
+    /// Reports each problem in custom resources or the ConfigMap once in a Kubernetes Event. Only the leader does that.
     mutating func tellRefusal(in turn: inout Turn) {
         func warn(_ object: ResourceReference?, _ text: String) {
             guard let object else { return }
@@ -339,7 +339,7 @@ struct PoolsInForce {
                     kind: object.kind, object: object.metadata, level: .warning, reason: "PoolsRefused", message: text))
         }
         let map = configMap.map { ResourceReference(kind: .configMap, metadata: $0) }
-        for mistake in mistakes.takeUntold() { warn(mistake.object ?? map, mistake.problem) }
+        for each in mistakes.takeUntold() { warn(each.object ?? map, each.problem) }
         if let resourcesProblem { warn(mistaken.take(), "Keeping the previous pools: \(resourcesProblem)") }
         guard let refusal = configMapRefusal, let configMap, configMap != toldConfigMap else { return }
         toldConfigMap = configMap

@@ -1,7 +1,7 @@
 import ClusterState
 
-/// The mistakes in the newest configuration, the rest of which counts. Each is told once in the journal, and once in a
-/// Kubernetes Event.
+/// The problems in the newest configuration, the rest of which is used. Each is reported once in the journal, and once
+/// in a Kubernetes Event.
 struct PoolsMistakes {
     private var all: [PoolsMistake] = []
     private var dueInJournal: [PoolsMistake] = []
@@ -16,14 +16,14 @@ struct PoolsMistakes {
         all = new
     }
 
-    /// Writes the new ones into the journal.
+    /// Writes the new problems to the journal, and queues them for Kubernetes Events.
     mutating func record(in turn: inout Turn) {
-        for mistake in dueInJournal { turn.record(.error, .poolsRefused, mistake.problem) }
+        for each in dueInJournal { turn.record(.error, .poolsRefused, each.problem) }
         dueInEvents = dueInJournal + dueInEvents.filter(all.contains)
         dueInJournal = []
     }
 
-    /// Those that no Event has told yet.
+    /// Removes and returns the problems that no Event has reported yet.
     mutating func takeUntold() -> [PoolsMistake] {
         defer { dueInEvents = [] }
         return dueInEvents

@@ -2,7 +2,7 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// The pools in force that no advertisement is for.
+/// The active pools that no advertisement selects.
 struct UnadvertisedPools {
     /// How long that may last until it is reported: people apply one object after the other.
     private static let grace = Duration.seconds(10)
@@ -10,7 +10,7 @@ struct UnadvertisedPools {
     private var dueAt: [String: Instant] = [:]
     private var told: Set<String> = []
 
-    /// Notes the `pools` that have come into force.
+    /// Starts or cancels the report timers for the `pools` that have become active.
     mutating func note(_ pools: Pools, at now: Instant) {
         let names = Set(pools.pools.filter { !$0.isAnnounced }.map(\.name))
         told.formIntersection(names)
@@ -18,7 +18,7 @@ struct UnadvertisedPools {
         for name in names.subtracting(told) where dueAt[name] == nil { dueAt[name] = now.advanced(by: Self.grace) }
     }
 
-    /// Reports the pools whose time is over; also in Kubernetes Events, for those among these `objects`.
+    /// Reports the pools whose timer has expired, with a Kubernetes Event for each that is among these `objects`.
     mutating func tell(on objects: [String: ObjectMeta], in turn: inout Turn) {
         for name in dueAt.filter({ $0.value <= turn.now }).keys.sorted() {
             dueAt[name] = nil

@@ -28,18 +28,18 @@ struct RouteTable {
     /// The number of Services that are announced.
     var serviceCount: Int { tally.count }
     private(set) var routes: [Prefix: PeerPaths] = [:]
-    /// A route, and how many addresses ask for it.
+    /// A route, and how many addresses contribute it.
     private struct Demand: Hashable {
         var route: Route
         var count = 1
     }
 
-    /// The routes that differ of each prefix of several addresses. Those of a single address are in its share.
+    /// The distinct routes of each prefix of several addresses. Those of a single address are in `routesByAddress`.
     private var demands: [Prefix: [Demand]] = [:]
-    /// What was announced of the prefixes that were touched since the last `takeChanges`.
+    /// The previous paths of the prefixes that were touched since the last `drainChanges`.
     private var before: [Prefix: PeerPaths?] = [:]
 
-    /// Sets the share of `address`; nil for none. Returns the old one.
+    /// Sets the routes of `address`; nil for none. Returns the old ones.
     @discardableResult
     mutating func set(_ share: Share?, for address: IPAddress, at now: Instant) -> Share? {
         let old = shares[address]
@@ -91,7 +91,7 @@ struct RouteTable {
 }
 
 extension Path {
-    /// The attributes of a prefix for which several addresses ask: the highest preference, and all communities.
+    /// The attributes of a prefix that several addresses share: the highest preference, and all communities.
     init(merging paths: some Collection<Path>) {
         self.init(
             localPreference: paths.map(\.localPreference).max() ?? 0, communities: paths.flatMap(\.communities),
@@ -115,7 +115,7 @@ extension Advertisement {
 }
 
 extension RouteTable {
-    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    /// The incrementally kept values that differ from a fresh computation. Always empty.
     var violations: [String] {
         var fresh = RouteTable()
         for (address, share) in shares { fresh.set(share, for: address, at: .zero) }

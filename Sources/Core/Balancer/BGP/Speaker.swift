@@ -20,7 +20,7 @@ struct Speaker {
     }
 
     var table = RouteTable()
-    /// What the previous daemon on this node told routers; nil once this one takes part.
+    /// What the previous daemon on this node advertised; nil once this one takes part.
     var inherited: RestartHandover.Routed?
     private(set) var peerings: [Peering] = []
     private var states: [Peering: SessionState] = [:]
@@ -33,7 +33,7 @@ struct Speaker {
 
     // MARK: What this node announces
 
-    /// Has sessions with these peers and no others.
+    /// Requests sessions with these peers and no others.
     mutating func speak(with fresh: [Peering], in turn: inout Turn) {
         guard fresh != peerings, phase == .silent || phase == .speaking else { return }
         let known = states
@@ -42,7 +42,7 @@ struct Speaker {
         turn.emit(.speak(.with(fresh)))
     }
 
-    /// Announces the changes; the first time, all routes.
+    /// Advertises the changed routes; the first time, all routes.
     mutating func tell(in turn: inout Turn) {
         switch phase {
         case .silent:
@@ -73,7 +73,7 @@ struct Speaker {
 
     // MARK: What BGP reports
 
-    /// Notes a report of BGP.
+    /// Handles a report of the BGP sessions.
     mutating func note(_ report: PeeringReport, in turn: inout Turn) {
         switch report {
         case .ended: phase = .ended

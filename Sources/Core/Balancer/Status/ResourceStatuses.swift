@@ -3,20 +3,20 @@ internal import Crypto
 import KubeWatch
 import Wire
 
-/// What `kubectl get` shows of MetalLB's custom resources: how full each IPAddressPool is, and which nodes answer for a
-/// Service (ServiceL2Status) or announce it to routers (ServiceBGPStatus). The leader writes all of that, so that
-/// nothing stays behind when a node dies.
+/// Writes what `kubectl get` shows of MetalLB's custom resources: how full each IPAddressPool is, and which nodes
+/// announce a Service in layer 2 (ServiceL2Status) or to routers (ServiceBGPStatus). The leader writes all of it, so
+/// that nothing stays behind when a node dies.
 ///
-/// It is for people to read and comes after all other writes: at most 20 a second, and none while Services get
+/// These writes are informational and come after all others: at most 20 a second, and none while Services get
 /// addresses.
 struct ResourceStatuses {
     /// How long to wait after the first change, since others mostly follow.
     private static let settlingTime = Duration.seconds(1)
-    /// The time between two writes, or two looks at many Services.
+    /// The time between two writes, or two batches of comparisons.
     private static let interval = Duration.milliseconds(50)
-    /// How many Services are compared in one go.
+    /// How many Services are compared in one batch.
     static let comparisonLimit = 100
-    /// How long to wait after a write that the server did not take.
+    /// How long to wait after a write has failed.
     private static let pause = Duration.seconds(30)
 
     /// Names a ServiceL2Status or ServiceBGPStatus.
@@ -76,7 +76,7 @@ struct ResourceStatuses {
 
     // MARK: When to write
 
-    /// This node leads, and there are custom resources.
+    /// Starts writing. Call this when this node leads and there are custom resources.
     mutating func begin(with services: some Sequence<ObjectKey>, at now: Instant) {
         isActive = true
         pools = [:]
@@ -91,19 +91,19 @@ struct ResourceStatuses {
         dueAt = nil
     }
 
-    /// The nodes of the Service `key` may be others.
+    /// Queues the Service `key` for a comparison, since its nodes may have changed.
     mutating func look(at key: ObjectKey, now: Instant) {
         guard isActive else { return }
         queue.append(key)
         schedule(now)
     }
 
-    /// The pools may be fuller or emptier.
+    /// Schedules the next comparison. Call this when the usage of the pools may have changed.
     mutating func schedule(_ now: Instant) {
         if isActive, dueAt == nil { dueAt = now.advanced(by: Self.settlingTime) }
     }
 
-    /// Whether `write` has something to do.
+    /// Whether it is time to compare and write.
     func isDue(at now: Instant) -> Bool { underWay == 0 && dueAt.map { $0 <= now } ?? false }
 
     var nextDeadline: Instant? { underWay == 0 ? dueAt : nil }
@@ -150,7 +150,7 @@ struct ResourceStatuses {
         return true
     }
 
-    /// The next Service to compare; nil if there is none, or a write is under way.
+    /// Removes and returns the next Service to compare; nil if there is none, or a write is in flight.
     mutating func takeNext() -> ObjectKey? {
         guard underWay == 0 else { return nil }
         let key = queue.popFirst()
@@ -190,7 +190,7 @@ struct ResourceStatuses {
         outbox.send(write, for: .resourceStatus(of: service), in: &turn)
     }
 
-    /// A write for `service`, or for a pool, has ended.
+    /// Handles the outcome of a write for `service`, or for a pool if that is nil. Failed writes are retried later.
     mutating func finished(_ service: ObjectKey?, _ outcome: Outcome, at now: Instant) {
         underWay -= 1
         guard isActive else { return }
@@ -204,8 +204,8 @@ struct ResourceStatuses {
 }
 
 extension ServiceAnnouncement {
-    /// One in `namespace` that says that `node` announces `service`. Its name follows from that, so that it is never
-    /// made twice.
+    /// A status in `namespace` that says that `node` announces `service`. Its name is derived from both, so that it is
+    /// never created twice.
     init(_ kind: Kind, in namespace: String, of service: ObjectKey, by node: String, places: Set<String>) {
         let digest = SHA256.digest("\(service)@\(node)".utf8).prefix(8)
         let digits = digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()

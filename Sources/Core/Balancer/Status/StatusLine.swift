@@ -13,7 +13,7 @@ struct StatusLine: Hashable {
         var total: UInt128?
     }
 
-    /// An address of the hosts themselves, and the node that answers for it.
+    /// An address of the hosts themselves, and the node that announces it.
     struct HostAddress: Hashable {
         var address: String
         var owner: String?
@@ -25,14 +25,14 @@ struct StatusLine: Hashable {
     var serviceCount = 0
     /// How many Services other nodes announce, while this one announces none.
     var standbyCount = 0
-    /// The interfaces that addresses are answered on, ascending: `eth0`, or `wlan0 (WiFi)`.
+    /// The interfaces that addresses are announced on, ascending: `eth0`, or `wlan0 (WiFi)`.
     var interfaces: [String] = []
-    /// The first ones in the order of the configuration.
+    /// The first pools in the order of the configuration.
     var pools: [PoolUse] = []
-    /// How many there are besides.
+    /// How many more pools there are.
     var otherPoolCount = 0
     var aliveCount = 0
-    /// Without one there are neither Services nor pools.
+    /// Without a cluster there are neither Services nor pools.
     var hasCluster = true
     /// The addresses of `hostAddresses` and their owners, ascending.
     var hostAddresses: [HostAddress] = []

@@ -1,7 +1,7 @@
 import KubeWatch
 import Wire
 
-/// How this daemon gets on with the API server: the writes under way, whether the server answers, and what it refuses.
+/// Tracks the writes in flight to the API server, whether the server is reachable, and what it refuses.
 package struct API: Sendable {
     package var outbox = Outbox()
     private var gossipSecret: GossipSecret
@@ -34,7 +34,7 @@ package struct API: Sendable {
         }
     }
 
-    /// All of `kind` is known. `isAnswered` says whether the server answers for every kind that is needed.
+    /// Handles a complete list of `kind`. `isAnswered` says whether the server has responded for every needed kind.
     mutating func synced(_ kind: Kind, isAnswered: Bool, in turn: inout Turn) {
         if kind == .secret { gossipSecret.synced(at: turn.now) }
         refusals.synced(kind, at: turn.now)
@@ -46,7 +46,7 @@ package struct API: Sendable {
         reachability.restored(in: &turn)
     }
 
-    /// The watch on `kind` has broken.
+    /// Handles a broken watch on `kind`.
     mutating func interrupted(_ kind: Kind, _ reason: String, at now: Instant) {
         guard Cluster.neededKinds.contains(kind) else { return }
         let isRefusal = Change.interrupted(kind, reason: reason).isRefusal
@@ -54,7 +54,7 @@ package struct API: Sendable {
         reachability.broken(reason, isRefusal: isRefusal, at: now)
     }
 
-    /// The server does not let this daemon read `kind`, which is an answer too.
+    /// Handles a refusal to let this daemon read `kind`, which also shows that the server is reachable.
     mutating func forbidden(_ kind: Kind, _ message: String, isAnswered: Bool, in turn: inout Turn) {
         start.refused(at: turn.now)
         if isAnswered { answered(in: &turn) }
@@ -70,7 +70,7 @@ package struct API: Sendable {
 
     // MARK: The writes
 
-    /// Takes how a write has ended. Returns the write; nil for one that is not under way.
+    /// Handles the outcome of a write. Returns the write; nil if it was not in flight.
     package mutating func finish(_ id: WriteID, _ outcome: Outcome, in turn: inout Turn) -> Outbox.Sent? {
         guard let sent = outbox.finish(id) else { return nil }
         let isRefused = if case .forbidden = outcome { true } else { false }
@@ -97,10 +97,10 @@ package struct API: Sendable {
     /// Sends the Kubernetes Events that may leave now.
     package mutating func sendEvents(in turn: inout Turn) { events.flush(through: &outbox, in: &turn) }
 
-    // MARK: What is told
+    // MARK: Reporting
 
-    /// Reports what has lasted: that the server does not answer, and what it refuses. A daemon that `isEnding` reports
-    /// every refusal, unless the server is starting.
+    /// Logs an unreachable server and refusals once they have lasted long enough. A daemon that `isEnding` logs every
+    /// refusal, unless the server is starting.
     package mutating func tell(isEnding: Bool = false, in turn: inout Turn) {
         start.expire(isRefused: reachability.isRefusal, isBroken: reachability.isBroken, at: turn.now)
         if !isEnding { reachability.act(isStarting: isStarting, in: &turn) }
@@ -113,11 +113,11 @@ package struct API: Sendable {
         [reachability.nextDeadline, refusals.nextDeadline, start.deadline, events.nextDeadline, gossipSecret.nextDeadline]
     }
 
-    /// What is refused at present.
+    /// The messages of the current refusals.
     package var refused: [String] { refusals.problems }
 
-    /// Why the server is not heard; nil if it is. While lists are missing, this daemon `isWaiting`, unless something is
-    /// refused.
+    /// The status line's problem with reaching the server; nil if there is none. `isWaiting` says that lists are
+    /// missing, which is reported only if nothing is refused.
     package func silence(isWaiting: Bool) -> String? {
         if isStarting, refusals.isPending, !reachability.isBroken {
             return "the API server refuses access: \(Remedy.patience)"

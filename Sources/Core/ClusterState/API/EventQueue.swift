@@ -1,8 +1,8 @@
 import KubeWatch
 import Wire
 
-/// The Kubernetes Events that wait to be written: at most 1,024. At most 500 leave in a burst, and 50 a second in the
-/// long run. They are for people to read; one too many, or one that the server refuses, is dropped.
+/// The Kubernetes Events that wait to be written: at most 1,024, sent in bursts of up to 500 and at 50 a second on
+/// average. They are only informational, so one that overflows the queue or that the server refuses is dropped.
 struct EventQueue {
     private static let waitingLimit = 1_024
     private static let burst = 500
@@ -17,7 +17,7 @@ struct EventQueue {
 
     private var waiting: [Waiting] = []
     private var head = 0
-    /// Every Event sent moves this on by `interval`; how far it lies behind the present is what the burst has left.
+    /// A token bucket: each Event sent adds `interval`, and the distance to the present is the remaining burst.
     private var paidUntil: Instant?
     private var pausedUntil: Instant?
     /// The Events that were sent a second time; a third time is not tried.
@@ -28,7 +28,7 @@ struct EventQueue {
         waiting.append(entry)
     }
 
-    /// Takes the Events of this turn, and sends what may leave now.
+    /// Queues the Events of this turn, and sends as many as the rate limit allows.
     mutating func flush(through outbox: inout Outbox, in turn: inout Turn) {
         for var event in turn.takeEvents() {
             event.message = printable(event.message, limit: Self.messageLimit)
@@ -63,7 +63,7 @@ struct EventQueue {
         append(Waiting(event: event, isRepeated: true))
     }
 
-    /// When to flush next.
+    /// When to call `sendDueEvents` next.
     var nextDeadline: Instant? {
         guard head < waiting.count else { return nil }
         let payable = paidUntil?.advanced(by: Self.interval)

@@ -10,7 +10,7 @@ struct GossipSecret {
     private let key: ObjectKey?
     private var isThere = false
     private var isWriting = false
-    /// When to create it; nil while it is there, or not known to be missing.
+    /// When to create the Secret; nil while it exists, or is not known to be missing.
     private var dueAt: Instant?
 
     /// The Secret `key`; nil if lbd is not to create one.
@@ -28,7 +28,7 @@ struct GossipSecret {
         dueAt = now.advanced(by: Self.grace)
     }
 
-    /// It is known whether it is there.
+    /// Call this once the list has shown whether the Secret exists.
     mutating func synced(at now: Instant) {
         if !isThere, dueAt == nil { dueAt = now }
     }
@@ -41,7 +41,7 @@ struct GossipSecret {
         outbox.createSecret(key, in: &turn)
     }
 
-    /// The write has ended: the watch shows what there is now.
+    /// Schedules a retry, whatever the outcome, unless the watch has shown the Secret.
     mutating func finished(_ outcome: Outcome, at now: Instant) {
         isWriting = false
         if !isThere { dueAt = now.advanced(by: Self.retryPeriod) }

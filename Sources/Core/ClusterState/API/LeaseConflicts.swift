@@ -1,14 +1,14 @@
 import KubeWatch
 
-/// Counts the writes to Leases that end in a conflict, one after the other. If there are too many, the watch does not
-/// show what the server has, so the Leases are listed anew.
+/// Counts consecutive writes to Leases that end in a conflict. Too many mean that the watch is out of date, so the
+/// Leases are listed again.
 struct LeaseConflicts {
-    /// How many conflicts are too many: more than a race for the leader's Lease, and a watch that lags, bring about.
+    /// More conflicts than a race for the leader's Lease and a lagging watch can cause.
     private static let limit = 3
 
     private var count = 0
 
-    /// Notes how a write to a Lease has ended.
+    /// Counts the outcome of a write to a Lease, and lists the Leases again at the limit.
     mutating func note(_ outcome: Outcome, through outbox: inout Outbox, in turn: inout Turn) {
         count = outcome == .conflict ? count + 1 : 0
         guard count == Self.limit else { return }

@@ -1,7 +1,7 @@
 import KubeWatch
 import Wire
 
-/// Why a write was sent, and so which part of the Balancer hears how it ended.
+/// Why a request was sent, which decides the part of the Balancer that gets its outcome.
 package enum Errand: Hashable, Sendable {
     /// The Lease `lbd-controller`.
     case controllerLease
@@ -11,7 +11,7 @@ package enum Errand: Hashable, Sendable {
     case relist
     /// A quorum list of the Leases.
     case leaseList
-    /// The same for the `ForwardedPorts`.
+    /// A quorum list of the `ForwardedPorts`.
     case forwardsList
     /// The status of a Service.
     case status(ObjectKey)
@@ -29,18 +29,18 @@ package enum Errand: Hashable, Sendable {
     case resourceStatus(of: ObjectKey?)
 }
 
-/// The writes under way. Nothing is queued: a write is decided only when it can leave at once, so it is never out of
+/// The writes in flight. Nothing is queued: a write is decided only when it can be sent at once, so it is never out of
 /// date.
 package struct Outbox: Sendable {
-    /// The most Service statuses under way at once. Together with the Events there are at most 64 writes, besides at
+    /// The most Service statuses in flight at once. Together with the Events there are at most 64 writes, besides at
     /// most one of each Lease and of the Secret, and a list of the Services and one of the Leases.
     package static let statusLimit = 48
-    /// The most Kubernetes Events under way at once.
+    /// The most Kubernetes Events in flight at once.
     private static let eventLimit = 16
-    /// The same while statuses are under way: addresses come first, and the server's time is limited.
+    /// The same while statuses are in flight: addresses come first, and the server's time is limited.
     private static let eventLimitBesideStatuses = 1
 
-    /// A write under way.
+    /// A write that has been sent and has no outcome yet.
     package struct Sent: Sendable {
         package internal(set) var errand: Errand
         /// Nil for a Secret, whose content this part of the daemon never sees.
@@ -54,12 +54,12 @@ package struct Outbox: Sendable {
     private var eventCount = 0
     package private(set) var isRelisting = false
 
-    /// Whether one more Event may leave.
+    /// Whether one more Event may be sent.
     var hasRoomForEvent: Bool {
         eventCount < (statusCount > 0 ? Self.eventLimitBesideStatuses : Self.eventLimit)
     }
 
-    /// The write of a Service's status that has been under way for longest.
+    /// The write of a Service's status that has been in flight for longest.
     package var oldestStatus: (key: ObjectKey, sentAt: Instant)? {
         guard statusCount > 0 else { return nil }
         var oldest: (id: WriteID, key: ObjectKey, sentAt: Instant)?
@@ -70,8 +70,8 @@ package struct Outbox: Sendable {
         return oldest.map { ($0.key, $0.sentAt) }
     }
 
-    package mutating func send(_ write: Write, for errand: Errand, in turn: inout Turn) {
-        turn.emit(.write(begin(errand, write, at: turn.now), write))
+    package mutating func send(_ write: Write, for purpose: Errand, in turn: inout Turn) {
+        turn.emit(.write(begin(purpose, write, at: turn.now), write))
     }
 
     /// Asks for the Secret `key` to be created.
@@ -79,23 +79,23 @@ package struct Outbox: Sendable {
         turn.emit(.createSecret(begin(.secret, nil, at: turn.now), key))
     }
 
-    private mutating func begin(_ errand: Errand, _ write: Write?, at now: Instant) -> WriteID {
+    private mutating func begin(_ purpose: Errand, _ write: Write?, at now: Instant) -> WriteID {
         lastID += 1
         let id = WriteID(lastID)
-        underWay[id] = Sent(errand: errand, write: write, sentAt: now)
-        count(errand, by: 1)
+        underWay[id] = Sent(errand: purpose, write: write, sentAt: now)
+        count(purpose, by: 1)
         return id
     }
 
-    /// The write `id`, which has ended; nil for one that is not under way.
+    /// Removes and returns the write `id`, which has ended; nil if it was not in flight.
     mutating func finish(_ id: WriteID) -> Sent? {
         guard let sent = underWay.removeValue(forKey: id) else { return nil }
         count(sent.errand, by: -1)
         return sent
     }
 
-    private mutating func count(_ errand: Errand, by step: Int) {
-        switch errand {
+    private mutating func count(_ purpose: Errand, by step: Int) {
+        switch purpose {
         case .status: statusCount += step
         case .event: eventCount += step
         case .relist: isRelisting = step > 0
@@ -107,7 +107,7 @@ package struct Outbox: Sendable {
 }
 
 extension Outbox {
-    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    /// The incremental counters that differ from a fresh count. Always empty.
     package var violations: [String] {
         let statuses = underWay.values.count { if case .status = $0.errand { true } else { false } }
         var violations: [String] = []

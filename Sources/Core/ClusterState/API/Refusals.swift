@@ -12,15 +12,15 @@ struct Refusals {
         case events
         case resourceStatuses
 
-        init?(_ errand: Errand) {
-            switch errand {
+        init?(_ purpose: Errand) {
+            switch purpose {
             case .status: self = .statuses
             case .controllerLease: self = .controllerLease
             case .nodeLease: self = .nodeLease
             case .secret: self = .secret
             case .event: self = .events
             case .resourceStatus: self = .resourceStatuses
-            // The same refusal meets the other Leases or the watches, and is reported for those.
+            // The other Leases or the watches get the same refusal, and it is reported for those.
             case .bindings, .feature, .relist, .leaseList, .forwardsList, .firstList: return nil
             }
         }
@@ -51,7 +51,7 @@ struct Refusals {
         var id: Record.MessageID
         /// When to report it; nil once that is done.
         var tellAt: Instant?
-        /// Whether it has lasted, and is reported later only because the server is starting.
+        /// Whether the report is due, and is only put off because the server is starting.
         var isDeferred = false
     }
 
@@ -63,7 +63,7 @@ struct Refusals {
     /// What to do about a permission that is missing.
     private static let mend = "grant lbd its RBAC permissions with `lbd enroll`"
 
-    /// Where to do it: `lbd enroll` goes by the lbd.yaml of the node that it runs on.
+    /// Where to run it: `lbd enroll` uses the lbd.yaml of the node that it runs on.
     private let place: String
     private var refusals: [Subject: Refusal] = [:]
 
@@ -75,13 +75,13 @@ struct Refusals {
 
     // MARK: Reading
 
-    /// The server does not let us list or watch `kind`.
+    /// Records that the server does not let lbd list or watch `kind`.
     mutating func forbidden(_ kind: Kind, _ message: String, at now: Instant) {
         let id: Record.MessageID = kind.needsDefinitions ? .resourcesNotRead : .readRefused
         note(.kind(kind), .forbidden, "\(message); \(Self.mend)\(place)", id, at: now)
     }
 
-    /// All of `kind` is known.
+    /// Clears the refusal of `kind`, which has been listed.
     mutating func synced(_ kind: Kind, at now: Instant) {
         guard refusals.removeValue(forKey: .kind(kind)) != nil else { return }
         forgetRareWrites()
@@ -99,8 +99,8 @@ struct Refusals {
 
     // MARK: Writing
 
-    mutating func note(_ errand: Errand, _ outcome: Outcome, at now: Instant) {
-        guard let subject = Subject(errand) else { return }
+    mutating func note(_ purpose: Errand, _ outcome: Outcome, at now: Instant) {
+        guard let subject = Subject(purpose) else { return }
         switch outcome {
         case .done:
             if refusals.removeValue(forKey: subject) != nil, subject == .nodeLease { forgetRareWrites() }
@@ -118,8 +118,8 @@ struct Refusals {
         }
     }
 
-    /// A permission is back, and `lbd enroll` restores them all at once. These writes may not be tried again for days,
-    /// so their refusals end now. One that still holds is reported again at the next attempt.
+    /// Call this when a permission is back, since `lbd enroll` restores them all at once. These writes may not be tried
+    /// again for days, so their refusals end now. One that still holds is reported again at the next attempt.
     private mutating func forgetRareWrites() {
         for subject in [Subject.statuses, .controllerLease, .secret, .events, .resourceStatuses]
         where refusals[subject]?.cause != .rejected {
@@ -127,8 +127,8 @@ struct Refusals {
         }
     }
 
-    /// Notes a refusal, unless it is known already. The cause decides that, since the server's message names one object
-    /// of many.
+    /// Records a refusal, unless one with the same cause is known. The messages are not compared, since each names one
+    /// object of many.
     private mutating func note(
         _ subject: Subject, _ cause: Cause, _ reason: String, _ id: Record.MessageID, at now: Instant
     ) {
@@ -137,7 +137,7 @@ struct Refusals {
             cause: cause, problem: "\(subject.problem): \(reason)", id: id, tellAt: now.advanced(by: Self.grace))
     }
 
-    // MARK: Telling
+    // MARK: Reporting
 
     /// Puts off the reports that are due until the server should have started.
     mutating func postpone(until deadline: Instant, at now: Instant) {
@@ -150,7 +150,7 @@ struct Refusals {
     /// Whether a refusal has not been reported yet.
     var isPending: Bool { refusals.values.contains { $0.tellAt != nil } }
 
-    /// Reports the refusals that have lasted; all of them if the daemon ends.
+    /// Logs the refusals that have lasted long enough; all of them if the daemon `isEnding`.
     mutating func act(isEnding: Bool = false, in turn: inout Turn) {
         let due = refusals.filter { subject, refusal in
             refusal.tellAt.map { isEnding || $0 <= turn.now } ?? false && !isImplied(subject)
@@ -170,7 +170,7 @@ struct Refusals {
         return kind.needsDefinitions && kind != .ipAddressPool && isUnread
     }
 
-    /// What is refused at present.
+    /// The messages of the current refusals that have been logged.
     var problems: [String] {
         refusals.values.filter { $0.tellAt == nil }.map(\.problem).sorted()
     }

@@ -36,7 +36,7 @@ struct ServerReachability {
     }
 
     mutating func act(isStarting: Bool, in turn: inout Turn) {
-        guard let tellAt, tellAt <= turn.now, let reason = explanation(isStarting: isStarting) else { return }
+        guard let due = tellAt, due <= turn.now, let reason = explanation(isStarting: isStarting) else { return }
         self.tellAt = nil
         isTold = true
         turn.record(
@@ -44,7 +44,7 @@ struct ServerReachability {
             "the API server is unreachable: \(reason); current addresses stay announced")
     }
 
-    /// What the status line says about it; `isWaiting` while lists are on their way.
+    /// The problem for the status line. `isWaiting` says that lists are still missing.
     func problem(isWaiting: Bool, isStarting: Bool) -> String? {
         if isTold { return "the API server is unreachable: \(explanation(isStarting: isStarting) ?? "unknown")" }
         return isWaiting ? "waiting for the API server" : nil

@@ -1,15 +1,15 @@
 import Wire
 
-/// Whether a refusal is likely to pass. An API server that is starting answers 401 or 403 until it has read its
-/// accounts and roles; k3s on a busy machine has needed 90 s.
+/// Tracks whether the API server is starting, so that a refusal is likely to pass. A starting server returns 401 or 403
+/// until it has read its accounts and roles; k3s on a busy machine has needed 90 s.
 enum ServerStart {
-    /// The server answers, or nothing is known yet.
+    /// The server responds, or nothing is known yet.
     case steady
-    /// It has not answered `since`.
+    /// The server has been unreachable `since` this time.
     case away(since: Instant)
-    /// Its first answers after an outage were refusals, which count as a part of its start `until`.
+    /// The first responses after an outage were refusals. They count as a part of the startup `until` this time.
     case starting(until: Instant)
-    /// It refuses, and no start explains that.
+    /// The server refuses, and no startup explains that.
     case refusing
 
     /// A shorter interruption is no restart.
@@ -32,12 +32,12 @@ enum ServerStart {
         }
     }
 
-    /// The server has answered for every kind that is needed. It may go on refusing others for a while.
+    /// The server has responded for every needed kind. It may go on refusing others for a while.
     mutating func answered() {
         if deadline == nil { self = .steady }
     }
 
-    /// Ends a start that has had its time. `isRefused` and `isBroken` say how the watches are.
+    /// Leaves `starting` at its deadline. `isRefused` and `isBroken` describe the watches.
     mutating func expire(isRefused: Bool, isBroken: Bool, at now: Instant) {
         if let deadline, deadline <= now { self = isRefused ? .refusing : isBroken ? .away(since: now) : .steady }
     }

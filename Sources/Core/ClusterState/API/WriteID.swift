@@ -1,4 +1,4 @@
-/// Names a write between the directive that asks for it and the event that tells its outcome.
+/// Matches the directive that requests a write with the event that reports its outcome.
 public struct WriteID: Hashable, Comparable, Sendable {
     /// Counted up from 1.
     public let rawValue: UInt64

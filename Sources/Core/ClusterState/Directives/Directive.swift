@@ -17,14 +17,14 @@ public enum Directive: Hashable, Sendable {
     case wake(at: Instant)
     /// Hand this to the gossip.
     case gossip(SWIM.Event)
-    /// True: leave the gossip's port, as if no daemon ran here, because another host uses this node's name. False: take
+    /// True: close the gossip's port, as if no daemon ran here, because another host uses this node's name. False: take
     /// part again.
     case withdraw(Bool)
     /// Hand this to the heartbeat.
     case heartbeat(Heartbeat.Event)
     /// Send these bytes to other daemons by the gossip's port; they arrive there as `Event.posted`.
     case post([UInt8], to: Audience)
-    /// Send beats on the interfaces with these indices, ascending, from now on: this node answers for addresses there.
+    /// From now on send heartbeats on the interfaces with these indices, ascending: this node announces there.
     case beat(on: [UInt32])
     /// Do this on this node's interfaces.
     case network(NetworkDirective)
@@ -34,7 +34,7 @@ public enum Directive: Hashable, Sendable {
     case dhcp(DHCP.Client.Event)
     /// Hand this to BGP.
     case speak(Speaking)
-    /// Put the text of this source, now in force, into `pools.yaml`.
+    /// Put the text of this source, which is now active, into `pools.yaml`.
     case mirror(PoolsSource)
     /// Write a line to the journal.
     case record(Record)
@@ -46,6 +46,6 @@ public enum Directive: Hashable, Sendable {
     case save(Saved)
     /// Leave this to the next daemon on this node; `exit` comes next.
     case bequeath(RestartHandover)
-    /// The hand-over is done, or was not needed: end the process with status 0.
+    /// The handover is done, or was not needed: end the process with status 0.
     case exit
 }

@@ -1,22 +1,22 @@
 public import ARP
 public import Wire
 
-/// What the Balancer asks of this node's interfaces: to answer for addresses, and to hear what other hosts do.
+/// What the Balancer asks of this node's interfaces: to announce addresses, and to report what other hosts do.
 public enum NetworkDirective: Hashable, Sendable {
-    /// Answer for an address from now on, and announce it.
+    /// Reply to ARP or NDP for an address from now on, and announce it.
     case take(ScopedAddress)
-    /// Share the clients of an address out among nodes, whichever of them answers for it; nil ends that.
+    /// Share the clients of an address out among nodes, whichever of them announces it; nil ends that.
     case share(IPAddress, Share?)
-    /// Answer for an address in place of its stalled owner; nil ends that.
+    /// Reply for an address in place of its stalled owner; nil ends that.
     case proxy(IPAddress, Proxy?)
-    /// Report by `Event.kernel` whether the kernel answers for the addresses of Services.
+    /// Report by `Event.kernel` whether the kernel replies to ARP for the addresses of Services.
     case checkKernel
-    /// True: answer for the addresses that were taken. False: keep silent for now, because other nodes may answer for
+    /// True: reply for the addresses that were taken. False: stop replying for now, because other nodes may announce
     /// them.
     case answer(Bool)
     /// Report the gateways on the interfaces with these indices, ascending, at once by `Event.gateways`.
     case findGateways(on: [UInt32])
-    /// Ask by ARP or NDP which host has an address; report the answers by `Event.asked`.
+    /// Resolve an address by ARP or NDP; report the replies by `Event.asked`.
     case ask(ScopedAddress)
     /// Try a TCP connection; report its end by `Event.connected`.
     case connect(SocketAddress)
@@ -29,10 +29,10 @@ public enum NetworkDirective: Hashable, Sendable {
     case defend(ScopedAddress)
     /// Announce all claims again: clients may have learnt another node's Ethernet address.
     case announceAll
-    /// Answer the requests that wait in the sockets: the new owner will not see them.
+    /// Reply to the requests that wait in the sockets: the new owner will not see them.
     case answerWaiting
-    /// Stop answering for an address.
+    /// Stop announcing an address.
     case release(ScopedAddress)
-    /// The addresses of all pools in force, for the kernel's packet filter, ascending.
+    /// The addresses of all active pools, for the kernel's packet filter, ascending.
     case listen(for: [AddressRange])
 }

@@ -25,23 +25,23 @@ public struct Peering: Hashable, Sendable {
     }
 }
 
-/// What the Balancer asks of BGP.
+/// The Balancer's commands for the BGP sessions.
 public enum Speaking: Hashable, Sendable {
-    /// Have a session with each of these peers and with no others. Peers that are dropped are told so.
+    /// Have a session with each of these peers and with no others. Peers that are dropped are notified.
     case with([Peering])
     /// Announce these routes and no others. Before this, nothing is announced.
     case routes([Prefix: PeerPaths])
     /// Change these routes; nil withdraws a route.
     case change([Prefix: PeerPaths?])
-    /// Withdraw all routes, then end all sessions, with this text for the people there; `PeeringReport.ended` follows.
+    /// Withdraw all routes, then end all sessions with this shutdown message; `PeeringReport.ended` follows.
     case end(text: String)
     /// End at once, so that the peers keep the routes for the daemon that follows.
     case pause
 }
 
-/// What BGP tells the Balancer.
+/// What the BGP sessions report to the Balancer.
 public enum PeeringReport: Hashable, Sendable {
-    /// News of the session with a peer.
+    /// A change in the session with a peer.
     case session(Peering, BGP.Report)
     /// All sessions have ended, as was asked for.
     case ended

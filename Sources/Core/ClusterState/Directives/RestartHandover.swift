@@ -5,14 +5,14 @@ public import Wire
 /// What a daemon leaves to the next one on the node, which follows at once (SIGUSR1: a restart, an upgrade). With it no
 /// request goes unanswered until the new daemon has heard from the API server.
 public struct RestartHandover: Hashable, Sendable {
-    /// How long the handover is valid. Other nodes that hear no beats leave the addresses alone for longer, until this
-    /// node's Lease has expired.
+    /// How long the handover is valid. Other nodes that receive no heartbeats leave the addresses alone for longer,
+    /// until this node's Lease has expired.
     package static let limit = Duration.seconds(10)
 
-    /// How long the other nodes are asked, by the beats, to wait for the next daemon.
+    /// How long the heartbeats ask the other nodes to wait for the next daemon.
     package static let gap = Duration.seconds(5)
 
-    /// The addresses that the daemon answered for, ascending.
+    /// The addresses that the daemon announced, ascending.
     public var claims: [ScopedAddress]
     /// How often each of these addresses had been taken over, where that is known.
     public var epochs: [IPAddress: UInt64]
@@ -25,7 +25,7 @@ public struct RestartHandover: Hashable, Sendable {
     /// When the daemon ended, on the boot clock.
     public var leftAt: Instant
 
-    /// What is left at `leftAt`.
+    /// A handover from a daemon that ended at `leftAt`.
     public init(claims: [ScopedAddress], epochs: [IPAddress: UInt64] = [:], routed: Routed? = nil, leftAt: Instant) {
         self.claims = claims
         self.epochs = epochs
@@ -42,7 +42,7 @@ public struct RestartHandover: Hashable, Sendable {
         /// The node's own addresses in Kubernetes (InternalIP), in its order.
         public var nodeAddresses: [IPAddress]
 
-        /// These addresses, by a node like this.
+        /// The routes for these `addresses`, from a node with these labels and own addresses.
         public init(addresses: [IPAddress], labels: [String: String], nodeAddresses: [IPAddress]) {
             self.addresses = addresses
             self.labels = labels

@@ -2,8 +2,8 @@ import Allocation
 import ClusterState
 import Wire
 
-/// Other hosts at the addresses that this node answers for, or is about to: from the first probe to the defence (RFC
-/// 5227). An address that the leader gives to a Service was probed by it before: see `ConflictDetection`.
+/// Tracks other hosts that use the addresses that this node announces, or is about to: from the first probe to the
+/// defence (RFC 5227). The leader has probed an address before assigning it: see `ConflictDetection`.
 struct Conflicts {
     /// How long after a probe that has shown nothing the next one follows.
     private static let failedPause = Duration.seconds(1)
@@ -20,19 +20,19 @@ struct Conflicts {
     /// How long an address may be without an owner until another host may have taken it.
     private static let vacancyLimit = Duration.seconds(5)
 
-    /// Most addresses have none: no host was seen there, and there is no reason to look.
+    /// Most addresses have no state: no host was seen there, and there is no reason to probe.
     private enum State: Hashable {
-        /// Another node answers for it, or did `until` lately. That is as good as a probe.
+        /// Another node announces the address, or did `until` lately. That is as good as a probe.
         case elsewhere(since: Instant, until: Instant?)
-        /// A probe is under way (section 2.1). The one before has found `user`.
+        /// A probe is in flight (section 2.1). The previous one found `user`.
         case probing(user: MACAddress?)
-        /// A probe has found `user`, or nothing could be found out. The next one may leave at `until`; nil for now.
+        /// A probe has found `user`, or had no result. The next one may be sent at `until`; nil means now.
         case waiting(user: MACAddress?, until: Instant?)
         /// A probe has found no host.
         case free
-        /// This node answers for it, and so does `user`, or another node's lbd (section 2.4).
+        /// This node announces the address, and so does `user`, or another node's lbd (section 2.4).
         case contested(user: MACAddress?, defendedAt: Instant?, until: Instant)
-        /// No node answers for it, and this one probes it now and then (section 2.4 (b)).
+        /// No node announces the address, and this one probes it now and then (section 2.4 (b)).
         case withdrawn(probeAt: Instant)
 
         var deadline: Instant? {
@@ -48,7 +48,7 @@ struct Conflicts {
     private var states: [IPAddress: State] = [:]
     private(set) var watched: Set<UInt32> = []
 
-    /// Has claims of other hosts reported on these `interfaces`.
+    /// Requests reports of other hosts' claims on these `interfaces`.
     mutating func watch(on interfaces: Set<UInt32>, in turn: inout Turn) {
         guard interfaces != watched else { return }
         watched = interfaces
@@ -63,12 +63,12 @@ struct Conflicts {
         }
     }
 
-    /// This node has let `address` go, or no Service needs it: what was known is of no more use.
+    /// Drops the state of an address that this node has released, or that no Service needs.
     mutating func forget(_ address: IPAddress) { states[address] = nil }
 
-    // MARK: Before this node answers
+    // MARK: Before this node announces
 
-    /// Notes whether `address` belongs to another node that is alive.
+    /// Records whether `address` belongs to another node that is alive.
     mutating func note(_ address: IPAddress, isElsewhere: Bool, at now: Instant) {
         if case .elsewhere(let since, until: nil) = states[address] {
             states[address] = .elsewhere(since: since, until: isElsewhere ? nil : now)
@@ -84,7 +84,7 @@ struct Conflicts {
         return since.duration(to: end) >= Self.probation && end.duration(to: now) <= Self.vacancyLimit
     }
 
-    /// Sends `probe`, unless one is under way or the last one is too recent.
+    /// Sends `probe`, unless one is in flight or the last one is too recent.
     mutating func send(_ probe: ScopedAddress, in turn: inout Turn) {
         switch states[probe.address] {
         case .probing, .waiting(_, until: _?): break
@@ -94,25 +94,25 @@ struct Conflicts {
         }
     }
 
-    /// Notes what such a probe has found.
+    /// Records the result of a probe that `sendProbeIfDue` sent.
     mutating func probeEnded(for address: IPAddress, with finding: ConflictDetection.Finding, at now: Instant) {
         guard case .probing(let before) = states[address] else { return }
         states[address] =
             switch finding {
             case .free: .free
-            case .used(by: let station): .waiting(user: station, until: now.advanced(by: Self.usedPause))
+            case .used(by: let mac): .waiting(user: mac, until: now.advanced(by: Self.usedPause))
             case .ours, .unknown: .waiting(user: before, until: now.advanced(by: Self.failedPause))
             }
     }
 
-    // MARK: While it answers
+    // MARK: While this node announces
 
-    /// `station` answers for `address` too. Returns whether that is news.
-    mutating func contest(_ address: IPAddress, by station: MACAddress, at now: Instant) -> Bool {
+    /// Records that the host at `mac` announces `address` too. Returns whether that is new.
+    mutating func contest(_ address: IPAddress, by mac: MACAddress, at now: Instant) -> Bool {
         let old = contest(of: address)
         states[address] = .contested(
-            user: station, defendedAt: old?.defendedAt, until: now.advanced(by: Self.claimLifetime))
-        return old?.user != station
+            user: mac, defendedAt: old?.defendedAt, until: now.advanced(by: Self.claimLifetime))
+        return old?.user != mac
     }
 
     /// Announces `address` once more on these `interfaces`. Returns false instead if that was done just now, in vain.
@@ -130,14 +130,14 @@ struct Conflicts {
         if case .contested(let user, let defendedAt, _) = states[address] { (user, defendedAt) } else { nil }
     }
 
-    /// The first address that another station answers for too.
+    /// The lowest address that another host announces too.
     var contested: (address: IPAddress, station: MACAddress)? {
         states.keys.compactMap { address in contest(of: address)?.user.map { (address, $0) } }.min { $0.0 < $1.0 }
     }
 
-    // MARK: Afterwards
+    // MARK: After a withdrawal
 
-    /// Notes whether `address` is withdrawn, and this node the one to find out when the other host has given it up.
+    /// Starts or stops the periodic probes by which this node finds out when a withdrawn `address` is free again.
     mutating func note(_ address: IPAddress, isWithdrawn: Bool, at now: Instant) {
         if case .withdrawn = states[address] {
             if !isWithdrawn { forget(address) }
@@ -146,7 +146,7 @@ struct Conflicts {
         }
     }
 
-    // MARK: What is due
+    // MARK: Timers
 
     /// Ends the waits that are over, forgets old claims, and probes withdrawn addresses in their `networks`.
     mutating func act(on networks: LocalNetworks, in turn: inout Turn) {

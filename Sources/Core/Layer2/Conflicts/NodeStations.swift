@@ -2,21 +2,21 @@ import ARP
 import ClusterState
 import Wire
 
-/// Which stations on the network are nodes of this cluster, and so may answer for addresses of Services. When an
-/// unexpected station answers, this node asks for the nodes' own addresses to find out whether it is one of them.
+/// Finds out which MAC addresses belong to nodes of this cluster, and so may announce addresses of Services. When an
+/// unexpected host replies, this node resolves the nodes' own addresses to see whether it is one of them.
 package struct NodeStations: Sendable {
-    /// How long a station stays known as a node's.
+    /// How long a MAC address stays known as a node's.
     private static let validity = Duration.seconds(600)
-    /// The most suspects at once, and the most stations whose vendors are known.
+    /// The most suspects at once, and the most MAC addresses whose vendors are known.
     private static let limit = 1_024
 
-    /// A station that has answered for an address, and may be a node of this cluster.
+    /// A host that has replied for an address, and may be a node of this cluster.
     package struct Suspect: Hashable, Sendable {
         package internal(set) var address: IPAddress
         package internal(set) var station: MACAddress
-        /// Whether another node has heard it, and not this one.
+        /// Whether another node has seen the reply, and not this one.
         package internal(set) var isHearsay = false
-        /// Whether it has only answered a question for a leased address, as the node that announces it does too.
+        /// Whether the host has only replied to a request for a leased address, as the announcing node does too.
         package internal(set) var isForLease = false
 
         /// A host that has claimed `address`.
@@ -38,38 +38,38 @@ package struct NodeStations: Sendable {
     private var suspects: [Suspect] = []
     private var vendors: [MACAddress: String] = [:]
 
-    /// Notes the vendor of a station.
-    mutating func note(vendor: String, of station: MACAddress) {
-        if vendors.count < Self.limit { vendors[station] = vendor }
+    /// Stores the vendor of a MAC address.
+    mutating func note(vendor: String, of mac: MACAddress) {
+        if vendors.count < Self.limit { vendors[mac] = vendor }
     }
 
-    /// A station as messages name it, such as `b8:27:eb:12:34:56, Raspberry Pi Foundation`.
-    func describe(_ station: MACAddress) -> String { vendors[station].map { "\(station), \($0)" } ?? "\(station)" }
+    /// A MAC address as messages name it, such as `b8:27:eb:12:34:56, Raspberry Pi Foundation`.
+    func describe(_ mac: MACAddress) -> String { vendors[mac].map { "\(mac), \($0)" } ?? "\(mac)" }
 
-    /// The own address of the node that has this station; nil for one that is not known as a node's.
-    func node(at station: MACAddress) -> IPAddress? { nodes[station]?.address }
+    /// The own address of the node with this MAC address; nil if it is not known as a node's.
+    func node(at mac: MACAddress) -> IPAddress? { nodes[mac]?.address }
 
-    /// Takes a station that has answered. `questions` are those for the nodes' own addresses. Returns those to ask now,
-    /// ascending, and the verdicts that are known already.
+    /// Starts to find out whether `suspect` is a node. `requests` are for the nodes' own addresses. Returns those to
+    /// send now, ascending, and the results that are known already.
     mutating func identify(
-        _ suspect: Suspect, asking questions: [ScopedAddress], at now: Instant
+        _ suspect: Suspect, asking requests: [ScopedAddress], at now: Instant
     ) -> (questions: [ScopedAddress], verdicts: [Verdict]) {
         nodes = nodes.filter { $0.value.at.duration(to: now) <= Self.validity }
         if let node = nodes[suspect.station] { return ([], [Verdict(suspect: suspect, node: node.address)]) }
         if !suspects.contains(suspect), suspects.count < Self.limit { suspects.append(suspect) }
         guard open.isEmpty else { return ([], []) }
-        open = Set(questions)
+        open = Set(requests)
         return (open.sorted(), conclude())
     }
 
-    /// Notes an answer, or the end of a question. Returns the verdicts on all suspects once every question has ended.
+    /// Handles a reply, or the end of a request. Returns the results for all suspects once every request has ended.
     mutating func hear(_ report: Resolver.Report, at now: Instant) -> [Verdict] {
         switch report {
-        case .answered(let question, by: let station):
-            if open.contains(question) { nodes[station] = (question.address, now) }
+        case .answered(let request, by: let mac):
+            if open.contains(request) { nodes[mac] = (request.address, now) }
             return []
-        case .ended(let question, answers: _), .failed(let question):
-            guard open.remove(question) != nil else { return [] }
+        case .ended(let request, answers: _), .failed(let request):
+            guard open.remove(request) != nil else { return [] }
             return conclude()
         }
     }

@@ -1,13 +1,13 @@
 import ClusterState
 import Wire
 
-/// Another host says that it has a shared address, which takes all clients from their carriers.
+/// Another host claims a shared address, which draws all clients away from their share nodes.
 struct Intrusion {
     /// The shortest time between two corrections.
     private static let period = Duration.seconds(1)
-    /// With so many claims the share ends. A takeover by a load balancer has five.
+    /// After this many claims the share ends. A takeover by a load balancer sends five.
     private static let claimLimit = 8
-    /// How long the host must be quiet to be forgotten, and how long once it has ended the share.
+    /// How long after its last claim the host is forgotten, and how long if it has ended the share.
     private static let (calm, longCalm) = (Duration.seconds(90), Duration.seconds(600))
 
     private(set) var station = MACAddress.zero
@@ -18,9 +18,9 @@ struct Intrusion {
     /// Whether corrections are in vain.
     var persists: Bool { claimCount >= Self.claimLimit }
 
-    /// Notes a claim. A host that `isAnswering` questions cannot be put right.
-    mutating func note(_ station: MACAddress, isAnswering: Bool, at now: Instant) {
-        self.station = station
+    /// Records a claim. Corrections cannot help against a host that replies to requests (`isAnswering`).
+    mutating func note(_ mac: MACAddress, isAnswering: Bool, at now: Instant) {
+        self.station = mac
         claimCount = isAnswering ? Self.claimLimit : claimCount + 1
         claimedAt = now
     }
@@ -32,7 +32,7 @@ struct Intrusion {
         return correctedAt < claimedAt.advanced(by: Self.period) ? correctedAt.advanced(by: Self.period) : nil
     }
 
-    /// Whether the clients are to be told their carriers again now.
+    /// Returns whether to announce the share nodes to the clients again now, and records that as done.
     mutating func correct(at now: Instant) -> Bool {
         guard let due = correctionDue, due <= now else { return false }
         correctedAt = now

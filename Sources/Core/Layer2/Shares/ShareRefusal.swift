@@ -2,7 +2,7 @@ import ClusterState
 import KubeWatch
 import Wire
 
-/// Why one node carries all clients of an address, although a Service asks for a share.
+/// Why one node serves all clients of an address, although a Service asks for a share.
 enum ShareRefusal: Error, Hashable, CustomStringConvertible {
     case unknownValue(String)
     case notAsked(by: ObjectKey)
