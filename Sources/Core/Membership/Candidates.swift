@@ -1,12 +1,12 @@
 import ClusterState
 import Wire
 
-/// The nodes that can answer for an address.
+/// The nodes that can announce an address.
 package struct Candidates: Hashable, Sendable {
     package var voters: [Election.Voter]
-    /// Whether the registers decide, because all voters hear of them; else the order alone does.
+    /// Whether the owner records decide, because all candidates exchange them. Otherwise the hash order alone does.
     package internal(set) var haveRegisters: Bool
-    /// The address whose order counts, if that is not the one in question.
+    /// The address whose hash order counts, if that is not the address itself.
     package internal(set) var subject: IPAddress?
     /// By how much nodes come before others, as the L2Advertisements prefer them; empty if they prefer none.
     package var weights: [String: Int] = [:]
@@ -14,19 +14,19 @@ package struct Candidates: Hashable, Sendable {
     package var pods = TrafficNodes.everywhere
     /// Whether a move would send clients to other pods, because of session affinity.
     package var hasAffinity = false
-    /// Whether the owner is a voter only because this node's view may be stale: see `Unconfirmed`.
+    /// Whether the owner is a candidate only because this node's view may be stale: see `UnconfirmedOwners`.
     package var isOwnerOnTrust = false
-    /// Why there are no voters; nil if there are some.
+    /// Why there are no candidates; nil if there are some.
     package var hindrance: Hindrance?
 
     package func include(_ node: String) -> Bool { voters.contains { $0.name == node } }
 
     package func isStalled(_ node: String) -> Bool { voters.contains { $0.name == node && $0.isStalled } }
 
-    /// Whether `node` hears of registers, and tells the others what it takes.
+    /// Whether `node` exchanges owner records, and so publishes its claims.
     package func knowRegisters(_ node: String) -> Bool { voters.contains { $0.name == node && $0.knowsRegisters } }
 
-    /// The nodes in the order of `address`. If the registers decide, preferred nodes come first, and nodes with a cable
+    /// The nodes in the hash order of `address`. If the owner records decide, preferred nodes come first, and wired
     /// before wireless ones; among equals those with the greatest weight, and then those with a ready endpoint.
     package func order(for address: IPAddress) -> [String] {
         guard voters.count > 1 else { return voters.map(\.name) }

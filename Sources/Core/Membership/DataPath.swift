@@ -1,33 +1,33 @@
 import ClusterState
 import Wire
 
-/// Whether the traffic that this node attracts reaches the pods, judged by the health that its kube-proxy reports.
+/// Whether the traffic that this node attracts reaches the pods, according to its kube-proxy's health check.
 ///
-/// A cluster may do without kube-proxy (Cilium takes its place), so its silence on this node means something only once
-/// it was heard on some node.
+/// A cluster may run without kube-proxy (Cilium replaces it), so a missing reply on this node only counts once
+/// kube-proxy has been seen on some node.
 package struct DataPath: Hashable, Sendable {
-    /// How long kube-proxy may be silent before other nodes come first. What it told the kernel stays in force while it
-    /// is restarted.
+    /// How long kube-proxy may be unhealthy before other nodes are preferred. Its rules stay in the kernel while it
+    /// restarts.
     static let patience = Duration.seconds(4)
-    /// How long kube-proxy may take from its first answer to its first rules: it calls itself healthy from its start.
+    /// How long kube-proxy may take from its first reply to its first rules: it reports healthy from its start.
     static let warmUp = Duration.seconds(2)
 
-    /// What was judged last; nil before anything is known.
+    /// The debounced state of kube-proxy; nil before anything is known.
     private var verdict: KubeProxy?
     /// What kube-proxy reported last.
     package private(set) var isHealthy: Bool?
     /// When that report takes effect.
     private var dueAt: Instant?
-    /// Whether a kube-proxy was heard on this node or another.
+    /// Whether a kube-proxy has been seen on this node or another.
     private(set) var isExpected = false
-    /// Whether this daemon has followed another at once. The addresses must not move because kube-proxy was restarted
-    /// too.
+    /// Whether this daemon directly replaced a previous one. The addresses must not move just because kube-proxy was
+    /// restarted too.
     var isRestart = false
     /// Whether this node has just booted, and the cluster may not have caught up with its new pods and pod network.
     var hasJustBooted = false
-    /// What the kernel shows against forwarding on this node.
+    /// A forwarding problem found in this node's kernel.
     var forwardingFault: Diagnosis?
-    /// This or any other defect of this node, as it was last judged.
+    /// That fault or any other defect of this node, as of the last check.
     package internal(set) var diagnosis: Diagnosis?
 
     /// Whether kube-proxy has not run yet, or has missed a change of a Service that this node announces.
@@ -36,10 +36,10 @@ package struct DataPath: Hashable, Sendable {
     /// Whether this node can deliver to its own pods, whatever else is wrong. kube-proxy's rules outlast it.
     var servesOwnPods: Bool { diagnosis?.defect.sparesOwnPods != false && (!lacksRules || !isExpected) }
 
-    /// What the other nodes are told; nil if there is nothing to tell.
+    /// The state to publish to the other nodes; nil if it is unknown or no kube-proxy is expected.
     package var kubeProxy: KubeProxy? { verdict == .silent && !isExpected ? nil : verdict }
 
-    /// Notes what kube-proxy reports now.
+    /// Records the result of kube-proxy's health check. A change may take effect only after a delay.
     mutating func note(isHealthy: Bool, at now: Instant) {
         guard isHealthy != self.isHealthy else { return }
         if self.isHealthy == nil, isRestart { lacksRules = false }
@@ -48,14 +48,14 @@ package struct DataPath: Hashable, Sendable {
         dueAt = now.advanced(by: mayPass ? isHealthy ? Self.warmUp : Self.patience : .zero)
     }
 
-    /// Judges what is due. `isHeardElsewhere` says whether another node has a kube-proxy.
-    mutating func judge(isHeardElsewhere: Bool, at now: Instant) {
+    /// Applies the last result if its delay is over. `runsElsewhere` says whether another node has a kube-proxy.
+    mutating func judge(isHeardElsewhere runsElsewhere: Bool, at now: Instant) {
         if let due = dueAt, due <= now {
             dueAt = nil
             verdict = isHealthy == true ? .healthy : .silent
             if verdict == .healthy { lacksRules = false }
         }
-        if !isExpected, verdict != nil { isExpected = verdict == .healthy || isHeardElsewhere }
+        if !isExpected, verdict != nil { isExpected = verdict == .healthy || runsElsewhere }
     }
 
     var nextDeadline: Instant? { dueAt }

@@ -1,29 +1,29 @@
 import ClusterState
 import Wire
 
-/// The messages that daemons send each other directly, besides the beats. They travel as user messages of memberlist's
+/// The messages that daemons send each other directly, besides heartbeats. They travel as user messages of memberlist's
 /// protocol, which encrypts and authenticates them.
 ///
 /// ```
 /// kind 1 | version 1 | sender: length 1, name | body
 /// ```
 ///
-/// Replayed messages do no harm: a register is only replaced by a later one, and metadata carry a sequence number.
+/// Replayed messages do no harm: an owner record is only replaced by a later one, and metadata carry a sequence number.
 package struct DirectMessage: Hashable, Sendable {
     /// The content of a message.
     package enum Body: Hashable, Sendable {
-        /// Registers, as `Registers.encode` writes them.
+        /// Owner records, as `OwnerRecords.encode` writes them.
         case registers([UInt8])
-        /// The last part of the registers that were asked for by the question with this number.
+        /// The last part of the owner records that the request with this number asked for.
         case answer([UInt8], to: UInt32)
-        /// A request for all registers of the recipient. The answer repeats the number.
+        /// A request for all owner records of the recipient. The reply repeats the number.
         case wanted(question: UInt32)
-        /// The sender's `Metadata`, which arrive sooner than by the gossip.
+        /// The sender's `GossipMetadata`, which arrive sooner than by the gossip.
         case metadata([UInt8])
-        /// What the sender heard when it asked by ARP or NDP for an address of the recipient: the bytes of a `Finding`.
+        /// The result of the sender's ARP or NDP probe for an address of the recipient: an encoded `ReplyCheckReport`.
         case finding([UInt8])
-        /// Another node did not hear the sender answer for this address. The recipient is to ask for it too, and
-        /// report.
+        /// Another node got no reply from the sender for this address. The recipient is to probe it too, and report the
+        /// result.
         case doubted(IPAddress)
         /// The sender owns this address, and that node may take it back. 0.5 ignores it.
         case offer(IPAddress, to: String)
@@ -41,7 +41,7 @@ package struct DirectMessage: Hashable, Sendable {
     }
 
     private static let version: UInt8 = 1
-    /// The longest part of the registers in one message, in bytes: with its wrapping it fits into a datagram.
+    /// The most bytes of owner records in one message, so that it fits into a datagram with its headers.
     package static let maximumRegisterBytes = 1_024
 
     package internal(set) var sender: String
@@ -66,9 +66,9 @@ package struct DirectMessage: Hashable, Sendable {
         switch kind {
         case .registers: body = .registers(rest)
         case .answer:
-            var answer = ByteReader(rest)
-            let question = try answer.read(UInt32.self)
-            body = .answer(Array(try answer.read(answer.remaining)), to: question)
+            var reply = ByteReader(rest)
+            let requestID = try reply.read(UInt32.self)
+            body = .answer(Array(try reply.read(reply.remaining)), to: requestID)
         case .metadata: body = .metadata(rest)
         case .finding: body = .finding(rest)
         case .doubted:
@@ -81,8 +81,8 @@ package struct DirectMessage: Hashable, Sendable {
             guard offer.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
         case .wanted:
             guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
-            var question = ByteReader(rest)
-            body = .wanted(question: try question.read(UInt32.self))
+            var request = ByteReader(rest)
+            body = .wanted(question: try request.read(UInt32.self))
         }
     }
 
@@ -94,10 +94,10 @@ package struct DirectMessage: Hashable, Sendable {
         writer.write(nodeName: sender)
         switch body {
         case .registers(let bytes), .metadata(let bytes), .finding(let bytes): writer.write(bytes)
-        case .answer(let bytes, to: let question):
-            writer.write(question)
+        case .answer(let bytes, to: let requestID):
+            writer.write(requestID)
             writer.write(bytes)
-        case .wanted(let question): writer.write(question)
+        case .wanted(let requestID): writer.write(requestID)
         case .doubted(let address): writer.write(address)
         case .offer(let address, to: let node):
             writer.write(address)

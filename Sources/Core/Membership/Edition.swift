@@ -1,7 +1,7 @@
 import ClusterState
 
-/// Identifies one version of what a daemon tells about itself: which daemon it was, and a sequence number. The versions
-/// arrive by several ways; of one daemon's the latest holds.
+/// Identifies one version of a daemon's `NodeAttributes` by process and sequence number. Versions arrive by several
+/// routes; of those from one process, the latest wins.
 struct Edition: Hashable {
     private static let mark = "edition:"
 
@@ -15,7 +15,7 @@ struct Edition: Hashable {
         self.sequence = sequence
     }
 
-    /// Finds it among the words of a Lease's annotation; nil where there is none.
+    /// Parses it from a Lease's annotation; nil if the annotation has none.
     init?(among text: String) {
         guard let word = text.split(separator: ",").last(where: { $0.hasPrefix(Self.mark) }) else { return nil }
         let parts = word.dropFirst(Self.mark.count).split(separator: ".", maxSplits: 1)

@@ -3,7 +3,7 @@ import Wire
 
 /// Whether this node's view of the cluster is stale, and whether that is this node's own fault.
 package struct Freshness: Sendable {
-    /// How long the watches may be silent. Each node renews its Lease every 10 s.
+    /// How long the watches may deliver nothing. Each node renews its Lease every 10 s.
     static let silenceLimit = Duration.seconds(15)
     /// How long another node has to be current while this one is not. When the control plane fails or returns, all
     /// nodes notice that within this time.
@@ -13,13 +13,13 @@ package struct Freshness: Sendable {
     package private(set) var isCurrent = false
     /// Whether other nodes have kept up with the cluster while this one has not. That lasts until it is current again.
     package private(set) var isOutdated = false
-    /// When the watches will have been silent for too long, or this node will be outdated.
+    /// When the watches time out, or this node becomes outdated.
     private(set) var nextDeadline: Instant?
 
-    /// `heardAt` is when the watches last delivered something; nil if one is broken. `isOtherCurrent` says whether a
-    /// live node calls its own view current.
-    mutating func judge(heardAt: Instant?, isOtherCurrent: () -> Bool, at now: Instant) {
-        if let limit = heardAt?.advanced(by: Self.silenceLimit), now < limit {
+    /// Re-evaluates the view. `lastWatchEventAt` is nil if a watch is broken. `isOtherCurrent` says whether another
+    /// live node reports its own view as current.
+    mutating func judge(heardAt lastWatchEventAt: Instant?, isOtherCurrent: () -> Bool, at now: Instant) {
+        if let limit = lastWatchEventAt?.advanced(by: Self.silenceLimit), now < limit {
             (isCurrent, isOutdated, nextDeadline) = (true, false, limit)
             return
         }

@@ -4,39 +4,39 @@ import Liveness
 import SWIM
 import Wire
 
-/// The group as the gossip and the beats on the network show it.
+/// The members of the gossip group, with their state according to the gossip and the heartbeats.
 struct Gossip {
     /// A member, and since when it has its present state.
     private struct Known {
         var member: SWIM.Member
         var metadata: Metadata?
         var since: Instant
-        /// Whether it answered for addresses, and no node hears it on the network any more.
+        /// Whether it announced addresses, and no node receives its heartbeats any more.
         var isSilent = false
         /// The same if it had no address. Only features act on that.
         var isLost = false
         /// Whether heartbeats have come from another daemon than that of the `metadata`.
         var isReplaced = false
-        /// When a node last heard it, if it is silent.
+        /// When a node last received its heartbeat; set if `hasFailedAsOwner`.
         var heardAt: Instant?
-        /// Whether it answers for addresses, as its beats show. While it does, only the beats tell when it is gone. A
-        /// report of the gossip may come from a node that was cut off itself, and does not count.
+        /// Whether its heartbeats say that it announces addresses. While they do, only missed heartbeats mark it as
+        /// failed: a gossip report may come from a node that was cut off itself.
         var isAnswering = false
         /// Whether it sends heartbeats without having an address.
         var isSteady = false
-        /// Whether it answers the gossip by TCP although it is not heard any more.
+        /// Whether it replies to the gossip by TCP although it is otherwise unreachable.
         var answersByStream = false
-        /// Whether it lives, as TCP shows, and no datagram of its arrives.
+        /// Whether TCP shows that it is alive while none of its datagrams arrive.
         var lacksDatagrams = false
-        /// Whether the gossip has forgotten it, since it answers no pings. Its beats are heard, or were until lately.
+        /// Whether the gossip has dropped it for not replying to pings. Its heartbeats arrive, or did until recently.
         var isForgotten = false
-        /// By what factor the gossip extends its time to answer.
+        /// The factor by which the gossip extends its timeout.
         var stretch = 1
 
-        /// Whether the heartbeat has to watch it.
+        /// Whether the failure detector has to monitor it.
         var isWatched: Bool { member.isListening || isAnswering }
 
-        /// Whether it can be reached, for all that is known.
+        /// Whether it is reachable, as far as is known.
         var isHeard: Bool { isWatched && !isSilent && !lacksDatagrams }
 
         var status: Evidence.Status {
@@ -49,11 +49,11 @@ struct Gossip {
             var known = self
             known.member = fresh
             known.isForgotten = false
-            let told = Metadata(fresh.metadata)
-            let isSameDaemon = told?.instance == metadata?.instance
-            // It may have told something newer directly.
-            if !isSameDaemon || told?.sequence ?? 0 >= metadata?.sequence ?? 0 { known.metadata = told }
-            // The beats begin anew with each daemon, and with each return.
+            let reported = Metadata(fresh.metadata)
+            let isSameDaemon = reported?.instance == metadata?.instance
+            // A direct message may have brought newer metadata.
+            if !isSameDaemon || reported?.sequence ?? 0 >= metadata?.sequence ?? 0 { known.metadata = reported }
+            // The heartbeat state starts afresh with each new daemon, and whenever a member returns.
             let isUnbroken = isSameDaemon && (member.isListening || !fresh.isListening)
             known.isSilent = isSilent && isUnbroken
             known.isLost = isLost && isUnbroken
@@ -63,21 +63,21 @@ struct Gossip {
             if fresh.address != member.address { known.stretch = 1 }
             known.lacksDatagrams = lacksDatagrams && fresh.isListening
             known.answersByStream = answersByStream && fresh.isListening && (isSilent || lacksDatagrams)
-            // The gossip may find out later than the beats.
+            // The gossip may report a change later than the heartbeats did.
             if known.isHeard != isHeard { known.since = now }
             return known
         }
     }
 
-    /// What is known of a node.
+    /// The state of a node, according to the gossip and the heartbeats.
     enum Verdict: Hashable {
-        /// It answers for addresses, in this network, and may hear of registers.
+        /// The member is reachable and ready to announce. MetalLB's speakers exchange no owner records.
         case alive(Presence, knowsRegisters: Bool)
-        /// It can be reached and answers for nothing: it has just begun, or is about to leave.
+        /// The member is reachable but announces nothing: it has just started, or is about to leave.
         case away
-        /// It cannot be reached, since this instant.
+        /// The member has been unreachable since this instant.
         case dead(since: Instant)
-        /// The gossip does not know it yet, but it has answered directly: it hears of registers.
+        /// The gossip does not know the node yet, but it has replied directly, so it exchanges owner records.
         case met
         /// The gossip says nothing about it.
         case unknown
@@ -91,10 +91,10 @@ struct Gossip {
         }
     }
 
-    /// How often at most it is reported that this daemon was starved: that comes in fits and lasts for a while.
+    /// The shortest time between two log entries about CPU starvation, which comes in bursts and lasts a while.
     private static let starvedPause = Duration.seconds(60)
-    /// How long a daemon that beats without being a member is remembered after a report. It is reported every second,
-    /// so by then it has gone or joined.
+    /// How long a daemon that sends heartbeats but is no member is remembered after a report. It is reported every
+    /// second, so by then it has gone or joined.
     private static let strangerTime = Duration.seconds(3)
     private static let strangerLimit = 128
     /// The largest group in which nodes without addresses send heartbeats. Each node reads those of all others.
@@ -106,34 +106,34 @@ struct Gossip {
     private var members: [String: Known] = [:]
     /// Dead nodes that the gossip has forgotten. An old Lease must not make them look alive.
     private var former: [String: Known] = [:]
-    /// The daemons that have answered directly and are no members yet, and until when that counts.
+    /// The daemons that have replied directly but are not members yet, and when each entry expires.
     private var strangers: [String: Instant] = [:]
     private var impostor: SocketAddress?
     private var starvedUntil = Instant.zero
-    /// Whether the group is being told that this node leaves.
+    /// Whether this node is in the process of leaving the group.
     private(set) var isLeaving = false
-    /// Whether it was told.
+    /// Whether that has finished.
     private(set) var hasLeft = false
-    /// What this node last told the group about itself.
+    /// The metadata that this node last published.
     private(set) var told: Metadata?
     private var sequence: UInt32 = 0
     private var toldMembers: [String: UInt64]?
     private var toldAlive: [String] = []
     /// Whether this node sends heartbeats also without addresses.
     private(set) var isSteady = false
-    /// False once all beats have ceased at a time. Then no witness answers either, so no owner is reported silent.
+    /// False once all heartbeats have stopped at once. No indirect prober replies then, so no owner is reported failed.
     private var hearsBeats = true
     private var pace = Pace()
-    /// Whether this node can hear the others at all: another program may have its port.
+    /// Whether the gossip port is open: another program may hold it.
     var isPortOpen = true
-    /// The nodes that still answer for an address on the network, of those that are not heard.
+    /// The unreachable nodes that still reply to ARP or NDP probes for an address.
     var answering: Set<String> = []
 
     init(nodeName: String) {
         self.nodeName = nodeName
     }
 
-    /// Notes what the gossip has learnt.
+    /// Applies a report of the gossip protocol to the table.
     mutating func hear(_ report: SWIM.Report, in turn: inout Turn) {
         switch report {
         case .changed(let member): update(member, in: &turn)
@@ -214,9 +214,9 @@ struct Gossip {
         turn.record(.notice, .starved, "gossip: this daemon was paused or starved of CPU for \(milliseconds) ms")
     }
 
-    // MARK: The beats
+    // MARK: Heartbeats
 
-    /// Notes what the beats on the network show.
+    /// Applies a report of the failure detector to the table.
     mutating func hear(_ report: Heartbeat.Report, in turn: inout Turn) {
         switch report {
         case .silent(let name, for: let silence):
@@ -235,9 +235,9 @@ struct Gossip {
             members[name]?.isLost = false
             if strangers[name] != nil { strangers[name] = turn.now.advanced(by: Self.strangerTime) }
             members[name]?.isSilent = false
-        case .answering(let name, let isAnswering):
-            // The last beat of a node that leaves may come after its farewell.
-            if members[name]?.member.status != .left || !isAnswering { members[name]?.isAnswering = isAnswering }
+        case .answering(let name, let isAnnouncing):
+            // The last heartbeat of a node that leaves may arrive after its leave message.
+            if members[name]?.member.status != .left || !isAnnouncing { members[name]?.isAnswering = isAnnouncing }
         case .steady(let name, let isSteady):
             members[name]?.isSteady = isSteady
         case .late(by: let duration):
@@ -249,16 +249,16 @@ struct Gossip {
         }
     }
 
-    /// The daemon of the node `name` has answered what it was asked directly: what is sent to it arrives, and it hears
-    /// of registers. Returns whether that is news.
+    /// Records that the daemon on `name`, not yet a member, has replied to a direct request: it is reachable and
+    /// exchanges owner records. Returns whether it was added.
     mutating func meet(_ name: String, at now: Instant) -> Bool {
         guard members[name] == nil, strangers[name] == nil, strangers.count < Self.strangerLimit else { return false }
         strangers[name] = now.advanced(by: Self.strangerTime)
         return true
     }
 
-    /// The node `name` has said directly that it has taken addresses: it lives, even if it answers no ping. From now on
-    /// its beats tell how long. Returns whether that is news.
+    /// Marks the node `name` as announcing after it has sent a claim of its own: it is alive even if it replies to no
+    /// ping. From now on its heartbeats decide. Returns whether it was unreachable and has been marked.
     mutating func hearClaim(of name: String) -> Bool {
         guard let known = members[name], !known.isHeard, known.metadata != nil, known.member.status != .left else {
             return false
@@ -268,14 +268,14 @@ struct Gossip {
         return true
     }
 
-    /// Forgets the daemons that are no members and were not heard again. Returns whether there were any.
+    /// Forgets the unknown senders whose entries have expired. Returns whether there were any.
     mutating func forgetStrangers(at now: Instant) -> Bool {
         guard strangers.contains(where: { $0.value <= now }) else { return false }
         strangers = strangers.filter { $0.value > now }
         return true
     }
 
-    /// Notes what the member `name` has told directly about itself. Returns whether that is news.
+    /// Stores the metadata that the member `name` has sent directly. Returns whether they were newer.
     mutating func hear(metadata bytes: [UInt8], from name: String) -> Bool {
         guard let new = Metadata(bytes), let known = members[name]?.metadata, new.instance == known.instance,
             new.sequence > known.sequence
@@ -284,7 +284,7 @@ struct Gossip {
         return true
     }
 
-    /// Tells the group about this node, and the heartbeat which nodes to watch, if that has changed.
+    /// Publishes this node's metadata, the members to monitor and those known to be alive, each if it has changed.
     mutating func tell(_ metadata: Metadata, in turn: inout Turn) {
         var metadata = metadata
         metadata.sequence = sequence
@@ -304,16 +304,16 @@ struct Gossip {
             toldMembers = others
             turn.emit(.heartbeat(.members(others)))
         }
-        // A member that beats need not be pinged as often.
-        let beating = members.filter { $1.isHeard && ($1.isAnswering || $1.isSteady && !$1.isLost) && $0 != nodeName }
-        let alive = hearsBeats ? beating.keys.sorted() : []
+        // A member that sends heartbeats need not be pinged as often.
+        let senders = members.filter { $1.isHeard && ($1.isAnswering || $1.isSteady && !$1.isLost) && $0 != nodeName }
+        let alive = hearsBeats ? senders.keys.sorted() : []
         if alive != toldAlive {
             toldAlive = alive
             turn.emit(.gossip(.knownAlive(alive)))
         }
     }
 
-    /// Sends heartbeats also without addresses, if that `isWanted` and the group is small.
+    /// Sends heartbeats even without addresses, if that `isWanted` and the group is small.
     mutating func beatSteadily(_ isWanted: Bool, in turn: inout Turn) {
         let isOn = isWanted && members.count < Self.steadyLimit && knowsOthers
         guard isOn != isSteady else { return }
@@ -321,7 +321,7 @@ struct Gossip {
         turn.emit(.heartbeat(.steady(isOn)))
     }
 
-    /// Makes the gossip use the times that suit its members, once that is due.
+    /// Switches the gossip to the timing that suits its members, when that is due.
     mutating func setPace(in turn: inout Turn) {
         let others = members.values.map(\.member).filter { $0.name != nodeName && $0.isListening }
         guard let timing = pace.judge(others, at: turn.now) else { return }
@@ -332,25 +332,24 @@ struct Gossip {
         turn.record(.info, .gossipPace, "gossip: \(text)", node: pace.foreigner)
     }
 
-    /// When the pace may change, or a daemon that is no member is forgotten.
+    /// When the timing may change, or an unknown sender expires.
     var nextDeadline: Instant? { .earlier(pace.nextDeadline, strangers.values.min()) }
 
-    // MARK: What follows from it
+    // MARK: Queries
 
-    /// The edition of what this node last told about itself; nil before it has told anything.
+    /// The version of this node's last published attributes; nil before the first.
     var edition: Edition? { told.map { Edition(instance: $0.instance, sequence: sequence) } }
 
-    /// Whether `edition` is later than what the gossip has of the node `name`: a message was lost, or cannot come any
-    /// more.
-    func lacks(_ edition: Edition, of name: String) -> Bool {
-        members[name]?.metadata.map { edition.follows($0.edition) } ?? false
+    /// Whether `version` is later than the stored metadata of the node `name`: a message was lost, or can no longer
+    /// arrive.
+    func lacks(_ version: Edition, of name: String) -> Bool {
+        members[name]?.metadata.map { version.follows($0.edition) } ?? false
     }
 
     /// The members, ascending by name.
     var names: [String] { members.keys.sorted() }
 
-    /// What the other lbd daemons that can be reached tell about themselves, by node. Also those that answer for no
-    /// Service's address.
+    /// The attributes of the other reachable lbd daemons, by node. Includes those that announce no Service's address.
     var presences: [String: Presence] {
         members.compactMapValues { $0.isHeard ? $0.metadata?.presence : nil }.filter { $0.key != nodeName }
     }
@@ -358,14 +357,14 @@ struct Gossip {
     /// The same for one node.
     func presence(of name: String) -> Presence? { members[name].flatMap { $0.isHeard ? $0.metadata?.presence : nil } }
 
-    /// What the other lbd daemons have told last about themselves, whether they can be reached or not.
+    /// The last known attributes of the other lbd daemons, reachable or not.
     var lastPresences: [String: Presence] {
         members.merging(former) { $1 }.compactMapValues { $0.metadata?.presence }.filter { $0.key != nodeName }
     }
 
-    /// The same of those that reply by TCP, ARP or NDP although the gossip brings no news of them.
+    /// The same for those that reply by TCP, ARP or NDP although no gossip from them arrives.
     var replyingPresences: [String: Presence] {
-        // Asked after each event, and nearly always there are none.
+        // Called after each event, and nearly always there are none.
         guard !answering.isEmpty || members.contains(where: { $0.value.answersByStream }) else { return [:] }
         return lastPresences.filter { name, _ in (members[name] ?? former[name]).map(onlyReplies) == true }
     }
@@ -375,13 +374,13 @@ struct Gossip {
         (members[name] ?? former[name])?.metadata.flatMap { $0.takesPart ? $0.presence : nil }
     }
 
-    /// Whether the member `name` can be reached, for all that is known.
+    /// Whether the member `name` is reachable, as far as is known.
     func isHeard(_ name: String) -> Bool { members[name]?.isHeard == true }
 
     /// Whether the heartbeats of the member `name` have stopped while it had no address.
     func isLost(_ name: String) -> Bool { members[name]?.isLost == true }
 
-    /// Whether each other member that is heard, and has a network, waits for a stalled owner.
+    /// Whether every other reachable member that has a network waits for a stalled owner.
     var allHaveGrace: Bool {
         members.allSatisfy { name, known in
             name == nodeName || !known.isHeard
@@ -395,7 +394,7 @@ struct Gossip {
             && (known.answersByStream || answering.contains(known.member.name))
     }
 
-    /// Whether a member has told that it does not hear some other.
+    /// Whether a member reports that it receives no gossip from some other.
     var hasDeafMembers: Bool { members.values.contains { $0.metadata?.presence.unheard.isEmpty == false } }
 
     /// Whether another lbd daemon is a member, alive or not.
@@ -403,7 +402,7 @@ struct Gossip {
         members.contains { $0.key != nodeName && $0.value.metadata != nil && $0.value.member.status != .left }
     }
 
-    /// Whether another member can be reached, for all that is known.
+    /// Whether another member is reachable, as far as is known.
     var hearsOthers: Bool { members.contains { $0.key != nodeName && $0.value.isHeard } }
 
     /// How many other members can be reached and have not stopped sending heartbeats.
@@ -416,11 +415,11 @@ struct Gossip {
         }
     }
 
-    /// What is known of the node `name`. A member that says nothing about itself is a speaker of MetalLB's.
+    /// The state of the node `name`. A member without metadata is a MetalLB speaker.
     func verdict(on name: String) -> Verdict {
         guard let known = members[name] ?? former[name] else { return strangers[name] == nil ? .unknown : .met }
         guard known.isHeard else {
-            // The farewell of a speaker of MetalLB says nothing of the lbd that follows on its node.
+            // That a MetalLB speaker has left says nothing about the lbd that replaces it on its node.
             return known.member.status == .left && known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
         }
         if let metadata = known.metadata {
@@ -455,13 +454,13 @@ struct Gossip {
     /// Where the gossip listens: the port of this node, and of all others.
     var port: UInt16 { members.values.lazy.map(\.member.address.port).min() ?? 7946 }
 
-    /// Whether the node `name` has said farewell.
+    /// Whether the node `name` has left the group gracefully.
     func hasLeft(_ name: String) -> Bool { farewell(of: name) != nil }
 
-    /// When it has.
+    /// When it left; nil if it has not.
     func farewell(of name: String) -> Instant? { members[name].flatMap { $0.member.status == .left ? $0.since : nil } }
 
-    /// How long no node has heard the beats of the node `name`; nil if they are heard, or were never.
+    /// How long no node has received a heartbeat from the failed owner `name`; nil for any other node.
     func silence(of name: String, at now: Instant) -> Duration? {
         members[name].flatMap { $0.isSilent ? $0.heardAt?.duration(to: now) : nil }
     }
@@ -470,7 +469,7 @@ struct Gossip {
     func overview(at now: Instant) -> [Overview.GossipMember] {
         members.sorted { $0.key < $1.key }.map { name, known in
             Overview.GossipMember(
-                // A node that no beats come from is not heard, though the gossip has yet to find out.
+                // Missed heartbeats show as "suspect" even before the gossip notices.
                 name: name,
                 status: known.isSilent && known.member.status == .alive ? "suspect" : known.member.status.word,
                 address: known.member.address.description,

@@ -4,15 +4,15 @@ import Wire
 
 /// Which daemons are alive: the Leases `lbd-node-NAME`, of which every daemon renews its own.
 ///
-/// A Lease expires only on evidence: others were heard from, over a live watch, while it stayed silent for longer than
-/// its duration. While the API server is away, or the watch is silent, nobody dies, and afterwards each gets a full
-/// duration again. This daemon judges itself as the others judge it, by its own Lease.
+/// A Lease expires only on evidence: a live watch delivered other Leases while this one went unrenewed for longer than
+/// its duration. While the API server is down or the watch delivers nothing, no Lease expires, and afterwards each gets
+/// its full duration again. This daemon decides whether it is alive as the others do, by its own Lease.
 struct Membership {
     private static let renewPeriod = Duration.seconds(10)
     private static let durationSeconds = 40
     private static let retryPeriod = Duration.seconds(2)
-    /// How long the watch may be silent. Some Lease is renewed every few seconds, so after a longer silence the watch
-    /// was broken, or this process stopped: it says nothing about any node.
+    /// How long the watch may deliver nothing. Some Lease is renewed every few seconds, so a longer gap means that the
+    /// watch was broken or this process was stopped. It says nothing about any node.
     private static let silenceLimit = Duration.seconds(25)
     /// The leader renews every 2 s. After a longer gap, the watch may deliver what was written during it.
     private static let gapLimit = Duration.seconds(3)
@@ -35,7 +35,7 @@ struct Membership {
     private let namespace: String
     private var members: [String: Member] = [:]
     private var isWatchLive = false
-    /// When any Lease was last heard of.
+    /// When the watch last delivered any Lease.
     private(set) var heardAt: Instant?
     /// The last gap in the watch, and until when it may still deliver changes from that time.
     private var gap = (start: Instant.zero, caughtUpAt: Instant.zero)
@@ -54,12 +54,12 @@ struct Membership {
         namespace = settings.leaseNamespace
     }
 
-    /// The nodes whose daemons are alive, and what they tell about their networks.
+    /// The attributes of the nodes whose Leases have not expired.
     var alive: [String: Presence] {
         members.compactMapValues { $0.isExpired ? nil : $0.presence }
     }
 
-    /// Every daemon that is known, dead ones too, ascending by node: what it tells about its network.
+    /// Every daemon that has a Lease, expired or not, with its attributes. Ascending by node.
     var all: [(node: String, isAlive: Bool, presence: Presence)] {
         members.sorted { $0.key < $1.key }.map { ($0.key, !$0.value.isExpired, $0.value.presence) }
     }
@@ -72,10 +72,10 @@ struct Membership {
     /// The earliest that this renewal can have been written.
     func writtenAfter(_ name: String) -> Instant? { members[name].flatMap { $0.isExpired ? nil : $0.writtenAfter } }
 
-    /// What the Lease of the node `name` says, expired or not.
+    /// The attributes in the Lease of the node `name`, expired or not.
     func presence(of name: String) -> Presence? { members[name]?.presence }
 
-    /// The `Edition` in the Lease of the node `name`; nil for an older daemon's Lease.
+    /// The `AttributesVersion` in the Lease of the node `name`; nil for an older daemon's Lease.
     func edition(of name: String) -> Edition? { members[name]?.edition }
 
     var ownKey: ObjectKey { ObjectKey(namespace: namespace, name: Lease.nodePrefix + nodeName) }
@@ -85,9 +85,9 @@ struct Membership {
         return String(key.name.dropFirst(Lease.nodePrefix.count))
     }
 
-    // MARK: What the watch tells
+    // MARK: Watch events
 
-    /// Takes a Lease, of a node or not: each is a sign that the watch lives.
+    /// Handles a created or changed Lease. Any Lease, also one that is no node's, shows that the watch works.
     mutating func observe(_ lease: Lease, in turn: inout Turn) {
         hear(at: turn.now)
         if let name = memberName(lease.metadata.key) { update(name, lease, in: &turn) }
@@ -117,7 +117,7 @@ struct Membership {
         }
     }
 
-    /// Finds the members whose Leases were not renewed in time while others were.
+    /// Marks as expired the Leases that were not renewed in time while others were.
     private mutating func expire(in turn: inout Turn) {
         guard isWatchLive, let heardAt else { return }
         for (name, member) in members.sorted(by: { $0.key < $1.key }) where !member.isExpired {
@@ -132,7 +132,7 @@ struct Membership {
         }
     }
 
-    /// A Lease was deleted: its daemon has shut down in order. Returns whether the members have changed.
+    /// Removes the node of a deleted Lease: its daemon has shut down gracefully. Returns whether it was alive.
     mutating func vanished(_ key: ObjectKey, in turn: inout Turn) -> Bool {
         hear(at: turn.now)
         guard let name = memberName(key), let member = members.removeValue(forKey: name) else { return false }
@@ -157,26 +157,26 @@ struct Membership {
         for name in members.keys where members[name]?.isExpired == false { members[name]?.changedAt = now }
     }
 
-    // MARK: Its own Lease
+    // MARK: This node's Lease
 
-    /// This daemon can answer for addresses from now on, so it writes its Lease.
+    /// Starts to write this node's Lease, once the daemon is ready to announce.
     mutating func begin(in turn: inout Turn) {
         isAside = false
         nextWrite = turn.now
     }
 
-    /// The Lease is left alone from now on, until this daemon begins again.
+    /// Stops writing the Lease until `startRenewingOwnLease` is called again.
     mutating func stepAside() { isAside = true }
 
-    /// Sets what the Lease tells about this node's network, and the edition in which the gossip has told the same.
-    mutating func publish(_ presence: Presence, edition: Edition?, in turn: inout Turn) {
-        guard presence != published else { return }
-        published = presence
-        self.edition = edition
+    /// Sets the attributes to write to the Lease, and the version under which the gossip has published them.
+    mutating func publish(_ attributes: Presence, edition version: Edition?, in turn: inout Turn) {
+        guard attributes != published else { return }
+        published = attributes
+        self.edition = version
         if nextWrite != nil { nextWrite = turn.now }
     }
 
-    /// Writes its own Lease, if that is due.
+    /// Creates, renews or deletes this node's Lease, if that is due.
     mutating func act(through outbox: inout Outbox, in turn: inout Turn) {
         guard !isWriting, !isAside, let due = nextWrite, due <= turn.now else { return }
         isWriting = true
@@ -203,15 +203,15 @@ struct Membership {
         return lease
     }
 
-    /// What the Lease is to tell of this node's network.
+    /// The Lease's annotation: this node's attributes and their version.
     private var annotation: String? {
-        published.map { presence in
-            let words = [presence.text, edition?.text ?? ""].filter { !$0.isEmpty }
+        published.map { attributes in
+            let words = [attributes.text, edition?.text ?? ""].filter { !$0.isEmpty }
             return words.joined(separator: ",")
         }
     }
 
-    /// Deletes its own Lease, so that the others take over at once.
+    /// Has this node's Lease deleted, so that the others take over at once.
     mutating func leave(in turn: inout Turn) {
         guard !isAside else { return leave() }
         isLeaving = true
@@ -235,7 +235,7 @@ struct Membership {
         switch outcome {
         case .done(let metadata):
             if let metadata { adopt(metadata) }
-            // The network has changed while the write was under way.
+            // The attributes have changed while the write was under way.
             if sent.write?.lease?.addresses != annotation { nextWrite = turn.now }
         case .busy(let after?):
             nextWrite = turn.now.advanced(by: min(after, Self.renewPeriod))
@@ -248,8 +248,8 @@ struct Membership {
         }
     }
 
-    /// Takes over the version that the next write is based on, if the watch has not shown it yet. Only the watch says
-    /// which members there are.
+    /// Stores the resourceVersion for the next write, if the watch has not delivered it yet. Only the watch adds
+    /// members.
     private mutating func adopt(_ metadata: ObjectMeta) {
         guard let known = members[nodeName]?.lease.metadata, known.isOlder(than: metadata) else { return }
         members[nodeName]?.lease.metadata = metadata

@@ -2,32 +2,32 @@ import ClusterState
 import SWIM
 import Wire
 
-/// What a daemon says about itself in the gossip: memberlist's metadata of a member, at most 512 bytes.
+/// What a daemon publishes about itself in the gossip: memberlist's member metadata, at most 512 bytes.
 ///
 /// ```
-/// "lbd" 3 | version 1 | flags 1 | instance 8 | sequence 4 | text of its Presence
+/// "lbd" 3 | version 1 | flags 1 | instance 8 | sequence 4 | text of its NodeAttributes
 /// ```
 ///
-/// MetalLB's speakers say nothing, and other programs something else: neither can be read.
+/// MetalLB's speakers publish none, and other programs another format: neither can be decoded.
 package struct Metadata: Hashable, Sendable {
     private static let version: UInt8 = 1
     private static let takesPartFlag: UInt8 = 1
     private static let headerLength = SWIM.Member.mark.count + 14
     private static let maximumLength = 512
-    /// The longest text of a presence that fits, in bytes.
+    /// The longest text of the attributes that fits, in bytes.
     static let maximumPresenceLength = maximumLength - headerLength
     /// How many networks always fit, however long their addresses are: 43 bytes each, a comma, a mark, and the other
     /// words.
     static let certainPrefixCount = 4
 
-    /// The random number of the daemon's process. Its beats carry the same number.
+    /// The random number of the daemon's process. Its heartbeats carry the same number.
     package internal(set) var instance: UInt64
-    /// Counts the versions of what this daemon tells about itself: the latest holds, by whatever way it comes.
+    /// Counts the versions of this daemon's metadata. The latest wins, by whichever route it arrives.
     var sequence: UInt32 = 0
-    /// Whether it answers for addresses. Its lists have been complete once, or it serves what the previous daemon
-    /// answered for or knew; and it is not about to leave.
+    /// Whether the daemon is ready to announce: its lists have been complete once, or it serves what the previous
+    /// daemon announced or knew; and it is not about to leave.
     package internal(set) var takesPart: Bool
-    /// Its network.
+    /// The attributes of its node.
     var presence: Presence
 
     init(instance: UInt64, takesPart: Bool, presence: Presence) {
@@ -36,7 +36,7 @@ package struct Metadata: Hashable, Sendable {
         self.presence = presence
     }
 
-    /// Reads it; nil for what another program says.
+    /// Decodes the metadata; nil for those of another program.
     package init?(_ bytes: [UInt8]) {
         var reader = ByteReader(bytes)
         guard bytes.count <= Self.maximumLength,
@@ -52,13 +52,13 @@ package struct Metadata: Hashable, Sendable {
         presence = Presence(text)
     }
 
-    /// The edition of these metadata.
+    /// The version of these metadata.
     var edition: Edition { Edition(instance: instance, sequence: sequence) }
 
-    /// Whether a member with these metadata is an lbd daemon that has yet to tell about itself.
+    /// Whether `bytes` are those of an lbd daemon that has not published its metadata yet.
     static func isYetToCome(_ bytes: [UInt8]) -> Bool { bytes == SWIM.Member.mark }
 
-    /// The bytes. If the presence is too long, its offer is cut, then its networks, then the interfaces that it names.
+    /// The encoding. Attributes that are too long lose their share offer, then networks, then interface names.
     var bytes: [UInt8] {
         var writer = ByteWriter(capacity: Self.maximumLength)
         writer.write(SWIM.Member.mark)
@@ -66,21 +66,21 @@ package struct Metadata: Hashable, Sendable {
         writer.write(takesPart ? Self.takesPartFlag : 0)
         writer.write(instance)
         writer.write(sequence)
-        var presence = presence
-        while presence.groupText.utf8.count > Self.maximumPresenceLength {
-            if let last = presence.offer?.stations.keys.max() {
-                presence.offer?.stations[last] = nil
+        var trimmed = presence
+        while trimmed.groupText.utf8.count > Self.maximumPresenceLength {
+            if let last = trimmed.offer?.stations.keys.max() {
+                trimmed.offer?.stations[last] = nil
                 continue
             }
-            if presence.prefixes.popLast() != nil { continue }
-            if let last = presence.chosenInterfaces.max() {
-                presence.chosenInterfaces.remove(last)
+            if trimmed.prefixes.popLast() != nil { continue }
+            if let last = trimmed.chosenInterfaces.max() {
+                trimmed.chosenInterfaces.remove(last)
             } else {
-                presence.interfaces = [:]
+                trimmed.interfaces = [:]
                 break
             }
         }
-        writer.write(presence.groupText.utf8)
+        writer.write(trimmed.groupText.utf8)
         return writer.bytes
     }
 }

@@ -1,38 +1,38 @@
 import ClusterState
 
-/// Links of the gossip that work one way, in words for people. What follows from them for the addresses is in
-/// `LiveNodes`.
+/// Messages for operators about gossip that is blocked in one or both directions. `LiveNodes` has the consequences for
+/// the addresses.
 extension Nodes {
-    /// The nodes that live and are not heard here.
+    /// The live nodes from which no gossip arrives here.
     private var unheard: Set<String> { live.unheard.union(blockedPresences.keys) }
 
-    /// The same, as the others are told.
+    /// The same, as published to the other nodes.
     var toldUnheard: Set<String> {
-        let unheard = unheard
-        return unheard.isEmpty || !gossip.presences.isEmpty ? unheard : Presence.everybody
+        let names = unheard
+        return names.isEmpty || !gossip.presences.isEmpty ? names : Presence.everybody
     }
 
-    /// Which nodes live and are not heard here, or do not hear this one, and which port to look at.
+    /// Messages that name the live nodes whose gossip is blocked to or from this one, and the port to check.
     var hearingProblems: [String] {
-        // Asked after each event, and nearly always all hear each other.
+        // Called after each event, and nearly always all nodes reach each other.
         guard gossip.isPortOpen, !unheard.isEmpty || gossip.hasDeafMembers else { return [] }
         let port = "UDP port \(gossip.port)"
         var problems: [String] = []
-        let unheard = unheard.sorted()
+        let names = unheard.sorted()
         if toldUnheard == Presence.everybody {
             problems.append(
-                "no packets from other nodes arrive on \(port), although \(Self.list(unheard)) "
-                    + "\(unheard.count == 1 ? "is" : "are") alive: check this node's firewall")
-        } else if !unheard.isEmpty {
+                "no packets from other nodes arrive on \(port), although \(Self.list(names)) "
+                    + "\(names.count == 1 ? "is" : "are") alive: check this node's firewall")
+        } else if !names.isEmpty {
             problems.append(
-                "no packets from \(Self.list(unheard)) arrive on \(port), although "
-                    + "\(unheard.count == 1 ? "it is" : "they are") alive: check the firewall on both sides"
+                "no packets from \(Self.list(names)) arrive on \(port), although "
+                    + "\(names.count == 1 ? "it is" : "they are") alive: check the firewall on both sides"
             )
         }
-        for (name, presence) in gossip.presences.sorted(by: { $0.key < $1.key })
-        where !presence.hears(ownName) {
+        for (name, attributes) in gossip.presences.sorted(by: { $0.key < $1.key })
+        where !attributes.hears(ownName) {
             problems.append(
-                presence.unheard == Presence.everybody
+                attributes.unheard == Presence.everybody
                     ? "no packets from other nodes reach \"\(name)\" on \(port): check that node's firewall"
                     : "no packets from this node reach \"\(name)\" on \(port): check the firewall on both nodes")
         }
@@ -43,7 +43,7 @@ extension Nodes {
         names.map { "\"\($0)\"" }.joined(separator: " and ")
     }
 
-    /// Reports once which nodes are not heard although they live.
+    /// Logs once each live node whose gossip has stopped arriving.
     package func tellUnheard(since before: LiveNodes, in turn: inout Turn) {
         guard gossip.isPortOpen else { return }
         for name in live.unheard.subtracting(before.unheard).sorted() {

@@ -3,14 +3,14 @@ import KubeWatch
 import Liveness
 import Wire
 
-/// Which nodes are alive and which of them may answer for addresses, this one included.
+/// Which nodes are alive and which of them may announce addresses, this one included.
 package struct Nodes: Sendable {
     let ownName: String
     /// What the Leases show.
     var membership: Membership
-    /// What the gossip and the beats show.
+    /// What the gossip and the heartbeats show.
     var gossip: Gossip
-    /// The verdicts that follow from both, and from the probes.
+    /// The host states derived from both, and from the probes.
     package internal(set) var hosts: Hosts
     /// The addresses of hosts that the previous daemon knew. They count until the Nodes are listed.
     var inheritedAddresses: [String: [IPAddress]] = [:]
@@ -20,8 +20,8 @@ package struct Nodes: Sendable {
     package internal(set) var freshness = Freshness()
     /// Another host with this node's name.
     var namesake = Namesake()
-    /// Whether this node takes part although it may have no Lease: it began without the API server, or the
-    /// server has deleted or refused its Lease.
+    /// Whether this node takes part although it may have no Lease: it started without the API server, or the server has
+    /// deleted or refused its Lease.
     var lacksLease = false
     /// Whether this node may announce `hostAddresses`, which need no API server.
     var servesHostAddresses = false
@@ -45,7 +45,7 @@ package struct Nodes: Sendable {
         package internal(set) var isCutOff = false
     }
 
-    /// Since when each participant has been one.
+    /// Since when each handover participant has been one.
     private var joinedAt: [String: Instant] = [:]
 
     package init(_ settings: Settings, mutations: Mutation = []) {
@@ -74,7 +74,7 @@ package struct Nodes: Sendable {
     /// Whether the others count this node as alive.
     package var isAlive: Bool { live.byName[ownName] != nil }
 
-    /// Whether another node hears of registers.
+    /// Whether another node exchanges owner records.
     package var hasRegistrars: Bool { live.hasRegistrars(besides: ownName) }
 
     /// Combines the Leases, the gossip and the probes into `live`. Returns its previous value. `own` is what this node
@@ -97,8 +97,8 @@ package struct Nodes: Sendable {
         return all
     }
 
-    /// Tells the features the verdicts about the hosts, if they have changed. Connections must not be fetched for
-    /// addresses that this node may be about to yield.
+    /// Publishes the host states to the features, if they have changed. `mayFetch` is false while this node may be
+    /// about to yield addresses: their connections must not be fetched then.
     package mutating func noteHosts(mayFetch: Bool, in turn: inout Turn) {
         let fresh = Reported(
             hosts: hosts.states, isUnplugged: hosts.surroundings.isUnplugged, port: gossip.port,
@@ -121,19 +121,19 @@ package struct Nodes: Sendable {
     /// The other nodes that can give and take open connections now.
     package var participants: Set<String> { Set(gossip.responsive.filter(canHandOver)) }
 
-    /// What the nodes have last published that reply by TCP, ARP or NDP, and whose datagrams are blocked.
+    /// The last attributes of the nodes that reply by TCP, ARP or NDP but whose datagrams are blocked.
     var blockedPresences: [String: Presence] {
-        var presences: [String: Presence] = gossip.replyingPresences
+        var attributes: [String: Presence] = gossip.replyingPresences
         // A loop, since a closure would copy all of Nodes several times for each event.
-        for name in presences.keys where hosts.states[name]?.daemon != .blocked { presences[name] = nil }
-        return presences
+        for name in attributes.keys where hosts.states[name]?.daemon != .blocked { attributes[name] = nil }
+        return attributes
     }
 
     /// Whether the node `name` can give and take open connections now.
     package func canHandOver(_ name: String) -> Bool {
-        guard let presence = gossip.presence(of: name), presence.handsOver else { return false }
+        guard let attributes = gossip.presence(of: name), attributes.handsOver else { return false }
         // A node that has lost its link can only say so in its Lease.
-        return !presence.isNowhere && live.byName[name]?.isNowhere != true
+        return !attributes.isNowhere && live.byName[name]?.isNowhere != true
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
@@ -147,10 +147,10 @@ package struct Nodes: Sendable {
             && owners.allSatisfy { $0 == ownName || live.byName[$0] != nil }
     }
 
-    // MARK: Which may answer
+    // MARK: Which may announce
 
-    /// Judges the live nodes by their Node `objects`, nil while those are not known. Marks all addresses if the result
-    /// is new.
+    /// Recomputes the election from the live nodes and their Node `objects`, nil while those are unknown. Marks all
+    /// addresses if the result has changed.
     package mutating func elect(by objects: [String: Node]?, hasSpeakers: Bool, in turn: inout Turn) {
         let new = Election(nodes: objects, live, hasSpeakers: hasSpeakers)
         if new.isExclusionIgnored, !election.isExclusionIgnored {
@@ -171,21 +171,21 @@ package struct Nodes: Sendable {
             node: ownName)
     }
 
-    /// Why the node with this Node `object` may answer for nothing; nil where it may.
+    /// Why the node with this Node `object` may not announce; nil if it may.
     package func bar(on object: Node?) -> Bar? {
-        let bar = Bar(object)
-        return bar == .excluded && election.isExclusionIgnored ? nil : bar
+        let reason = Bar(object)
+        return reason == .excluded && election.isExclusionIgnored ? nil : reason
     }
 
-    /// The nodes that can answer for `address`, one of `hostAddresses`: those whose check passes; if there are none,
-    /// all that have it in their settings. `own` is what this node tells of itself; nil if it cannot answer.
+    /// The nodes that can announce `address`, one of `hostAddresses`: those whose check passes; if there are none, all
+    /// that have it in their settings. `own` are this node's attributes; nil if it cannot announce.
     package func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: Presence?) -> Candidates {
-        let unheard = blockedPresences
-        var presences = gossip.presences.merging(gossip.replyingPresences) { $1 }
-        presences[ownName] = own
-        let able = presences.filter { $0.value.hostAddresses[address] != nil }.map { name, presence in
+        let blocked = blockedPresences
+        var all = gossip.presences.merging(gossip.replyingPresences) { $1 }
+        all[ownName] = own
+        let able = all.filter { $0.value.hostAddresses[address] != nil }.map { name, attributes in
             Election.Voter(
-                name: name, presence: presence, knowsRegisters: unheard[name] == nil && presence.hears(ownName))
+                name: name, presence: attributes, knowsRegisters: blocked[name] == nil && attributes.hears(ownName))
         }.sorted { $0.name < $1.name }
         let near = Election.neighbours(of: address, among: able)
         let healthy = near.filter { $0.presence.hostAddresses[address] == .passes }
@@ -199,12 +199,12 @@ package struct Nodes: Sendable {
     /// Whether a live node has a kube-proxy that is healthy.
     package var hasKubeProxy: Bool { live.byName.values.contains { $0.kubeProxy == .healthy } }
 
-    /// Judges this node's kube-proxy. Returns whether the verdict has changed.
+    /// Updates the state of this node's kube-proxy, and logs a change. Returns whether there was one.
     mutating func judgeDataPath(in turn: inout Turn) -> Bool {
         let before = dataPath.kubeProxy
-        let isHeardElsewhere =
+        let runsElsewhere =
             !dataPath.isExpected && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
-        dataPath.judge(isHeardElsewhere: isHeardElsewhere, at: turn.now)
+        dataPath.judge(isHeardElsewhere: runsElsewhere, at: turn.now)
         guard dataPath.kubeProxy != before else { return false }
         if dataPath.kubeProxy == .silent {
             turn.record(
@@ -218,14 +218,14 @@ package struct Nodes: Sendable {
         return true
     }
 
-    // MARK: For people
+    // MARK: Status
 
-    /// What is said of a node whose daemon is stalled.
+    /// The problem shown for a node whose daemon is stalled.
     static let stallProblem =
         "lbd is silent there, but the host replies, so it keeps its addresses for up to "
         + "\(Hosts.graceLimit.components.seconds) s"
 
-    /// This node's defect, or that kube-proxy is silent on this node and healthy on another; nil if neither is so.
+    /// This node's defect, or that kube-proxy is unhealthy here and healthy on another node; nil if neither is so.
     var dataPathProblem: String? {
         if let diagnosis = dataPath.diagnosis { return diagnosis.problem }
         guard dataPath.kubeProxy == .silent, hasKubeProxy else { return nil }
@@ -248,13 +248,13 @@ package struct Nodes: Sendable {
         members(of: cluster).map { member in
             // The gossip knows sooner than the Lease that a node has died.
             let isDead = live.byName[member.node] == nil && gossip.verdict(on: member.node).isDead
-            let presence = isDead ? nil : live.byName[member.node] ?? member.presence
+            let latest = isDead ? nil : live.byName[member.node] ?? member.presence
             let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,
                 addresses: member.presence.prefixes.sorted().map(\.description),
-                kubeProxy: presence?.kubeProxy?.rawValue,
-                problem: stall ?? bar(on: cluster.nodes[member.node])?.description ?? presence?.defect?.description)
+                kubeProxy: latest?.kubeProxy?.rawValue,
+                problem: stall ?? bar(on: cluster.nodes[member.node])?.description ?? latest?.defect?.description)
         }
     }
 }

@@ -2,24 +2,24 @@ import ClusterState
 import SWIM
 import Wire
 
-/// Which times the gossip uses: lbd's own while every member is an lbd daemon, as its metadata tell, and memberlist's
-/// as soon as one is not, such as a speaker of MetalLB's.
+/// Selects the gossip's timing: lbd's own while the metadata show that every member is an lbd daemon, and memberlist's
+/// as soon as one is not, such as a MetalLB speaker.
 ///
-/// All members should use the same times, and they do not hear of a change at the same time. Memberlist's times are
-/// long enough for all, so they are taken up at once. lbd's own are taken up only after all members have been lbd
-/// daemons for `calm`. In between some members use the one and some the other: with both, a suspicion lasts long enough
-/// for a refutation at the slower pace.
+/// All members should use the same timing, but they learn of a change at different times. Memberlist's timing is slow
+/// enough for all, so it applies at once. lbd's own applies only after all members have been lbd daemons for
+/// `fastTimingDelay`. In between both are in use: with either, a suspicion lasts long enough for a refutation at the
+/// slower pace.
 struct Pace {
-    /// How long news takes at most to reach every member, at memberlist's pace too.
+    /// The longest time that an update takes to reach every member, even with memberlist's timing.
     private static let calm = Duration.seconds(10)
 
     /// The first member by name that is no lbd daemon; nil if all are.
     private(set) var foreigner: String?
     private var isFast = false
-    /// When lbd's own times may be taken up.
+    /// When lbd's own timing may apply.
     private(set) var nextDeadline: Instant?
 
-    /// Judges the other members, those that are alive or suspected. Returns the times to use, if they change.
+    /// Returns the timing to use, if it changes. `others` are the other members that are alive or suspected.
     mutating func judge(_ others: [SWIM.Member], at now: Instant) -> SWIM.Timing? {
         foreigner = others.filter { !$0.metadata.starts(with: SWIM.Member.mark) }.map(\.name).min()
         guard foreigner == nil else {
@@ -27,7 +27,7 @@ struct Pace {
             defer { isFast = false }
             return isFast ? .lan : nil
         }
-        // Without other members the times stay as they are.
+        // Without other members the timing stays as it is.
         guard !isFast, !others.isEmpty else {
             nextDeadline = nil
             return nil

@@ -21,19 +21,19 @@ struct Unserved {
     private var tally = ServiceTally()
     /// When each entry is to be reported. Those that were reported are missing.
     private var dueAt: [Entry: Instant] = [:]
-    /// When `takeDue` may return something.
+    /// When `drainDueWarnings` may return something.
     private(set) var reviewDue: Instant?
 
     /// How many Services are waiting or not announced.
     var count: Int { waitingSince.count + tally.count }
 
-    /// Notes whether the Service `key` is waiting for an address.
+    /// Records whether the Service `key` is waiting for an address.
     mutating func note(_ key: ObjectKey, isWaiting: Bool, at now: Instant) {
         waitingSince[key] = isWaiting ? waitingSince[key] ?? now : nil
         if waitingSince.isEmpty { waitingSince = [:] }
     }
 
-    /// Notes that `address` is not announced for exactly these Services, ascending.
+    /// Records that `address` is not announced for exactly these Services, ascending.
     mutating func note(_ keys: [ObjectKey], at address: IPAddress, now: Instant) {
         let old = unannounced[address] ?? []
         guard keys != old else { return }
@@ -50,7 +50,7 @@ struct Unserved {
         if unannounced.isEmpty { (unannounced, dueAt, tally) = ([:], [:], ServiceTally()) }
     }
 
-    /// Removes and returns at most `limit` entries whose grace period is over, ascending.
+    /// Removes and returns at most `limit` entries whose `warningDelay` is over, ascending.
     mutating func takeDue(limit: Int, at now: Instant) -> [Entry] {
         let due = dueAt.filter { $0.value <= now }.keys
             .sorted { ($0.service, $0.address) < ($1.service, $1.address) }.prefix(limit)
@@ -59,6 +59,6 @@ struct Unserved {
         return Array(due)
     }
 
-    /// Puts the next review off by a grace period.
+    /// Puts the next review off by `warningDelay`.
     mutating func postpone(at now: Instant) { reviewDue = now.advanced(by: Self.grace) }
 }

@@ -1,15 +1,15 @@
 import KubeWatch
 
-/// Why a node may answer for nothing, though its daemon may be alive.
+/// Why a node may not announce any address, even if its daemon is alive.
 package enum Bar: Hashable, CustomStringConvertible, Sendable {
     /// There is no Node of its name.
     case unknown
     /// Its Node has the condition NetworkUnavailable.
     case networkUnavailable
-    /// Its Node bears the label that excludes it from external load balancers.
+    /// Its Node has the label that excludes it from external load balancers.
     case excluded
 
-    /// What bars a node whose Node object is `node`; nil where nothing does.
+    /// The reason for the Node object `node`; nil if the node is eligible.
     package init?(_ node: Node?) {
         guard let node else {
             self = .unknown

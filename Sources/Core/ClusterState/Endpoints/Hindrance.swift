@@ -1,4 +1,4 @@
-/// Why no node answers for an address of a Service, as the election has found.
+/// Why no node announces an address of a Service, as the election has found.
 package enum Hindrance: Error, Hashable, CustomStringConvertible {
     /// The lists of the API server are not complete yet.
     case unheard
@@ -6,7 +6,7 @@ package enum Hindrance: Error, Hashable, CustomStringConvertible {
     case contested
     /// No endpoint serves.
     case noEndpoint
-    /// Only the endpoints' nodes may answer, and no endpoint names its node.
+    /// Only the endpoints' nodes may announce, and no endpoint names its node.
     case noEndpointNode
     /// Endpoints are on these nodes, which are down, and no other node can serve instead.
     case nodesDown(Set<String>)
@@ -20,17 +20,17 @@ package enum Hindrance: Error, Hashable, CustomStringConvertible {
     case noSession(String)
     /// No advertisement of either kind selects this pool.
     case noAdvertisement(pool: String)
-    /// The L2Advertisements of its pool are for other Services, or for no live node that could answer.
+    /// The L2Advertisements of its pool are for other Services, or for no live node that could announce it.
     case notAdvertised
     /// No live node of these is in the address's network. Where the Service's traffic is local, they are the nodes with
     /// an endpoint.
     case noNeighbour(among: TrafficNodes)
     /// The same for nodes with a peer.
     case noSpeaker(among: TrafficNodes)
-    /// There are live nodes that could answer, and none of them may. Ascending by name; never empty.
+    /// There are live nodes that could announce it, but all are ineligible. Ascending by name; never empty.
     case barred([Barred])
 
-    /// A node that may not answer.
+    /// A node that may not announce, and why.
     package struct Barred: Hashable, Sendable {
         package internal(set) var node: String
         package internal(set) var reason: Bar

@@ -4,29 +4,29 @@ import Liveness
 import Membership
 import Wire
 
-/// The nodes that this node gets no registers of, and whether they answer for addresses by ARP or NDP: those that had
-/// addresses when this node ceased to hear any other, and rivals, which answer for an address of this node's.
+/// Probes by ARP or NDP the nodes whose owner records do not arrive here: those that owned addresses when this node
+/// lost contact with all others, and conflicting announcers, which announce an address of this node.
 ///
-/// One that does is alive: only the gossip does not get through, because of a firewall, say. Its addresses are not
-/// free.
+/// A node that replies is alive: only its gossip is blocked, by a firewall for example. Its addresses must not be taken
+/// over.
 struct SilentNodes {
-    /// How often each of them is asked for an address.
+    /// How often each address is probed.
     private static let period = Duration.seconds(1)
-    /// How long a kernel may go on answering for an address that it bears after the daemon there has died, and a little
-    /// more.
+    /// How long a kernel may keep replying for an address on its interface after the daemon there has died, plus a
+    /// margin.
     private static let afterlife = Duration.seconds(8)
-    /// How long a rival that the gossip calls alive has to tell of its claim, or to hear of this node's.
+    /// How long a conflicting announcer that the gossip reports alive gets to send its claim, or to receive ours.
     private static let agreementTime = Duration.seconds(3)
-    /// How long a rival may go on answering that comes later in the order.
+    /// How long a conflicting announcer that comes later in the hash order may keep replying before this node yields.
     private static let patience = Duration.seconds(8)
-    /// The most addresses that are asked for.
+    /// The most addresses that are probed.
     private static let limit = 64
 
     private struct Subject {
         var name: String
         var question: ScopedAddress
         var isRival: Bool
-        /// When it is asked first. An answer from before does not show that the daemon lives and knows no better.
+        /// When it is first probed. An earlier reply does not show that the daemon is alive and still claims it.
         var askFrom: Instant
         var isAnswering = false
         /// Whether the first result is worth waiting for, as long as the node's host is up.
@@ -39,50 +39,50 @@ struct SilentNodes {
 
     private var subjects: [Subject] = []
     private var askAt: Instant?
-    /// When to forget all but the rivals.
+    /// When to drop all targets but the conflicting announcers.
     private var forgetAt: Instant?
 
-    /// Begins to ask the node `name` for the address in `question`. `isBorne` says that the kernel there bears the
-    /// address, too.
-    mutating func begin(_ name: String, _ question: ScopedAddress, isAwaited: Bool, isBorne: Bool, at now: Instant) {
+    /// Starts to probe `address`, which the unreachable node `name` owned. `isOnInterface` says that the address is on
+    /// an interface there, so that the kernel replies too.
+    mutating func begin(_ name: String, _ address: ScopedAddress, isAwaited: Bool, isBorne isOnInterface: Bool, at now: Instant) {
         forgetAt = nil
         guard !subjects.contains(where: { $0.name == name }) else { return }
-        let delay = isBorne ? Self.afterlife : .zero
-        begin(name, question, isAwaited: isAwaited && !isBorne, isRival: false, after: delay, at: now)
+        let delay = isOnInterface ? Self.afterlife : .zero
+        begin(name, address, isAwaited: isAwaited && !isOnInterface, isRival: false, after: delay, at: now)
     }
 
-    /// The same for a node that claims the address in `question`, which is this node's. One that `mayLetGo` by itself
-    /// gets time for that. `silence` is how long the gossip has called it dead.
+    /// The same for a node that also announces this node's `address`. One that `mayRelease` it by itself gets time for
+    /// that. `deadTime` is how long the gossip has reported it dead.
     mutating func begin(
-        rival name: String, _ question: ScopedAddress, mayLetGo: Bool, deadFor silence: Duration, isBorne: Bool,
+        rival name: String, _ address: ScopedAddress, mayLetGo mayRelease: Bool, deadFor deadTime: Duration, isBorne isOnInterface: Bool,
         at now: Instant
     ) {
-        guard !subjects.contains(where: { $0.isRival && $0.name == name && $0.question == question }) else { return }
-        let delay = mayLetGo ? Self.agreementTime : isBorne ? max(.zero, Self.afterlife - silence) : .zero
-        // A node that is just back from an outage lets go as soon as it hears of this node's claim.
-        begin(name, question, isRival: true, after: max(delay, Hosts.heartbeatTime), at: now)
+        guard !subjects.contains(where: { $0.isRival && $0.name == name && $0.question == address }) else { return }
+        let delay = mayRelease ? Self.agreementTime : isOnInterface ? max(.zero, Self.afterlife - deadTime) : .zero
+        // A node that is just back from an outage releases the address as soon as it receives this node's claim.
+        begin(name, address, isRival: true, after: max(delay, Hosts.heartbeatTime), at: now)
     }
 
     private mutating func begin(
-        _ name: String, _ question: ScopedAddress, isAwaited: Bool = false, isRival: Bool, after delay: Duration,
+        _ name: String, _ address: ScopedAddress, isAwaited: Bool = false, isRival isConflicting: Bool, after delay: Duration,
         at now: Instant
     ) {
         guard subjects.count < Self.limit else { return }
         let askFrom = now.advanced(by: delay)
         subjects.append(
-            Subject(name: name, question: question, isRival: isRival, askFrom: askFrom, isAwaited: isAwaited))
+            Subject(name: name, question: address, isRival: isConflicting, askFrom: askFrom, isAwaited: isAwaited))
         askAt = .earlier(askAt, askFrom)
     }
 
-    /// Other nodes are heard, which tell of those that had addresses. One that shows signs of life gets time for its
-    /// next heartbeat, or it would count as dead until then. Rivals remain until they let go.
+    /// Ends the probes of unreachable owners, since a peer is reachable again and reports on them. One that shows signs
+    /// of life gets time for its next heartbeat, or it would count as dead. Conflicting announcers remain.
     mutating func hearSomebody(among hosts: [String: HostState], at now: Instant) {
         subjects.removeAll { !$0.isRival && !$0.isAnswering && !$0.isAwaited(among: hosts) }
         guard forgetAt == nil, subjects.contains(where: { !$0.isRival }) else { return }
         forgetAt = now.advanced(by: Hosts.heartbeatTime)
     }
 
-    /// Forgets those whose time for a heartbeat is over. Returns whether that was due.
+    /// Drops the unreachable owners once their time for a heartbeat is over. Returns whether that was due.
     mutating func forgetIfDue(at now: Instant) -> Bool {
         guard let due = forgetAt, due <= now else { return false }
         forgetAt = nil
@@ -90,19 +90,19 @@ struct SilentNodes {
         return true
     }
 
-    /// Whether this node, `nodeName`, leaves `address` to a rival: the first of the two in its order keeps it. A rival
-    /// that goes on answering hears nothing of this node. `subject` is the address whose order counts: beside speakers
-    /// of MetalLB's that is the first one of the Service.
+    /// Whether this node, `nodeName`, yields `address` to a conflicting announcer that replies: at once if that comes
+    /// first in the hash order, otherwise after `yieldTimeout`, since it then receives nothing from this node.
+    /// `subject` is the address whose order counts: beside MetalLB speakers, the Service's first.
     func leaves(_ address: IPAddress, orderedBy subject: () -> IPAddress, by nodeName: String, at now: Instant) -> Bool
     {
-        subjects.contains { rival in
-            rival.isRival && rival.isAnswering && rival.question.address == address
-                && (rival.askFrom.advanced(by: Self.patience) <= now
-                    || Election.order([nodeName, rival.name], for: subject().description).first == rival.name)
+        subjects.contains { other in
+            other.isRival && other.isAnswering && other.question.address == address
+                && (other.askFrom.advanced(by: Self.patience) <= now
+                    || Election.order([nodeName, other.name], for: subject().description).first == other.name)
         }
     }
 
-    /// The questions that are due, ascending. Rivals that this node has given the address to are none any more.
+    /// The addresses to probe now, ascending. Drops the conflicting announcers of addresses that this node has lost.
     mutating func takeDue(at now: Instant, isLost: (IPAddress) -> Bool) -> [ScopedAddress] {
         guard let due = askAt, due <= now else { return [] }
         subjects.removeAll { $0.isRival && isLost($0.question.address) }
@@ -110,42 +110,42 @@ struct SilentNodes {
         return Set(subjects.filter { $0.askFrom <= now }.map(\.question)).sorted()
     }
 
-    /// Notes an answer or the end of a question, also of one that was asked for another reason. Returns whether that is
-    /// news.
+    /// Records a reply or the end of a probe, also of one that was sent for another reason. Returns whether
+    /// `replyingNodes` has changed.
     mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) -> Bool {
         for index in subjects.indices where subjects[index].question == report.question {
             subjects[index].isAwaited = false
         }
-        let (asked, isAnswered): (ScopedAddress, Bool)
+        let (probed, hasReply): (ScopedAddress, Bool)
         switch report {
-        case .answered(let question, by: _): (asked, isAnswered) = (question, true)
-        case .ended(let question, answers: let answers): (asked, isAnswered) = (question, !answers.isEmpty)
+        case .answered(let address, by: _): (probed, hasReply) = (address, true)
+        case .ended(let address, answers: let answers): (probed, hasReply) = (address, !answers.isEmpty)
         case .failed: return false
         }
         let before = answering
-        for index in subjects.indices where subjects[index].question == asked {
-            subjects[index].isAnswering = isAnswered && subjects[index].askFrom <= now
+        for index in subjects.indices where subjects[index].question == probed {
+            subjects[index].isAnswering = hasReply && subjects[index].askFrom <= now
         }
-        // It has let the address go.
-        if !isAnswered { subjects.removeAll { $0.isRival && $0.question == asked } }
+        // The conflicting announcer has released the address.
+        if !hasReply { subjects.removeAll { $0.isRival && $0.question == probed } }
         return answering != before
     }
 
-    /// Those that answer.
+    /// The nodes that reply to the probes.
     var answering: Set<String> { Set(subjects.filter(\.isAnswering).map(\.name)) }
 
-    /// Whether a silent node's host is up, and its daemon may still reply for its address.
+    /// Whether an unreachable owner's host is up, and its first probe may still get a reply.
     func isAwaited(among hosts: [String: HostState]) -> Bool {
         subjects.contains { $0.isAwaited(among: hosts) && hosts[$0.name]?.daemon != .alive }
     }
 
     var isEmpty: Bool { subjects.isEmpty }
 
-    /// Whether a rival answers this question.
-    func hasRival(at question: ScopedAddress) -> Bool {
-        subjects.contains { $0.isRival && $0.isAnswering && $0.question == question }
+    /// Whether a conflicting announcer replies for `address`.
+    func hasRival(at address: ScopedAddress) -> Bool {
+        subjects.contains { $0.isRival && $0.isAnswering && $0.question == address }
     }
 
-    /// When they are asked again, or forgotten.
+    /// When the next probe is due, or the unreachable owners are dropped.
     var nextDeadline: Instant? { .earlier(askAt, forgetAt) }
 }

@@ -7,7 +7,7 @@ import Wire
 /// The node that has taken the address has seen how long the outage was, so it decides, and offers the address. The old
 /// owner then fetches the connections as for any optional move.
 struct AffinityFailback {
-    /// The longest outage: the grace time, and a moment until the owner is heard again.
+    /// The longest outage: the grace time, and a moment until the owner is reachable again.
     private static let outageLimit = HostState.graceTime + .milliseconds(500)
     /// How long the owner has to be back without another outage.
     private static let settleTime = Duration.seconds(5)
@@ -44,16 +44,16 @@ struct AffinityFailback {
 
     var nextDeadline: Instant? { failovers.values.lazy.compactMap(\.offerAt).min() }
 
-    /// This node has taken `address` from an unreachable `owner`.
+    /// Records that this node has taken `address` from an unreachable `owner`, unless it was offered recently.
     mutating func note(_ address: IPAddress, takenFrom owner: String, at now: Instant) {
         if let offer = offers[address], offer.at.duration(to: now) < Self.pause { return }
         failovers[address] = Failover(owner: owner, at: now, since: now)
     }
 
-    /// This node no longer has `address`.
+    /// Forgets the failover of `address`, which this node no longer owns.
     mutating func forget(_ address: IPAddress) { failovers[address] = nil }
 
-    /// Follows the nodes that can take connections. Returns the addresses to offer now, and to whom.
+    /// Tracks which previous owners are `participants` again. Returns the addresses to offer now, and to whom.
     mutating func takeOffers(to participants: Set<String>, at now: Instant) -> [(address: IPAddress, node: String)] {
         var due: [(address: IPAddress, node: String)] = []
         for (address, var failover) in failovers {
@@ -72,7 +72,7 @@ struct AffinityFailback {
         return due.sorted { $0.address < $1.address }
     }
 
-    /// The owner of `address` offers it to `node`.
+    /// Records that the owner of `address` offers it to `node`.
     mutating func hearOffer(of address: IPAddress, to node: String, at now: Instant) {
         offers[address] = Offer(node: node, at: now)
     }
@@ -82,7 +82,7 @@ struct AffinityFailback {
         offers[address].map { $0.node == node && $0.at.duration(to: now) <= Self.period } ?? false
     }
 
-    /// The same, but only once for each offer.
+    /// Accepts the current offer of `address` to `node`. Returns true only once for each offer.
     mutating func accept(_ address: IPAddress, by node: String, at now: Instant) -> Bool {
         guard isOffered(address, to: node, at: now), offers[address]?.isAccepted == false else { return false }
         offers[address]?.isAccepted = true

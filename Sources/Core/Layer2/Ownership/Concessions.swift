@@ -1,11 +1,11 @@
 import ClusterState
 import Wire
 
-/// The addresses that other nodes have taken over from this one. Clients may have heard this node last, so it tells
-/// each new owner, which then announces the addresses again. A datagram may be lost, so a concession is sent until the
-/// owner answers with its own registers, or `attemptLimit` times.
+/// Notices to the nodes that have taken addresses over from this one. Clients may have cached this node's MAC address
+/// last, so the new owner announces the addresses again. A datagram may be lost, so a notice is sent until the owner
+/// replies with its own records, or `attemptLimit` times.
 struct Concessions {
-    /// How long to wait for an answer: more than a round trip on a busy network.
+    /// How long to wait for a reply: more than a round trip on a busy network.
     private static let retryPeriod = Duration.milliseconds(200)
     private static let attemptLimit = 3
 
@@ -19,30 +19,30 @@ struct Concessions {
     /// None is due before this.
     private(set) var nextDeadline: Instant?
 
-    /// Notes that `owner` has taken the addresses of `registers`. These are the registers that this node had until
-    /// then.
-    mutating func add(_ registers: Registers.Entries, to owner: String, at now: Instant) {
-        for (address, register) in registers {
-            byOwner[owner, default: [:]][address] = Concession(register: register, dueAt: now)
+    /// Queues notices for `owner`, which has taken the addresses of `records`. These are the records that this node had
+    /// until then.
+    mutating func add(_ records: Registers.Entries, to owner: String, at now: Instant) {
+        for (address, record) in records {
+            byOwner[owner, default: [:]][address] = Concession(register: record, dueAt: now)
         }
         nextDeadline = now
     }
 
-    /// The owner `name` has sent `registers`, so it knows of those concessions.
-    mutating func answered(by name: String, with registers: Registers.Entries) {
-        for (address, _) in registers { byOwner[name]?[address] = nil }
+    /// Removes the notices that the owner `name` has acknowledged by sending `records`.
+    mutating func answered(by name: String, with records: Registers.Entries) {
+        for (address, _) in records { byOwner[name]?[address] = nil }
     }
 
-    /// The concessions to send now, ordered by the owners' names.
+    /// The notices to send now, ordered by the owners' names. Each stays queued until its last attempt.
     mutating func takeDue(at now: Instant) -> [(owner: String, registers: Registers.Entries)] {
         guard let first = nextDeadline, first <= now else { return [] }
         var due: [String: Registers.Entries] = [:]
-        for (owner, concessions) in byOwner {
-            for (address, var concession) in concessions where concession.dueAt <= now {
-                due[owner, default: []].append((address, concession.register))
-                concession.attemptCount += 1
-                concession.dueAt = now.advanced(by: Self.retryPeriod)
-                byOwner[owner]?[address] = concession.attemptCount < Self.attemptLimit ? concession : nil
+        for (owner, notices) in byOwner {
+            for (address, var notice) in notices where notice.dueAt <= now {
+                due[owner, default: []].append((address, notice.register))
+                notice.attemptCount += 1
+                notice.dueAt = now.advanced(by: Self.retryPeriod)
+                byOwner[owner]?[address] = notice.attemptCount < Self.attemptLimit ? notice : nil
             }
         }
         byOwner = byOwner.filter { !$0.value.isEmpty }

@@ -1,19 +1,19 @@
 import ClusterState
 import Wire
 
-/// The answers that a node got when it asked by ARP or NDP for an address.
+/// The replies that a node got to an ARP or NDP probe for an address.
 ///
 /// ```
-/// family 1 (4, 6), address 4 or 16 | flags 1 | stations: count 1, 6 each
+/// family 1 (4, 6), address 4 or 16 | flags 1 | MAC addresses: count 1, 6 each
 /// ```
 struct Finding: Hashable {
     private static let hearingFlag: UInt8 = 1
     private static let maximumStations = 4
 
     var address: IPAddress
-    /// Whether the node that asked has lately heard an answer to any question.
+    /// Whether the probing node has recently received a reply to any probe.
     var isHearing: Bool
-    /// The Ethernet addresses of the stations that answered; empty if none did.
+    /// The MAC addresses that replied; empty if none did.
     var stations: [MACAddress]
 
     init(address: IPAddress, isHearing: Bool, stations: [MACAddress]) {
@@ -24,9 +24,7 @@ struct Finding: Hashable {
 
     /// Reads all that is left.
     ///
-    /// - Throws: `WireError` where it is cut short or too long, tells of more stations than it may, or of an address of
-    ///   no
-    /// family.
+    /// - Throws: `WireError` if it is cut short or too long, has too many MAC addresses, or an unknown address family.
     init(from reader: inout ByteReader) throws(WireError) {
         address = try reader.readIPAddress()
         isHearing = try reader.read(UInt8.self) & Self.hearingFlag != 0
@@ -43,7 +41,7 @@ struct Finding: Hashable {
         writer.write(address)
         writer.write(isHearing ? Self.hearingFlag : 0)
         writer.write(UInt8(clamping: stations.count))
-        for station in stations { writer.write(station) }
+        for macAddress in stations { writer.write(macAddress) }
         return writer.bytes
     }
 }

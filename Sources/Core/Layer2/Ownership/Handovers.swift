@@ -40,12 +40,12 @@ struct Handovers {
     private var states: [IPAddress: State] = [:]
     private var wishes: [Wish] = []
 
-    /// This node has to take `address`. Returns until when to wait for its connections; nil if not any more.
-    mutating func fetch(_ address: IPAddress, from donor: String, at now: Instant) -> Instant? {
+    /// Requests the connections of `address`, which this node has to take. Returns until when to wait; nil once over.
+    mutating func fetch(_ address: IPAddress, from source: String, at now: Instant) -> Instant? {
         if case .fetching(let until) = states[address] { return now < until ? until : nil }
         let until = now.advanced(by: Self.patience)
         states[address] = .fetching(until: until)
-        wish(address, from: donor, .necessary)
+        wish(address, from: source, .necessary)
         return until
     }
 
@@ -67,36 +67,37 @@ struct Handovers {
         return until
     }
 
-    /// The connections of `address` are safe from resets.
+    /// Ends the wait for `address`: its connections are safe from resets.
     mutating func finishHolding(_ address: IPAddress, at now: Instant) {
         if case .holding(let until) = states[address] { states[address] = .holding(until: min(until, now)) }
     }
 
-    private mutating func wish(_ address: IPAddress, from donor: String, _ kind: Wish.Kind) {
-        if let index = wishes.firstIndex(where: { $0.donor == donor && $0.kind == kind }) {
+    private mutating func wish(_ address: IPAddress, from source: String, _ kind: Wish.Kind) {
+        if let index = wishes.firstIndex(where: { $0.donor == source && $0.kind == kind }) {
             wishes[index].addresses.append(address)
         } else {
-            wishes.append(Wish(addresses: [address], donor: donor, kind: kind))
+            wishes.append(Wish(addresses: [address], donor: source, kind: kind))
         }
     }
 
-    /// This node would be a better owner of `address`. Returns when to call this again if it still is.
-    mutating func attract(_ address: IPAddress, from donor: String, at now: Instant) -> Instant {
+    /// Requests the connections of `address` once this node has been its better owner for `podStableTime`. Returns when
+    /// to call this again.
+    mutating func attract(_ address: IPAddress, from source: String, at now: Instant) -> Instant {
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
-            fetchAll(address, from: donor)
+            fetchAll(address, from: source)
         }
         let until = now.advanced(by: Self.settleTime)
         states[address] = .settling(until: until)
         return until
     }
 
-    /// Asks for the connections of `address`, which stays where it is unless all of them can move.
-    mutating func fetchAll(_ address: IPAddress, from donor: String) {
-        wishes.append(Wish(addresses: [address], donor: donor, kind: .optional))
+    /// Requests the connections of `address`, which stays where it is unless all of them can move.
+    mutating func fetchAll(_ address: IPAddress, from source: String) {
+        wishes.append(Wish(addresses: [address], donor: source, kind: .optional))
     }
 
-    /// The connections of `address` have arrived. From now on they depend on this node, so it has to take the address.
+    /// Records that the connections of `address` have arrived. They now depend on this node, so it has to take over.
     mutating func finish(_ address: IPAddress) { states[address] = .fetched }
 
     /// Whether the connections of `address` have arrived since the last call.
@@ -106,12 +107,12 @@ struct Handovers {
         return true
     }
 
-    /// This node does not want `address` any more, or it has another owner.
+    /// Forgets `address`: this node does not want it any more, or it has another owner.
     mutating func forget(_ address: IPAddress) {
         if !states.isEmpty { states[address] = nil }
     }
 
-    /// The requests to make now.
+    /// Removes and returns the requests to make now.
     mutating func takeWishes() -> [Wish] {
         defer { wishes = [] }
         return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, kind: $0.kind) }

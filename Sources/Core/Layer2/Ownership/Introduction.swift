@@ -1,16 +1,16 @@
 import ClusterState
 import Wire
 
-/// The first moments of a daemon, in which it takes no address that it did not have: another node may own it.
+/// The time after a daemon's start in which it takes no address that it did not have: another node may own it.
 struct Introduction {
-    /// How long that lasts if no daemon tells who owns what. By then the others have seen by its Lease that this one
-    /// lives, even if the gossip does not reach it.
+    /// How long the hold lasts if no daemon sends its owner records. By then the others have seen from its Lease that
+    /// this one is alive, even if the gossip does not reach it.
     private static let limit = Duration.seconds(12)
-    /// How long daemons have to show up that this one has not met yet, as after a restart of all.
+    /// How long to wait for daemons that this one has not seen yet, as after a restart of all nodes.
     private static let meetingLimit = Duration.seconds(2)
 
     var begunAt: Instant?
-    /// Whether another daemon has told who owns what.
+    /// Whether another daemon has sent its owner records.
     var isAnswered = false
     private(set) var endedAt: Instant?
 
@@ -20,8 +20,8 @@ struct Introduction {
     /// Until when other daemons may yet show up; nil unless it is under way.
     var meetingEnd: Instant? { isOver ? nil : begunAt?.advanced(by: Self.meetingLimit) }
 
-    /// Ends it if this daemon `knowsEnough`, or the time is over. While it `expectsOthers`, they get their time to show
-    /// up. Returns whether it has ended just now.
+    /// Ends the hold if this daemon `knowsEnough`, or on timeout. While it `expectsOthers`, they get `peerWaitTime` to
+    /// show up. Returns whether it has ended just now.
     mutating func end(knowsEnough: Bool, expectsOthers: Bool, at now: Instant) -> Bool {
         guard let deadline, let meetingEnd, deadline <= now || knowsEnough && (!expectsOthers || meetingEnd <= now)
         else { return false }

@@ -1,14 +1,14 @@
 import ClusterState
 import Wire
 
-/// The moves of addresses that are not told yet.
+/// The moves of addresses that are not reported yet.
 ///
-/// A node often hears that an address has a new owner before it hears what became of the old one. So a move waits for a
-/// moment, and its reason is looked for again if none was known at first.
+/// A node often learns of an address's new owner before it learns what became of the old one. So a move waits for a
+/// moment, and its reason is determined again if none was known at first.
 struct Moves {
     private static let delay = Duration.seconds(1)
 
-    /// A move, until it is told.
+    /// A move that waits to be reported.
     struct Waiting {
         var move: Move
         /// Whether its reason was known at once.
@@ -18,8 +18,8 @@ struct Moves {
 
     private var waiting: [Waiting] = []
 
-    /// Notes `move`, together with another one that waits and differs by its addresses alone. Without a reason so far,
-    /// that of `move` does not count.
+    /// Queues `move`, merged with a waiting one that differs only in its addresses. Unless it `hasReason`, the reason
+    /// in `move` is a placeholder.
     mutating func note(_ move: Move, hasReason: Bool, at now: Instant) {
         let twin = waiting.firstIndex { other in
             (other.move.from, other.move.to, other.move.reason) == (move.from, move.to, move.reason)
@@ -32,7 +32,7 @@ struct Moves {
         waiting[twin].move.services += move.services
     }
 
-    /// The moves that are due, in order.
+    /// Removes and returns the moves that are due, in order.
     mutating func takeDue(at now: Instant) -> [Waiting] {
         guard let due = waiting.first?.due, due <= now else { return [] }
         let ready = waiting.prefix { $0.due <= now }

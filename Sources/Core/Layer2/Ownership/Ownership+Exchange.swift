@@ -2,21 +2,21 @@ import ClusterState
 import Membership
 import Wire
 
-/// The registers of other daemons.
+/// The owner records of other daemons.
 extension Ownership {
-    /// Asks all other daemons for their registers.
+    /// Asks all other daemons for their owner records.
     func askGroup(in turn: inout Turn) {
         exchange.post(.wanted(question: synchronization.question), to: .group, in: &turn)
     }
 
-    /// Merges the registers of `sender`, nil for the gossip, and marks the addresses that have changed. `isAnswering`
-    /// says which addresses this node answers for. Returns whether the sender may have announced one of them.
+    /// Merges the records of `sender` (nil for the gossip), marks the changed addresses and sends back newer records.
+    /// Returns whether the sender may have announced an address that this node `isAnnouncing`.
     mutating func receive(
-        _ entries: Registers.Entries, from sender: String?, isAnswering: (IPAddress) -> Bool, in turn: inout Turn
+        _ entries: Registers.Entries, from sender: String?, isAnswering isAnnouncing: (IPAddress) -> Bool, in turn: inout Turn
     ) -> Bool {
         if let sender { exchange.concessions.answered(by: sender, with: entries) }
         let own: Registers.Entries = entries.compactMap { address, _ in
-            registers[address].flatMap { $0.owner == nodeName && isAnswering(address) ? (address, $0) : nil }
+            registers[address].flatMap { $0.owner == nodeName && isAnnouncing(address) ? (address, $0) : nil }
         }
         let (changed, outdated) = merge(entries, at: turn.now)
         turn.mark(changed)
@@ -29,6 +29,6 @@ extension Ownership {
             exchange.note(answerOf: sender, isNews: true, at: turn.now)
             exchange.send(outdated, to: .member(sender), in: &turn)
         }
-        return outdated.contains { isAnswering($0.address) }
+        return outdated.contains { isAnnouncing($0.address) }
     }
 }

@@ -1,14 +1,16 @@
 import ClusterState
 import Wire
 
-/// Registers as they travel, in direct messages and in the state that memberlist's members exchange.
+/// The encoding of owner records, in direct messages and in the state that memberlist's members exchange.
 ///
-/// ``` for each owner: owner: length 1 (0 for nobody), name | count 2 | for each address: family 1 (4, 6), address 4 or
-/// 16, epoch 8 ```
+/// ```
+/// for each owner: name: length 1 (0 for no owner), bytes | count 2 |
+///     for each address: family 1 (4, 6), address 4 or 16, epoch 8
+/// ```
 ///
 /// All numbers in network byte order.
 extension Registers {
-    /// The registers of some addresses.
+    /// The owner records of some addresses.
     typealias Entries = [(address: IPAddress, register: Register)]
 
     /// Reads all that is left.
@@ -56,6 +58,6 @@ extension Registers {
         return parts
     }
 
-    /// All registers.
+    /// All owner records.
     var all: Entries { entries.map { ($0.key, $0.value) } }
 }

@@ -1,14 +1,14 @@
 import ClusterState
 import Wire
 
-/// The register of each address, as far as this daemon knows. Each node also has a digest of what it owns, by which two
-/// daemons notice that they know different things.
+/// The owner record of each address, as far as this daemon knows. There is also a digest of each node's records, by
+/// which two daemons notice that theirs differ.
 struct Registers: Hashable {
-    /// The most addresses with a register; lbd serves half as many. Others are not kept.
+    /// The most addresses with a record; lbd serves half as many. Further ones are not kept.
     static let limit = 20_000
 
     private(set) var entries: [IPAddress: Register] = [:]
-    /// For each node the digests of its registers, combined by XOR.
+    /// For each node the digests of its records, combined by XOR.
     private(set) var digests: [String: UInt64] = [:]
     /// Counts the changes.
     private(set) var version = 0
@@ -20,30 +20,30 @@ struct Registers: Hashable {
 
     subscript(address: IPAddress) -> Register? { entries[address] }
 
-    /// The result of merging a register that another daemon has sent.
+    /// The result of merging a record that another daemon has sent.
     enum Merge: Hashable {
-        /// It holds from now on.
+        /// The record was stored.
         case adopted
-        /// It held already, or there is no room for it.
+        /// The record was known already, or there is no room for it.
         case unchanged
-        /// This later register holds instead.
+        /// This later record stays instead.
         case outdated(by: Register)
     }
 
-    /// Merges a register of `address` that another daemon has sent.
-    mutating func merge(_ register: Register, at address: IPAddress) -> Merge {
+    /// Merges a record for `address` that another daemon has sent.
+    mutating func merge(_ record: Register, at address: IPAddress) -> Merge {
         guard let known = entries[address] else {
             guard entries.count < Self.limit else { return .unchanged }
-            set(register, at: address)
+            set(record, at: address)
             return .adopted
         }
-        if register == known { return .unchanged }
-        guard register.prevails(over: known, at: address, mutations) else { return .outdated(by: known) }
-        set(register, at: address)
+        if record == known { return .unchanged }
+        guard record.prevails(over: known, at: address, mutations) else { return .outdated(by: known) }
+        set(record, at: address)
         return .adopted
     }
 
-    /// Records that `owner` takes `address` after all earlier owners.
+    /// Records `owner` for `address` with the next epoch, so that it wins against all earlier owners.
     mutating func claim(_ address: IPAddress, for owner: String) {
         guard let known = entries[address] else {
             if entries.count < Self.limit { set(Register(epoch: 1, owner: owner), at: address) }
@@ -53,34 +53,34 @@ struct Registers: Hashable {
         set(Register(epoch: epoch, owner: owner), at: address)
     }
 
-    /// If there is no room any more, makes some by forgetting the addresses that are not `used`.
+    /// If the table is full, removes the records of the addresses that are not in use.
     mutating func makeRoom(used: (IPAddress) -> Bool) {
         guard entries.count >= Self.limit else { return }
-        for (address, register) in entries where !used(address) {
-            toggle(register, at: address)
+        for (address, record) in entries where !used(address) {
+            toggle(record, at: address)
             entries[address] = nil
         }
         version += 1
     }
 
-    private mutating func set(_ register: Register, at address: IPAddress) {
+    private mutating func set(_ record: Register, at address: IPAddress) {
         if let old = entries[address] { toggle(old, at: address) }
-        toggle(register, at: address)
-        entries[address] = register
+        toggle(record, at: address)
+        entries[address] = record
         version += 1
     }
 
-    /// Adds a register to its owner's digest, or takes it out again.
-    private mutating func toggle(_ register: Register, at address: IPAddress) {
-        let digest = (digests[register.owner] ?? 0) ^ Self.digest(register, at: address)
-        digests[register.owner] = digest == 0 ? nil : digest
+    /// Adds a record to its owner's digest, or removes it again.
+    private mutating func toggle(_ record: Register, at address: IPAddress) {
+        let digest = (digests[record.owner] ?? 0) ^ Self.digest(record, at: address)
+        digests[record.owner] = digest == 0 ? nil : digest
     }
 
     /// A digest of the address's two halves and the epoch, mixed by the finalizer of MurmurHash3. It is not meant to
     /// resist attempts to find an equal one.
-    private static func digest(_ register: Register, at address: IPAddress) -> UInt64 {
+    private static func digest(_ record: Register, at address: IPAddress) -> UInt64 {
         let raw = address.rawValue
-        let parts = [UInt64(truncatingIfNeeded: raw), UInt64(truncatingIfNeeded: raw >> 64), register.epoch]
+        let parts = [UInt64(truncatingIfNeeded: raw), UInt64(truncatingIfNeeded: raw >> 64), record.epoch]
         return parts.reduce(0x9E37_79B9_7F4A_7C15) { state, part in
             var mixed = state ^ part
             mixed = (mixed ^ (mixed >> 33)) &* 0xFF51_AFD7_ED55_8CCD
@@ -91,10 +91,10 @@ struct Registers: Hashable {
 }
 
 extension Registers {
-    /// Whatever was computed step by step and is not what a fresh start gives. Always empty.
+    /// Differences between the incrementally updated digests and recomputed ones. Always empty.
     var violations: [String] {
         var fresh = Registers()
-        for (address, register) in entries { fresh.toggle(register, at: address) }
+        for (address, record) in entries { fresh.toggle(record, at: address) }
         return digests == fresh.digests ? [] : ["the digests are not those of the registers"]
     }
 }

@@ -1,8 +1,8 @@
 import ClusterState
 import Wire
 
-/// The claims that this node has recently rejected. It rejects each once: if the other node insists, that has kept the
-/// gateway too, and the two must not trade the address for ever.
+/// The claims that this node has recently rejected. It rejects each only once: if the other node insists, that one
+/// could reach the gateway too, and the two must not trade the address for ever.
 struct Rejections {
     private static let lifetime = Duration.seconds(10)
     /// By then the other node has given way, unless it receives nothing from this one.
@@ -10,7 +10,7 @@ struct Rejections {
 
     private var byNode: [String: (addresses: Set<IPAddress>, at: Instant)] = [:]
 
-    /// Returns whether the claim of `node` to `address` is new.
+    /// Records the rejection of the claim of `node` to `address`. Returns whether it is the first.
     mutating func insert(_ address: IPAddress, of node: String, at now: Instant) -> Bool {
         byNode = byNode.filter { now < $0.value.at.advanced(by: Self.lifetime) }
         return byNode[node, default: ([], now)].addresses.insert(address).inserted

@@ -1,8 +1,8 @@
 import ClusterState
 import Wire
 
-/// The addresses that other nodes have taken since this one last heard from the API server. Their new owners may know
-/// of endpoints and labels that this node does not, so it does not hold its own view against them.
+/// The addresses that other nodes have taken since this one last got an event from the API server. Their new owners may
+/// know of endpoints and labels that this node does not, so it does not take them back based on its own view.
 struct Unconfirmed {
     private var addresses: Set<IPAddress> = []
     /// Those of them that this node would take, going by its view.
@@ -12,10 +12,10 @@ struct Unconfirmed {
 
     mutating func insert(_ address: IPAddress) { addresses.insert(address) }
 
-    /// Has `address` judged again when the view is confirmed.
+    /// Has `address` re-evaluated when the view is confirmed.
     mutating func dispute(_ address: IPAddress) { disputed.insert(address) }
 
-    /// The API server has told something new. Returns the addresses to judge again.
+    /// Clears all entries after a new event from the API server. Returns the addresses to re-evaluate.
     mutating func confirm() -> Set<IPAddress> {
         defer { (addresses, disputed) = ([], []) }
         return disputed
