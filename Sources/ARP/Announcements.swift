@@ -2,19 +2,19 @@ internal import Wire
 
 /// The addresses claimed on one interface, and when each is announced next.
 ///
-/// What is due waits in one of three lanes, each with its own pace, so that repeats and refreshes never hold up an
+/// Due addresses wait in one of three lanes, each with its own rate limit, so that repeats and refreshes never delay an
 /// address that has just been taken over.
 struct Announcements {
     /// How many frames a round for one address has: a gratuitous request and a gratuitous reply. An IPv6 address needs
     /// one unsolicited advertisement, but counts the same.
     static let framesPerRound = 2
-    /// How many rounds announce a takeover: one at once, then 1.1, 2.2, 3.3 and 4.4 s after it, or later if the pace
-    /// requires it.
+    /// How many rounds announce a takeover: one at once, then 1.1, 2.2, 3.3 and 4.4 s after it, or later if the rate
+    /// limit requires it.
     static let rounds = 5
     /// How long between two rounds for an address. Linux ignores a second change within 1 s (its sysctl
     /// neigh/*/locktime).
     static let roundInterval = Duration.milliseconds(1100)
-    /// How many addresses can be announced at once, before the pace of their lane applies.
+    /// How many addresses can be announced at once, before the rate limit of their lane applies.
     static let burst = 64
     /// Refreshes leave together at this many instants of their interval, since each frame wakes all hosts of the
     /// network.
@@ -48,7 +48,7 @@ struct Announcements {
         }
     }
 
-    /// A schedule with its own pace.
+    /// A schedule with its own rate limit.
     private struct Lane {
         var schedule = Schedule()
         var pacer: Pacer
@@ -86,7 +86,7 @@ struct Announcements {
         lanes[lane(0)].schedule.insert(address, due: now)
     }
 
-    /// Forgets `address` and all that is due for it.
+    /// Removes `address` and cancels its pending rounds.
     mutating func release(_ address: IPAddress) {
         guard let sent = roundsSent.removeValue(forKey: address) else { return }
         let left = counts[address.family, default: 0] - 1
@@ -96,7 +96,7 @@ struct Announcements {
 
     /// Makes the first round due for every claimed address, as if it had just been taken.
     mutating func restart(at now: Instant) {
-        // Those that still wait for it keep their places. Else the last of thousands would wait as long as calls come.
+        // Addresses still awaiting their first round keep their place, or repeated calls would starve the last ones.
         for (address, sent) in roundsSent.filter({ $0.value > 0 }) {
             lanes[lane(sent)].schedule.remove(address)
             roundsSent[address] = 0
@@ -104,8 +104,8 @@ struct Announcements {
         }
     }
 
-    /// Returns the addresses to announce now, as far as the paces allow, and schedules the next round of each. After
-    /// the last round comes a refresh every `refreshInterval`, or none if that is zero.
+    /// Returns the addresses to announce now, within the rate limits, and schedules the next round of each. After the
+    /// last round comes a refresh every `refreshInterval`, or none if that is zero.
     mutating func next(
         at now: Instant, refreshInterval: Duration, using rng: inout PRNG
     ) -> [IPAddress] {
@@ -139,7 +139,7 @@ struct Announcements {
         }
     }
 
-    /// When `next` will have an address to announce; nil if none is scheduled.
+    /// When `popDueAddresses` will next return an address; nil if none is scheduled.
     func wake(at now: Instant) -> Instant? {
         lanes.compactMap { lane in
             lane.schedule.first.map { lane.pacer.ready(Self.framesPerRound, due: $0.due, at: now) }

@@ -1,17 +1,17 @@
 public import Wire
 
-/// Answers ARP requests (RFC 826) and neighbour solicitations (RFC 4861) for the addresses that this node has taken,
-/// and announces them. It tells each client by itself that believes another node to have its address.
+/// Replies to ARP requests (RFC 826) and neighbour solicitations (RFC 4861) for the addresses that this node has taken,
+/// and announces them. Clients that have cached another node's MAC address get a unicast update.
 public struct Announcer: Sendable {
-    /// What happens to an announcer.
+    /// The input of an announcer.
     public enum Event: Hashable, Sendable {
-        /// Answer for the address on the interface with this index from now on, and announce it.
+        /// Start to announce the address, and to reply to requests for it, on the interface with this index.
         case take(IPAddress, on: UInt32)
-        /// Stop answering for the address on this interface, and stop announcing it.
+        /// Stop announcing the address, and replying for it, on this interface.
         case release(IPAddress, on: UInt32)
-        /// The clients of the address are shared out among these nodes from now on; nil if the owner has them all.
+        /// Distribute the clients of the address among these share nodes; nil if the owner serves them all.
         case carriers(of: IPAddress, Share?)
-        /// Answer for another node's address from now on; nil ends that.
+        /// Start to reply for another node's address; nil stops that.
         case proxy(IPAddress, Proxy?)
         /// Announce all claimed addresses anew: other hosts may have learned another owner in the meantime.
         case announceAll
@@ -23,25 +23,25 @@ public struct Announcer: Sendable {
         case interface(UInt32, MACAddress?)
         /// A whole Ethernet frame came in on the interface.
         case received(ArraySlice<UInt8>, on: UInt32)
-        /// Whether nothing that is sent leaves the node.
+        /// Whether all outgoing frames are dropped.
         case muted(Bool)
         /// Another node, or the daemon before this one, knows these clients.
         case clients([Client])
-        /// The addresses of the other nodes, which are no clients; replaces the previous ones.
+        /// The addresses of the other nodes, which do not count as clients; replaces the previous ones.
         case nodes(Set<IPAddress>)
-        /// All senders that conntrack has at present for each of these addresses: the answer to `lookForIdleClients`.
+        /// The senders that conntrack has now for each of these addresses: the result of `beginIdleClientCheck`.
         case senders([IPAddress: [Sender]])
         /// The instant of the last `Directive.wake` has come; also harmless at any other time.
         case timer
     }
 
-    /// What an announcer asks of its shell, to be carried out in order.
+    /// The output of an announcer, to be executed in order.
     public enum Directive: Hashable, Sendable {
         /// Send the frame on the interface with this index.
         case send(Frame, on: UInt32)
         /// Send `Event.timer` at this instant; replaces the instant asked for before.
         case wake(at: Instant)
-        /// Tell the other nodes of these clients.
+        /// Publish these clients to the other nodes.
         case share([Client])
     }
 
@@ -52,9 +52,9 @@ public struct Announcer: Sendable {
     /// What was counted for each claimed address since it was claimed.
     public private(set) var tallies: [IPAddress: Tally] = [:]
 
-    /// The addresses whose clients are shared out, whichever node owns them.
+    /// The addresses whose clients are distributed among share nodes, whichever node owns them.
     public private(set) var shares: [IPAddress: Share] = [:]
-    /// The addresses of stalled owners that this node answers for.
+    /// The addresses of stalled owners that this node replies for.
     public private(set) var proxies: [IPAddress: Proxy] = [:]
 
     private let refreshInterval: Duration
@@ -64,8 +64,8 @@ public struct Announcer: Sendable {
     private var telling = Telling()
     private var rebalancing = Rebalancing()
     private var isMuted = false
-    /// Whether what is taken is what the daemon before this one had: that is known before any interface. Later, another
-    /// node may have had it until now.
+    /// Whether addresses taken now are inherited from the previous daemon, which holds until the first interface is
+    /// known. An address taken later may have been another node's.
     private var mayInherit = true
     /// When the pending wake-up is due; nil when none is pending.
     private var wakeAt: Instant?
@@ -100,21 +100,21 @@ public struct Announcer: Sendable {
         return others.union(announcements[index].map { Array($0.addresses) } ?? []).sorted()
     }
 
-    /// For each of `shares`, how many hosts each node carries.
+    /// For each of `shares`, how many hosts each share node serves.
     public func loads(at now: Instant) -> [IPAddress: [MACAddress: Int]] {
         var clients = self.clients
         return Dictionary(uniqueKeysWithValues: shares.map { ($0, $1.loads(of: clients.of($0, at: now))) })
     }
 
-    /// Whether this node is the carrier of `host` for the shared `address`; nil if that host is no known client.
+    /// Whether this node serves `host` for the shared `address`; nil if that host is not a known client.
     func carries(_ host: IPAddress, at address: IPAddress, now: Instant) -> Bool? {
         var clients = self.clients
         let all = Array(clients.of(address, at: now))
-        guard let station = all.first(where: { $0.id.host == host })?.hardwareAddress else { return nil }
-        return shares[address]?.carrier(of: station, lastTold: all.lastTold(at: station)).map(clients.own.contains)
+        guard let mac = all.first(where: { $0.id.host == host })?.hardwareAddress else { return nil }
+        return shares[address]?.carrier(of: mac, lastTold: all.lastTold(at: mac)).map(clients.own.contains)
     }
 
-    /// The clients of all addresses, the latest first.
+    /// The clients of all addresses, most recently seen first.
     public func clients(at now: Instant) -> [Client] { clients.all(at: now) }
 
     /// Whether `address` is claimed on any interface.
@@ -124,15 +124,15 @@ public struct Announcer: Sendable {
         announcements[index]?.contains(address) ?? false
     }
 
-    /// When `lookForIdleClients` is to be called; nil while this node carries no client that belongs elsewhere.
+    /// When to call `beginIdleClientCheck`; nil while this node serves no client that belongs on another share node.
     public var lookDue: Instant? { rebalancing.due }
 
-    /// The addresses for which `Event.senders` is wanted now.
+    /// Returns the addresses for which `Event.senders` is needed now, and schedules the next check.
     public mutating func lookForIdleClients(at now: Instant) -> Set<IPAddress> {
         rebalancing.look(at: shares, clients, now: now)
     }
 
-    /// Takes an event and returns what is to be done about it, in order.
+    /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
         case .received(let bytes, on: let index):
@@ -165,7 +165,7 @@ public struct Announcer: Sendable {
             guard isNew, let proxy, shares[address] == nil, let own = hardwareAddresses[proxy.interfaceIndex] else {
                 return []
             }
-            // A client that has asked since the owner fell silent would ask again only after a second.
+            // A client whose request the stalled owner has missed would retry only after a second.
             return Frame.announcement(of: address, at: proxy.owner).map {
                 .send($0.sent(from: own), on: proxy.interfaceIndex)
             }
@@ -184,9 +184,9 @@ public struct Announcer: Sendable {
             guard hardwareAddresses[index] != address else { return [] }
             hardwareAddresses[index] = address
             mayInherit = false
-            // The loopback interface has the address zero, which stands for an unknown one in what clients believe.
+            // The loopback interface has the MAC address zero, which in `Client.belief` means unknown.
             clients.own = Set(hardwareAddresses.values).subtracting([.zero])
-            // Not earlier: while the interface exists, the frames already sent on it count against its pace.
+            // Not earlier: while the interface exists, the frames already sent on it count against its rate limit.
             if address == nil, !hasClaims(on: index) { announcements[index] = nil }
             announcements[index]?.restart(at: now)
             return announce(on: [index], at: now, &rng)
@@ -209,12 +209,12 @@ public struct Announcer: Sendable {
             return []
         case .timer:
             wakeAt = nil
-            let news = clients.takeNews(at: now)
-            return (news.isEmpty ? [] : [.share(news)]) + announce(on: announcements.keys.sorted(), at: now, &rng)
+            let updates = clients.takeNews(at: now)
+            return (updates.isEmpty ? [] : [.share(updates)]) + announce(on: announcements.keys.sorted(), at: now, &rng)
         }
     }
 
-    /// The answer to a valid question for an address that is claimed on the interface where the question arrived.
+    /// Returns the reply to a valid request for an address served on this interface, and records the client.
     private mutating func answer(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) -> Frame? {
         guard let frame = try? Frame(bytes) else {
             droppedCount += 1
@@ -267,7 +267,7 @@ public struct Announcer: Sendable {
         for index in indexes {
             guard let own = hardwareAddresses[index] else { continue }
             for address in announcements[index]?.next(at: now, refreshInterval: refreshInterval, using: &rng) ?? [] {
-                // A frame to all would take every client from its carrier.
+                // A broadcast would move every client away from its share node.
                 let frames = shares[address] == nil ? Frame.announcement(of: address, at: own) : []
                 directives += frames.map { .send($0, on: index) }
                 countAnnouncement(of: address, frames.count)
@@ -278,8 +278,8 @@ public struct Announcer: Sendable {
         return directives + tellClients(at: now) + wake(at: earliest)
     }
 
-    /// Takes another node's word about a client. The owner of a share stands by the carrier that it has chosen, and
-    /// says so again: news that waited for a cable to come back look fresh.
+    /// Merges another node's entry for a client. The owner of a share keeps the share node that it has chosen and
+    /// notifies the client again, because an update that was delayed by a link outage looks fresh.
     private mutating func merge(_ client: Client, at now: Instant) {
         guard let share = shares[client.id.address], isClaimed(client.id.address), !isMuted,
             let known = clients[client.id], share.carriers.contains(known.belief), known.belief != client.belief,
@@ -288,7 +288,7 @@ public struct Announcer: Sendable {
         telling.begin([known], at: now)
     }
 
-    /// The client's carrier may have changed to this node.
+    /// Schedules an idle check if the client now uses this node but belongs on another share node.
     private mutating func noteCarrier(of id: Client.ID, at now: Instant) {
         guard let share = shares[id.address], let client = clients[id], clients.own.contains(client.belief) else {
             return
@@ -310,49 +310,49 @@ public struct Announcer: Sendable {
         return (foreign.isEmpty ? [] : [.share(foreign)]) + tellClients(at: now)
     }
 
-    /// As the owner, moves a host that its carrier has reported as idle.
+    /// As the owner, moves a host that its share node has reported as idle.
     private mutating func move(_ report: Client, at now: Instant) {
         guard let share = shares[report.id.address], isClaimed(report.id.address), !isMuted else { return }
         let entries = clients.of(report.id.address, at: now).filter { $0.hardwareAddress == report.hardwareAddress }
         guard let host = entries.lastTold(at: report.hardwareAddress) else { return }
-        // The reporter has missed that the host is elsewhere, so its evidence is worthless. It gets the news again.
+        // The reporter has missed that the host has moved, so its report is void. Publish the host's entry again.
         guard host.belief == report.belief else { return clients.tell(host.id, of: host.belief, at: now) }
-        guard let carrier = rebalancing.destination(of: host, in: share, at: now) else { return }
-        for entry in entries { clients.tell(entry.id, of: carrier, at: now) }
+        guard let node = rebalancing.destination(of: host, in: share, at: now) else { return }
+        for entry in entries { clients.tell(entry.id, of: node, at: now) }
         telling.begin(entries, at: now)
     }
 
-    /// The clients that believe `address` to be at a node that does not carry them.
+    /// The clients that have cached the MAC address of a node that does not serve `address`.
     private mutating func misled(about address: IPAddress, at now: Instant) -> [Client] {
         let right = shares[address]?.carriers ?? clients.own
         return clients.of(address, at: now).filter { !right.contains($0.belief) }
     }
 
-    /// Has the clients told whom an announcement of `address` may not reach: in a share that is all of them.
+    /// Queues unicast updates for the clients that an announcement of `address` may miss: in a share, all of them.
     private mutating func remindClients(of address: IPAddress, at now: Instant) {
         telling.begin(misled(about: address, at: now), at: now)
         if shares[address] != nil { telling.begin(Array(clients.of(address, at: now)), isUrgent: false, at: now) }
     }
 
-    /// Tells the clients whose turn it is where their address is, each by itself.
+    /// Sends the unicast updates that are due. Each gives one client the MAC address to use.
     private mutating func tellClients(at now: Instant) -> [Directive] {
         guard !isMuted else { return [] }
         var directives: [Directive] = []
         while let id = telling.next(at: now) {
             guard let client = clients[id] else { continue }
-            let stations = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
+            let ownMACs = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
             let lastTold = clients.lastTold(of: id.address, at: client.hardwareAddress, now: now)
-            let carrier = shares[id.address]?.carrier(of: client.hardwareAddress, lastTold: lastTold)
-            for (index, own) in stations.sorted(by: { $0.key < $1.key }) {
-                let frames = Frame.notice(to: client, station: carrier ?? own)
+            let node = shares[id.address]?.carrier(of: client.hardwareAddress, lastTold: lastTold)
+            for (index, own) in ownMACs.sorted(by: { $0.key < $1.key }) {
+                let frames = Frame.notice(to: client, station: node ?? own)
                 directives += frames.map { .send($0.sent(from: own), on: index) }
-                clients.tell(id, of: carrier ?? own, at: now)
+                clients.tell(id, of: node ?? own, at: now)
             }
         }
         return directives + wake(at: telling.wake(at: now)) + wake(at: clients.newsDue)
     }
 
-    /// Asks for a wake-up at `due`, unless an earlier one is pending.
+    /// Requests a wake-up at `due`, unless an earlier one is pending.
     private mutating func wake(at due: Instant?) -> [Directive] {
         guard let due, due < wakeAt ?? Instant(nanoseconds: .max) else { return [] }
         wakeAt = due

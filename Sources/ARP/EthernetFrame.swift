@@ -34,7 +34,7 @@ extension EthernetFrame {
         packet.write(to: &writer)
     }
 
-    /// The answer to `request`, sent to the asker alone: the target is at `hardwareAddress`.
+    /// The unicast reply to `request`: the target is at `hardwareAddress`.
     static func reply(to request: Packet, from hardwareAddress: MACAddress) -> EthernetFrame {
         EthernetFrame(
             destination: request.senderHardwareAddress, source: hardwareAddress,
@@ -45,8 +45,8 @@ extension EthernetFrame {
                 targetProtocolAddress: request.senderProtocolAddress))
     }
 
-    /// A gratuitous ARP packet (RFC 5944 section 4.6, RFC 5227 section 3): tells all hosts that `address` is at
-    /// `hardwareAddress`. It is a request or a reply, since some hosts heed only one of the two.
+    /// A gratuitous ARP packet (RFC 5944 section 4.6, RFC 5227 section 3): announces to all hosts that `address` is at
+    /// `hardwareAddress`. It is a request or a reply, since some hosts accept only one of the two.
     static func gratuitous(
         _ operation: Packet.Operation, for address: IPv4Address, from hardwareAddress: MACAddress
     ) -> EthernetFrame {
@@ -57,18 +57,18 @@ extension EthernetFrame {
                 targetHardwareAddress: .broadcast, targetProtocolAddress: address))
     }
 
-    /// The two frames that tell one host that `address` is at `hardwareAddress`: a request for the host's own address,
-    /// and a gratuitous reply. In the reply both Ethernet addresses are the owner's, or Linux would not heed it within
-    /// a second after another answer (its sysctl neigh/*/locktime).
+    /// The two frames that notify one host that `address` is at `hardwareAddress`: a request for the host's own
+    /// address, and a gratuitous reply. In the reply both Ethernet addresses are the owner's, or Linux would ignore it
+    /// within a second after another reply (its sysctl neigh/*/locktime).
     static func notice(
         of address: IPv4Address, at hardwareAddress: MACAddress, to host: IPv4Address, at destination: MACAddress
     ) -> [EthernetFrame] {
-        let question = Packet(
+        let request = Packet(
             operation: .request, senderHardwareAddress: hardwareAddress, senderProtocolAddress: address,
             targetHardwareAddress: .zero, targetProtocolAddress: host)
-        let news = Packet(
+        let reply = Packet(
             operation: .reply, senderHardwareAddress: hardwareAddress, senderProtocolAddress: address,
             targetHardwareAddress: hardwareAddress, targetProtocolAddress: address)
-        return [question, news].map { EthernetFrame(destination: destination, source: hardwareAddress, packet: $0) }
+        return [request, reply].map { EthernetFrame(destination: destination, source: hardwareAddress, packet: $0) }
     }
 }

@@ -4,21 +4,21 @@ extension Filter {
     /// The most ranges that a program compares with; if there are more, the nearest ones are joined.
     private static let maximumBearerRanges = 60
 
-    /// A program that accepts the frames of stations that have an address in `ranges`: ARP packets with such a sender
-    /// address, or neighbour advertisements with such a target. With `seekers`, also of those that probe for one: ARP
+    /// A program that accepts the frames of hosts that use an address in `ranges`: ARP packets with such a sender
+    /// address, or neighbour advertisements with such a target. With `probesToo` it also accepts probes for one: ARP
     /// packets without a sender address, or neighbour solicitations, with such a target. It may accept a few more,
     /// never fewer.
-    public static func bearers(of family: AddressFamily, in ranges: [AddressRange], seekers: Bool) -> Filter {
+    public static func bearers(of family: AddressFamily, in ranges: [AddressRange], seekers probesToo: Bool) -> Filter {
         switch family {
-        case .ipv4: Filter(instructions: bearers(in: joined(merged(ranges), limit: maximumBearerRanges), seekers))
-        case .ipv6: Filter(instructions: neighborMessages(seekers) + targets(in: ranges))
+        case .ipv4: Filter(instructions: bearers(in: joined(merged(ranges), limit: maximumBearerRanges), probesToo))
+        case .ipv6: Filter(instructions: neighborMessages(probesToo) + targets(in: ranges))
         }
     }
 
-    private static func bearers(in ranges: [ClosedRange<UInt32>], _ seekers: Bool) -> [BPFInstruction] {
+    private static func bearers(in ranges: [ClosedRange<UInt32>], _ probesToo: Bool) -> [BPFInstruction] {
         // Where the comparison for packets without a sender address begins. The program ends with two returns.
         let noSender = 5 + 2 * ranges.count
-        let drop = seekers ? noSender + 3 + 2 * ranges.count : noSender
+        let drop = probesToo ? noSender + 3 + 2 * ranges.count : noSender
         var program: [BPFInstruction] = []
         func skip(to index: Int) -> UInt8 { UInt8(index - program.count - 1) }
         func expect(_ code: UInt16, _ offset: UInt32, _ value: UInt32) {
@@ -38,7 +38,7 @@ extension Filter {
         expect(Code.loadWord, Offset.hardwareAndProtocolType, Packet.ethernetAndIPv4)
         program.append(BPFInstruction(code: Code.loadWord, operand: Offset.senderProtocolAddress))
         compare(elseTo: noSender)
-        if seekers {
+        if probesToo {
             expect(Code.loadWord, Offset.senderProtocolAddress, 0)
             program.append(BPFInstruction(code: Code.loadWord, operand: Offset.targetProtocolAddress))
             compare(elseTo: drop)
@@ -48,8 +48,8 @@ extension Filter {
         return program
     }
 
-    /// Continues with neighbour advertisements, and with solicitations for `seekers`, and drops all other frames.
-    private static func neighborMessages(_ seekers: Bool) -> [BPFInstruction] {
+    /// Continues with neighbour advertisements, and with solicitations if `probesToo`; drops all other frames.
+    private static func neighborMessages(_ probesToo: Bool) -> [BPFInstruction] {
         let solicitation = BPFInstruction(
             code: Code.jumpIfEqual, jumpTrue: 2, operand: UInt32(NeighborSolicitation.type) << 8)
         return check(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
@@ -57,7 +57,7 @@ extension Filter {
                 Code.loadHalfWord, NeighborOffset.nextHeaderAndHopLimit,
                 UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
             + [BPFInstruction(code: Code.loadHalfWord, operand: NeighborOffset.typeAndCode)]
-            + (seekers ? [solicitation] : []) + [
+            + (probesToo ? [solicitation] : []) + [
                 BPFInstruction(code: Code.jumpIfEqual, jumpTrue: 1, operand: UInt32(NeighborAdvertisement.type) << 8),
                 BPFInstruction(code: Code.returnConstant, operand: 0),
             ]

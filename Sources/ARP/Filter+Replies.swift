@@ -1,7 +1,7 @@
 public import Wire
 
 extension Filter {
-    /// A program that accepts the answers that a `Resolver` waits for, and little else: ARP replies, or neighbour
+    /// A program that accepts the replies that a `Resolver` waits for, and little else: ARP replies, or neighbour
     /// advertisements. It also accepts ARP requests for addresses in `ranges`.
     public static func answers(of family: AddressFamily, andRequestsFor ranges: [AddressRange] = []) -> Filter {
         switch family {

@@ -1,7 +1,7 @@
 internal import Wire
 
 extension Frame {
-    /// Asks whether any host has `address`, without giving an address of the sender.
+    /// A probe for whether any host has `address`. It has no sender address.
     static func probe(for address: IPAddress, from hardwareAddress: MACAddress) -> Frame {
         switch address {
         case .v4(let address): .arp(.probe(for: address, from: hardwareAddress))

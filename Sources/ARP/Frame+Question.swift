@@ -1,24 +1,23 @@
 package import Wire
 
 extension Frame {
-    /// The frame with which `station` asks its network who has `address`. Without an IPv4 address of its own it sends a
-    /// probe. Without an IPv6 address it cannot ask, and the result is nil: the answer would go to all hosts.
-    package static func question(who address: IPAddress, from station: Resolver.Station) -> Frame? {
-        let own = station.nearestAddress(to: address)
+    /// The ARP request or neighbour solicitation for `address` from `interface`. Without an IPv4 address there, it is a
+    /// probe. Without an IPv6 address the result is nil, because the reply would go to all hosts.
+    package static func question(who address: IPAddress, from interface: Resolver.Station) -> Frame? {
+        let own = interface.nearestAddress(to: address)
         switch (address, own) {
         case (.v4(let address), .v4(let own)?):
-            return .arp(.question(who: address, from: own, at: station.hardwareAddress))
+            return .arp(.question(who: address, from: own, at: interface.hardwareAddress))
         case (.v4(let address), _):
-            return .arp(.probe(for: address, from: station.hardwareAddress))
+            return .arp(.probe(for: address, from: interface.hardwareAddress))
         case (.v6(let address), .v6(let own)?):
-            return .ndp(.question(who: address, from: own, at: station.hardwareAddress))
+            return .ndp(.question(who: address, from: own, at: interface.hardwareAddress))
         case (.v6, _):
             return nil
         }
     }
 
-    /// The address and the station that an answer names; nil unless the answer was sent to the interface at `own`
-    /// alone.
+    /// The IP and MAC address in a reply; nil unless the frame is a unicast reply to the interface at `own`.
     package func answer(to own: MACAddress) -> (address: IPAddress, station: MACAddress)? {
         switch self {
         case .arp(let frame):
@@ -37,7 +36,7 @@ extension Frame {
 }
 
 extension Resolver.Station {
-    /// The station's address in the same network as `address`, else its first of the same family.
+    /// The interface's address in the same network as `address`, else its first of the same family.
     fileprivate func nearestAddress(to address: IPAddress) -> IPAddress? {
         let own = addresses.filter { $0.address.family == address.family }
         return (own.first { $0.contains(address) } ?? own.first)?.address

@@ -1,6 +1,6 @@
 public import Wire
 
-/// A frame of ARP or neighbour discovery, the protocols that tell where an address is.
+/// A frame of ARP or neighbour discovery, the protocols that resolve an IP address to a MAC address.
 public enum Frame: Hashable, Sendable {
     /// ARP, for IPv4.
     case arp(EthernetFrame)
@@ -29,8 +29,8 @@ public enum Frame: Hashable, Sendable {
         }
     }
 
-    /// The frames that tell all hosts that `address` is at `hardwareAddress`: two of ARP, since some hosts heed only
-    /// one kind.
+    /// The frames that announce to all hosts that `address` is at `hardwareAddress`: two for ARP, since some hosts
+    /// accept only one kind.
     static func announcement(of address: IPAddress, at hardwareAddress: MACAddress) -> [Frame] {
         switch address {
         case .v4(let address):

@@ -10,7 +10,7 @@ struct Pacer {
     /// When the whole burst is available again.
     private var full = Instant(nanoseconds: .min)
 
-    /// A pacer for `framesPerSecond`, and `burst` frames at once.
+    /// A rate limiter for `framesPerSecond`, and `burst` frames at once.
     init(framesPerSecond: Int, burst: Int, quantum: Duration = .milliseconds(10)) {
         self.quantum = quantum
         interval = .seconds(1) / framesPerSecond

@@ -14,25 +14,25 @@ public struct Prober: Sendable {
     public static let probeCount = 3
     /// PROBE_MIN and PROBE_MAX: how long between two probes for an address.
     public static let probeInterval = (least: Duration.seconds(1), most: Duration.seconds(2))
-    /// ANNOUNCE_WAIT: how long to wait for an answer after the last probe, before the address counts as free.
+    /// ANNOUNCE_WAIT: how long to wait for a reply after the last probe, before the address counts as free.
     public static let announceWait = Duration.seconds(2)
     /// How many frames may leave at once: 50 a second.
     public static let calmBurst = 5
-    /// The same once more than `calmLimit` addresses were probed at once, until none is: 200 a second. An access point
-    /// that sends broadcasts at 1 Mbit/s takes a sixth of its time for that.
+    /// The burst size from when more than `calmLimit` addresses are probed until none is: 200 frames a second. An
+    /// access point that sends broadcasts at 1 Mbit/s takes a sixth of its time for that.
     public static let hurriedBurst = 20
-    /// How many addresses are probed at the calm pace. More are probed at once only if Services wait for them.
+    /// How many addresses are probed at the slower rate. More are probed at once only if Services wait for them.
     public static let calmLimit = 160
     /// How long from the first frame of a burst to the next burst.
     public static let burstInterval = Duration.milliseconds(100)
-    /// How long before the same station is reported again for the same watched address.
+    /// How long before the same MAC address is reported again for the same watched address.
     private static let sightingPause = Duration.seconds(1)
     /// How many sightings are remembered.
     private static let sightingLimit = 1_024
     /// How many addresses can be probed at once; any further probe fails.
     public static let probeLimit = 1_024
 
-    /// What happens to a prober.
+    /// The input of a prober.
     public enum Event: Hashable, Sendable {
         /// The Ethernet addresses of all interfaces that frames can leave by, by index; replaces the previous ones.
         case interfaces([UInt32: MACAddress])
@@ -40,7 +40,7 @@ public struct Prober: Sendable {
         case probe(ScopedAddress)
         /// The frame of the last `Directive.send` for this probe could not be sent.
         case unsent(ScopedAddress)
-        /// Report every station that has an address in these ranges, whether it is probed or not; replaces the previous
+        /// Report every host that has an address in these ranges, whether it is probed or not; replaces the previous
         /// ranges.
         case watch([AddressRange])
         /// A whole Ethernet frame came in on the interface with this index.
@@ -49,15 +49,15 @@ public struct Prober: Sendable {
         case timer
     }
 
-    /// The result of a probe, or a station at a watched address.
+    /// The result of a probe, or a host seen at a watched address.
     public enum Report: Hashable, Sendable {
-        /// No station has said that it has the address.
+        /// No host has claimed the address.
         case free(ScopedAddress)
-        /// This station has the address, or is probing for it too.
+        /// The host with this MAC address has the address, or is probing for it too.
         case used(ScopedAddress, by: MACAddress)
         /// The probe could not be sent.
         case failed(ScopedAddress)
-        /// This station has a watched address; reported once a second at most.
+        /// The host with this MAC address has a watched address; reported once a second at most.
         case seen(ScopedAddress, by: MACAddress)
 
         /// The probe, or the watched address, that the report is about.
@@ -68,7 +68,7 @@ public struct Prober: Sendable {
         }
     }
 
-    /// What a prober asks of its shell, to be carried out in order.
+    /// The output of a prober, to be executed in order.
     public enum Directive: Hashable, Sendable {
         /// Send the frame on the probe's interface.
         case send(Frame, for: ScopedAddress)
@@ -85,7 +85,7 @@ public struct Prober: Sendable {
         var dueAt: Instant
     }
 
-    /// A station that was seen to have an address.
+    /// A host that was seen to have an address.
     private struct Sighting: Hashable {
         var probe: ScopedAddress
         var station: MACAddress
@@ -113,15 +113,15 @@ public struct Prober: Sendable {
     /// A prober that knows no interface.
     public init() {}
 
-    /// Whether answers are waited for on the interface with this index.
+    /// Whether replies are awaited on the interface with this index.
     public func isProbing(on index: UInt32) -> Bool { inquiries.keys.contains { $0.interfaceIndex == index } }
 
-    /// Takes an event and returns what is to be done about it, in order.
+    /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var directives: [Directive] = []
         switch event {
-        case .interfaces(let stations):
-            self.stations = stations
+        case .interfaces(let macs):
+            self.stations = macs
         case .probe(let probe):
             guard inquiries[probe] == nil else { return [] }
             guard inquiries.count < Self.probeLimit, stations[probe.interfaceIndex] != nil else {
@@ -154,8 +154,8 @@ public struct Prober: Sendable {
     }
 
     private mutating func end(_ probe: ScopedAddress, _ report: Report, _ directives: inout [Directive]) {
-        guard let inquiry = inquiries.removeValue(forKey: probe) else { return }
-        queues[inquiry.sentCount].removeAll { $0 == probe }
+        guard let active = inquiries.removeValue(forKey: probe) else { return }
+        queues[active.sentCount].removeAll { $0 == probe }
         directives.append(.report(report))
     }
 }
@@ -166,7 +166,7 @@ extension Prober {
     /// Sends the frames that are due, as far as the burst allows, and ends the probes whose time is over.
     private mutating func act(at now: Instant, _ directives: inout [Directive]) {
         var reports: [Directive] = []
-        while let probe = queues[Self.probeCount].first, let inquiry = inquiries[probe], inquiry.dueAt <= now {
+        while let probe = queues[Self.probeCount].first, let active = inquiries[probe], active.dueAt <= now {
             end(probe, stations[probe.interfaceIndex] == nil ? .failed(probe) : .free(probe), &reports)
         }
         while burstCount < burstLimit || nextBurstAt <= now, let probe = nextToSend(at: now) {
@@ -188,14 +188,14 @@ extension Prober {
     }
 
     private mutating func send(_ probe: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
-        guard var inquiry = inquiries[probe], let own = stations[probe.interfaceIndex] else {
+        guard var active = inquiries[probe], let own = stations[probe.interfaceIndex] else {
             return end(probe, .failed(probe), &directives)
         }
-        queues[inquiry.sentCount].removeFirst()
-        inquiry.sentCount += 1
-        inquiry.dueAt = now.advanced(by: inquiry.sentCount < Self.probeCount ? interval : Self.announceWait)
-        queues[inquiry.sentCount].append(probe)
-        inquiries[probe] = inquiry
+        queues[active.sentCount].removeFirst()
+        active.sentCount += 1
+        active.dueAt = now.advanced(by: active.sentCount < Self.probeCount ? interval : Self.announceWait)
+        queues[active.sentCount].append(probe)
+        inquiries[probe] = active
         directives.append(.send(.probe(for: probe.address, from: own), for: probe))
     }
 
@@ -209,28 +209,27 @@ extension Prober {
 
     // MARK: Frames
 
-    /// Notes a frame, and ignores it unless it is about an address that is probed or watched.
+    /// Ends the probe that a frame conflicts with, or reports the use of a watched address. Ignores other frames.
     private mutating func hear(
         _ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant, _ directives: inout [Directive]
     ) {
-        guard let frame = try? Frame(bytes), let (address, station) = frame.bearer ?? frame.seeker else { return }
-        // One interface of this node may hear what another one sends.
-        guard station != .zero, !station.isMulticast, !stations.values.contains(station) else { return }
+        guard let frame = try? Frame(bytes), let (address, mac) = frame.bearer ?? frame.seeker else { return }
+        // One interface of this node may receive what another one sends.
+        guard mac != .zero, !mac.isMulticast, !stations.values.contains(mac) else { return }
         let probe = ScopedAddress(address, on: index)
-        guard inquiries[probe] == nil else { return end(probe, .used(probe, by: station), &directives) }
-        // A station that probes for an address does not have it. The owner answers, and the station leaves the address
-        // alone.
+        guard inquiries[probe] == nil else { return end(probe, .used(probe, by: mac), &directives) }
+        // A host that probes for an address does not have it. The owner replies, and the host leaves the address alone.
         guard frame.seeker == nil, watched.contains(where: { $0.contains(address) }) else { return }
-        let sighting = Sighting(probe: probe, station: station)
+        let sighting = Sighting(probe: probe, station: mac)
         if let last = sightings[sighting], last.duration(to: now) < Self.sightingPause { return }
         if sightings.count >= Self.sightingLimit { sightings = [:] }
         sightings[sighting] = now
-        directives.append(.report(.seen(probe, by: station)))
+        directives.append(.report(.seen(probe, by: mac)))
     }
 }
 
 extension Frame {
-    /// An address, and the station that has it according to the frame (RFC 5227 section 2.4).
+    /// The address that the frame's sender claims to have, and its MAC address (RFC 5227 section 2.4).
     fileprivate var bearer: (IPAddress, MACAddress)? {
         switch self {
         case .arp(let frame):
@@ -243,8 +242,8 @@ extension Frame {
         }
     }
 
-    /// An address, and the station that probes for it. That is a conflict only for a host that probes for the address
-    /// at the same time (RFC 5227 section 2.1.1, RFC 4862 section 5.4.3).
+    /// The address that the frame's sender probes for, and its MAC address. That is a conflict only for a host that
+    /// probes for the address at the same time (RFC 5227 section 2.1.1, RFC 4862 section 5.4.3).
     fileprivate var seeker: (IPAddress, MACAddress)? {
         switch self {
         case .arp(let frame):

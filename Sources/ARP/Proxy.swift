@@ -2,7 +2,7 @@ public import Wire
 
 /// Proxy ARP or NDP for an address whose owner's daemon is stalled: the replies name the owner's MAC address.
 public struct Proxy: Hashable, Sendable {
-    /// The interface on which the clients ask.
+    /// The interface on which the clients' requests arrive.
     public var interfaceIndex: UInt32
     /// The owner's MAC address.
     public var owner: MACAddress

@@ -1,6 +1,6 @@
 internal import Wire
 
-/// A question for an address, of either protocol, as the owner of the address receives it.
+/// An ARP request or neighbour solicitation, as the owner of the address receives it.
 struct Request {
     private enum Kind {
         case arp(Packet)
@@ -9,16 +9,16 @@ struct Request {
 
     /// The address that is asked for.
     let target: IPAddress
-    /// The address that the asker gives as its own; 0.0.0.0 or `::` in a probe.
+    /// The address that the sender gives as its own; 0.0.0.0 or `::` in a probe.
     let senderAddress: IPAddress
-    /// The Ethernet address that the asker gives as its own.
+    /// The Ethernet address that the sender gives as its own.
     let sender: MACAddress
     /// The source address of the Ethernet frame.
     let source: MACAddress
     private let kind: Kind
     private let destination: MACAddress
 
-    /// The question in `frame`; nil if it is no question.
+    /// The request in `frame`; nil if the frame is something else.
     init?(_ frame: Frame) {
         switch frame {
         case .arp(let frame):
@@ -38,27 +38,27 @@ struct Request {
         }
     }
 
-    /// Whether the question was sent to all hosts that may have the address, or to the interface at `own` alone.
+    /// Whether the request was sent to all hosts that may have the address, or by unicast to the interface at `own`.
     func isFor(_ own: MACAddress) -> Bool {
         guard case .ndp(let frame, let solicitation) = kind else {
             return destination == .broadcast || destination == own
         }
         let group = solicitation.target.solicitedNodeGroup
         return switch frame.destinationAddress {
-        // A packet to a group may arrive in a frame to one station alone: access points convert it.
+        // A multicast packet may arrive in a unicast frame: access points convert it.
         case group: destination == group.groupHardwareAddress || destination == own
         case solicitation.target: destination == own
         default: false
         }
     }
 
-    /// Whether the asker does not know where the address is.
+    /// Whether the request is not unicast, which means that the sender has no MAC address cached.
     var isToAll: Bool {
         guard case .ndp(let frame, let solicitation) = kind else { return destination == .broadcast }
         return frame.destinationAddress != solicitation.target
     }
 
-    /// The answer that tells the asker that the target is at `own`.
+    /// The reply that says that the target is at `own`.
     func answer(_ own: MACAddress) -> Frame {
         switch kind {
         case .arp(let packet): .arp(.reply(to: packet, from: own))

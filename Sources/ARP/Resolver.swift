@@ -1,25 +1,25 @@
 public import Wire
 
-/// Asks who has an address, and reports the answers. It asks as a host would that wants to send to the address (RFC
-/// 826, RFC 4861 section 7.2.2).
+/// Resolves addresses and reports the replies. It sends the same requests as a host that wants to send to the address
+/// (RFC 826, RFC 4861 section 7.2.2).
 ///
-/// A question is repeated until a station answers, up to `requestCount` times, from the node's own address on that
-/// network. Without an IPv4 address there, the node sends a probe (RFC 5227 section 1.1). Without an IPv6 address it
-/// cannot ask, since the answer would go to all hosts. Only an answer to this node alone counts: a station that
-/// announces an address to all hosts need not answer for it.
+/// A query sends up to `requestCount` requests until a host replies, from the node's own address on that network.
+/// Without an IPv4 address there, the node sends a probe (RFC 5227 section 1.1). Without an IPv6 address it sends
+/// nothing, since the reply would go to all hosts. Only a unicast reply to this node counts: a host that sends
+/// gratuitous announcements for an address need not reply to requests for it.
 public struct Resolver: Sendable {
-    /// How many times a question is asked if no station answers.
+    /// How many requests are sent if no host replies.
     public static let requestCount = 5
     /// How long between two requests.
     public static let requestInterval = Duration.milliseconds(50)
-    /// How long to wait for answers after the last request.
+    /// The timeout for replies after the last request.
     public static let patience = Duration.milliseconds(100)
-    /// How many questions can be open at once; any further one fails.
+    /// How many queries can be open at once; any further one fails.
     static let questionLimit = 256
-    /// How many stations count as answering one question.
+    /// The most replying hosts that are recorded for one query.
     static let answerLimit = 4
 
-    /// An interface as its network sees it.
+    /// An interface of this node, as its network sees it.
     public struct Station: Hashable, Sendable {
         /// Its Ethernet address.
         public var hardwareAddress: MACAddress
@@ -33,13 +33,13 @@ public struct Resolver: Sendable {
         }
     }
 
-    /// What happens to a resolver.
+    /// The input of a resolver.
     public enum Event: Hashable, Sendable {
         /// All interfaces that frames can leave by, by index; replaces the previous ones.
         case interfaces([UInt32: Station])
-        /// Ask a question. One that is already open is not asked again.
+        /// Start a query. One that is already open does not start again.
         case ask(ScopedAddress)
-        /// The frame of the last `Directive.send` for this question could not be sent.
+        /// The frame of the last `Directive.send` for this query could not be sent.
         case unsent(ScopedAddress)
         /// A whole Ethernet frame came in on the interface with this index.
         case received(ArraySlice<UInt8>, on: UInt32)
@@ -47,16 +47,16 @@ public struct Resolver: Sendable {
         case timer
     }
 
-    /// What became of a question.
+    /// The result of a query.
     public enum Report: Hashable, Sendable {
-        /// This station says that it has the address; reported immediately, and once for each station.
+        /// The host with this MAC address has replied; reported immediately, and once for each host.
         case answered(ScopedAddress, by: MACAddress)
-        /// The time to answer is over; these stations answered, in this order.
+        /// The query has ended; these hosts replied, in this order.
         case ended(ScopedAddress, answers: [MACAddress])
-        /// The question could not be asked.
+        /// No request could be sent.
         case failed(ScopedAddress)
 
-        /// What was asked.
+        /// The address that was queried.
         public var question: ScopedAddress {
             switch self {
             case .answered(let question, by: _), .ended(let question, answers: _), .failed(let question): question
@@ -64,9 +64,9 @@ public struct Resolver: Sendable {
         }
     }
 
-    /// What a resolver asks of its shell, to be carried out in order.
+    /// The output of a resolver, to be executed in order.
     public enum Directive: Hashable, Sendable {
-        /// Send the frame on the question's interface.
+        /// Send the frame on the query's interface.
         case send(Frame, for: ScopedAddress)
         /// Send `Event.timer` at this instant; replaces the instant asked for before.
         case wake(at: Instant)
@@ -74,11 +74,11 @@ public struct Resolver: Sendable {
         case report(Report)
     }
 
-    /// A question under way.
+    /// A query in progress.
     private struct Inquiry {
         var sentCount = 0
         var unsentCount = 0
-        /// When to ask again.
+        /// When to send the next request.
         var nextRequestAt: Instant?
         var endsAt: Instant
         var answers: [MACAddress] = []
@@ -86,7 +86,7 @@ public struct Resolver: Sendable {
         var nextDeadline: Instant { nextRequestAt ?? endsAt }
     }
 
-    /// The host that has last been overheard asking for an address.
+    /// The sender of the last ARP request that was overheard.
     public private(set) var lastAsker: ScopedAddress?
     private var stations: [UInt32: Station] = [:]
     private var inquiries: [ScopedAddress: Inquiry] = [:]
@@ -95,15 +95,15 @@ public struct Resolver: Sendable {
     /// A resolver that knows no interface.
     public init() {}
 
-    /// Whether answers are waited for on the interface with this index.
+    /// Whether replies are awaited on the interface with this index.
     public func isAsking(on index: UInt32) -> Bool { inquiries.keys.contains { $0.interfaceIndex == index } }
 
-    /// Takes an event and returns what is to be done about it, in order.
+    /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
         switch event {
-        case .interfaces(let stations):
-            self.stations = stations
+        case .interfaces(let fresh):
+            self.stations = fresh
         case .ask(let question):
             guard inquiries[question] == nil else { return [] }
             guard inquiries.count < Self.questionLimit else { return [.report(.failed(question))] }
@@ -120,19 +120,19 @@ public struct Resolver: Sendable {
         return directives
     }
 
-    /// Sends the requests that are due, and ends the questions whose time is over. The reports come last: each may lead
-    /// to the next question immediately.
+    /// Sends the requests that are due, and ends the queries that have timed out. The reports come last: each may start
+    /// the next query immediately.
     private mutating func act(at now: Instant, _ directives: inout [Directive]) {
         var reports: [Directive] = []
         defer { directives += reports }
-        for (question, inquiry) in inquiries.sorted(by: { $0.key < $1.key }) where inquiry.nextDeadline <= now {
-            if inquiry.nextRequestAt != nil {
+        for (question, query) in inquiries.sorted(by: { $0.key < $1.key }) where query.nextDeadline <= now {
+            if query.nextRequestAt != nil {
                 request(question, at: now, &directives)
             } else {
                 inquiries[question] = nil
-                let isAsked = inquiry.sentCount > inquiry.unsentCount
+                let isAsked = query.sentCount > query.unsentCount
                 reports.append(
-                    .report(isAsked ? .ended(question, answers: inquiry.answers) : .failed(question)))
+                    .report(isAsked ? .ended(question, answers: query.answers) : .failed(question)))
             }
         }
         guard let next = inquiries.values.map(\.nextDeadline).min(), next != wakeAt else { return }
@@ -141,22 +141,22 @@ public struct Resolver: Sendable {
     }
 
     private mutating func request(_ question: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
-        guard var inquiry = inquiries[question] else { return }
-        inquiry.nextRequestAt = nil
-        inquiry.endsAt = now.advanced(by: Self.patience)
-        if let station = stations[question.interfaceIndex],
-            let frame = Frame.question(who: question.address, from: station)
+        guard var query = inquiries[question] else { return }
+        query.nextRequestAt = nil
+        query.endsAt = now.advanced(by: Self.patience)
+        if let interface = stations[question.interfaceIndex],
+            let frame = Frame.question(who: question.address, from: interface)
         {
-            inquiry.sentCount += 1
-            if inquiry.sentCount < Self.requestCount {
-                inquiry.nextRequestAt = now.advanced(by: Self.requestInterval)
+            query.sentCount += 1
+            if query.sentCount < Self.requestCount {
+                query.nextRequestAt = now.advanced(by: Self.requestInterval)
             }
             directives.append(.send(frame, for: question))
         }
-        inquiries[question] = inquiry
+        inquiries[question] = query
     }
 
-    /// Notes an answer, or the sender of an ARP request; any other frame is ignored.
+    /// Records a reply, or the sender of an ARP request; any other frame is ignored.
     private mutating func hear(_ bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]) {
         guard let own = stations[index]?.hardwareAddress, let frame = try? Frame(bytes) else { return }
         if case .arp = frame, let request = Request(frame), request.sender != own {
@@ -164,13 +164,13 @@ public struct Resolver: Sendable {
         }
         guard let (address, sender) = frame.answer(to: own) else { return }
         let question = ScopedAddress(address, on: index)
-        guard sender != own, sender != .zero, !sender.isMulticast, var inquiry = inquiries[question],
-            !inquiry.answers.contains(sender), inquiry.answers.count < Self.answerLimit
+        guard sender != own, sender != .zero, !sender.isMulticast, var query = inquiries[question],
+            !query.answers.contains(sender), query.answers.count < Self.answerLimit
         else { return }
-        inquiry.answers.append(sender)
-        // There is no need to ask again: any other station with the address answers the same request.
-        inquiry.nextRequestAt = nil
-        inquiries[question] = inquiry
+        query.answers.append(sender)
+        // No further request is needed: any other host with the address replies to the same one.
+        query.nextRequestAt = nil
+        inquiries[question] = query
         directives.append(.report(.answered(question, by: sender)))
     }
 }

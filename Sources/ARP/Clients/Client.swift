@@ -1,6 +1,6 @@
 public import Wire
 
-/// A host that uses one of the cluster's addresses, and where it believes that address to be.
+/// A host that uses one of the cluster's addresses, and the MAC address that it has cached for it.
 public struct Client: Hashable, Sendable {
     /// Which host uses which address.
     public struct ID: Hashable, Comparable, Sendable {
@@ -25,11 +25,11 @@ public struct Client: Hashable, Sendable {
     public var id: ID
     /// The host's Ethernet address.
     public var hardwareAddress: MACAddress
-    /// When the host last asked for the address.
+    /// When the host last sent a request for the address.
     public var heardAt: Instant
-    /// The Ethernet address that the host was last told for the address; zero if that is not known.
+    /// The MAC address that the host was last given for the address; zero if unknown.
     public var belief: MACAddress
-    /// When it was told so.
+    /// When it was given that MAC address.
     public var toldAt: Instant
 
     /// A client with these properties.
@@ -41,23 +41,23 @@ public struct Client: Hashable, Sendable {
         self.toldAt = toldAt
     }
 
-    /// The same as a guess, against which any other word on the host's belief counts more.
+    /// A copy with `toldAt` backdated, so that any other entry for the host wins a merge. It marks a guess.
     public var datedBack: Client {
         Client(
             id, at: hardwareAddress, heardAt: heardAt, belief: belief,
             toldAt: toldAt.advanced(by: .zero - Clients.lifetime))
     }
 
-    /// The report of the carrier at `belief` that the host has no connection: see `ClientMessage`.
+    /// A report from the share node at `belief` that the host has no connection: see `ClientMessage`.
     func idleReport(at now: Instant) -> Client {
         let longAgo = now.advanced(by: .zero - Clients.lifetime * 4)
         return Client(id, at: hardwareAddress, heardAt: longAgo, belief: belief, toldAt: longAgo)
     }
 
-    /// Whether it is such a report.
+    /// Whether this entry was made by `idleReport(at:)`.
     func isIdleReport(at now: Instant) -> Bool { heardAt.duration(to: now) > Clients.lifetime * 3 }
 
-    /// Whether `left` comes before `right`: who was heard later comes first.
+    /// Whether `left` sorts before `right`, with the most recently seen client first.
     static func isLater(_ left: Client, _ right: Client) -> Bool {
         (right.heardAt, left.id) < (left.heardAt, right.id)
     }

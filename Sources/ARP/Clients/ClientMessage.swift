@@ -1,20 +1,20 @@
 public import Wire
 
-/// What the nodes tell each other about clients, and the form in which a daemon leaves them to the next one.
+/// A message about clients between nodes, and the format in which a daemon saves them for the next one.
 ///
 /// ```
 /// kind 10 | version 1 | clients, each: family 1 | address | host | Ethernet address 6 | belief 6 | heard 4 | told 4
 /// kind 11 | version 1
 /// ```
-///  The family is 4 or 6, and both IP addresses have 4 or 16 bytes accordingly. `heard` and `told` say how many
-/// milliseconds ago that was, 49 days at most. All numbers are in network byte order.
+/// The family is 4 or 6, and both IP addresses have 4 or 16 bytes accordingly. `heard` and `told` are the ages of
+/// `heardAt` and `toldAt` in milliseconds, 49 days at most. All numbers are in network byte order.
 ///
-/// A client that was heard more than three weeks ago is a report of the carrier in `belief` that the host has no
-/// connection. No node remembers a client for that long, so release 0.3 drops it as outdated.
+/// An entry last seen more than three weeks ago is an idle report: the share node in `belief` has no connection of that
+/// host. No node keeps a client for that long, so release 0.3 drops the entry as expired.
 public enum ClientMessage: Hashable, Sendable {
     /// The sender knows these clients.
     case clients([Client])
-    /// Asks for the clients of the addresses that the receiver answers for.
+    /// Requests the clients of the addresses that the receiver announces.
     case wanted
 
     private enum Kind: UInt8 {
@@ -26,7 +26,7 @@ public enum ClientMessage: Hashable, Sendable {
     /// The longest part of a list, in bytes: with its wrapping it fits into a datagram.
     static let maximumBytes = 1_024
 
-    /// Reads all of a message that has come now.
+    /// Parses a whole message that was received at `now`.
     ///
     /// - Throws: `WireError` if it is cut short or too long, of another kind or version, or names a client that cannot
     ///   exist.
@@ -65,7 +65,7 @@ public enum ClientMessage: Hashable, Sendable {
         return writer.bytes
     }
 
-    /// The messages, each short enough for a datagram, that tell of `clients`.
+    /// Splits `clients` into messages that each fit into a datagram.
     public static func parts(of clients: [Client]) -> [ClientMessage] {
         guard let length = clients.map(\.length).max() else { return [] }
         let count = (maximumBytes - 2) / length
@@ -110,7 +110,7 @@ extension ByteWriter {
             write(6 as UInt8)
             write(address)
             write(host)
-        // Nobody asks for an address of the other family.
+        // No host requests an address of the other family.
         default: return
         }
         write(client.hardwareAddress)

@@ -1,80 +1,80 @@
 internal import Wire
 
-/// The clients of all addresses, as far as this node or another one has heard them. An owner hears every question for
-/// its addresses and tells the others, so that each node knows the clients before it has to take over.
+/// The clients of all addresses, as seen by this node or another one. An owner receives every request for its addresses
+/// and publishes the clients, so that each node knows them before it has to take over.
 struct Clients {
     /// The most clients that are remembered, each address of a host counted by itself: 30 hosts that use 130 addresses.
     /// It takes half a megabyte.
     static let limit = 4096
-    /// How long a client that does not ask any more is remembered. Some hosts, such as Zephyr's, keep what they once
-    /// learnt.
+    /// How long a client is remembered after its last request. Some hosts, such as Zephyr's, never expire their cache
+    /// entries.
     static let lifetime = Duration.seconds(7 * 86_400)
-    /// How long news are collected before the other nodes are told: many clients ask at once after a takeover.
+    /// How long updates are batched before they are published: many clients send requests at once after a takeover.
     static let newsDelay = Duration.milliseconds(200)
-    /// How many clients the others are told of at once. More than that ask only if somebody invents them.
+    /// The most clients that are published at once. Only forged requests exceed it.
     static let newsLimit = 512
-    /// How often the others are told that a client still asks: they need that only to know the latest clients.
+    /// How often an unchanged client is published again, only so that the other nodes know the most recent clients.
     static let reminderPeriod = Duration.seconds(3600)
-    /// How long such a reminder waits for others.
+    /// How long such reminders are batched.
     static let reminderDelay = Duration.seconds(600)
 
     private struct Entry {
         var client: Client
-        /// When the other nodes last heard of it.
+        /// When it was last exchanged with the other nodes.
         var sharedAt: Instant
     }
 
     /// This node's Ethernet addresses.
     var own: Set<MACAddress> = []
-    /// The other nodes. They ask for addresses to check their owners, and heed what is announced to all.
+    /// The other nodes. They send requests only to check owners, and they process broadcast announcements.
     var nodes: Set<IPAddress> = []
-    /// By the address that they use, and by their own.
+    /// By Service address, then by the client's own address.
     private var entries: [IPAddress: [IPAddress: Entry]] = [:]
     private var count = 0
     /// The most recently notified entry of each host, by Service address and MAC address.
     private var stations: [IPAddress: [MACAddress: Client]] = [:]
-    /// The size of `stations`. It exceeds the number of entries if a host keeps changing its MAC address.
+    /// The size of `latestByMAC`. It exceeds the number of entries if a host keeps changing its MAC address.
     private(set) var stationCount = 0
     /// How many entries were visited, as a measure of the work that grows with the table.
     private(set) var visitCount = 0
-    /// The clients that the other nodes are to be told of.
+    /// The clients that are yet to be published to the other nodes.
     private var news: Set<Client.ID> = []
-    /// When they are to be told; nil if there are no news.
+    /// When to publish them; nil if there are none.
     private(set) var newsDue: Instant?
 
     subscript(_ id: Client.ID) -> Client? { entries[id.address]?[id.host]?.client }
 
-    /// All that are not too old, the latest first.
+    /// All clients that have not expired, most recently seen first.
     func all(at now: Instant) -> [Client] {
         entries.values.joined().map(\.value.client).filter { !Self.isOutdated($0, at: now) }
             .sorted(by: Client.isLater)
     }
 
-    /// Those of them that use `address`, in no order.
+    /// The clients of `address` that have not expired, in no order.
     mutating func of(_ address: IPAddress, at now: Instant) -> some Sequence<Client> {
         visitCount &+= entries[address]?.count ?? 0
         return (entries[address] ?? [:]).values.lazy.map(\.client).filter { !Self.isOutdated($0, at: now) }
     }
 
-    /// The most recently notified entry of the host at `station` for `address`. It is indexed, because every ARP
-    /// request for a shared address needs it.
-    func lastTold(of address: IPAddress, at station: MACAddress, now: Instant) -> Client? {
-        stations[address]?[station].flatMap { Self.isOutdated($0, at: now) ? nil : $0 }
+    /// The most recently notified entry of the host at `mac` for `address`. It is indexed, because every ARP request
+    /// for a shared address needs it.
+    func lastTold(of address: IPAddress, at mac: MACAddress, now: Instant) -> Client? {
+        stations[address]?[mac].flatMap { Self.isOutdated($0, at: now) ? nil : $0 }
     }
 
     private static func isOutdated(_ client: Client, at now: Instant) -> Bool {
         client.heardAt.duration(to: now) > lifetime
     }
 
-    // MARK: What this node hears and tells
+    // MARK: Requests and notifications of this node
 
-    /// A host has asked for an address, and is told that it is at `station`.
-    mutating func hear(_ id: Client.ID, at hardwareAddress: MACAddress, told station: MACAddress, at now: Instant) {
+    /// Records that a host has requested an address, and that the reply names `mac`.
+    mutating func hear(_ id: Client.ID, at hardwareAddress: MACAddress, told mac: MACAddress, at now: Instant) {
         let old = entries[id.address]?[id.host]
-        var client = Client(id, at: hardwareAddress, heardAt: now, belief: station, toldAt: now)
+        var client = Client(id, at: hardwareAddress, heardAt: now, belief: mac, toldAt: now)
         guard client.isPossible, !nodes.contains(id.host) else { return }
-        // A node may answer by two interfaces. It does not matter which of them the client believes.
-        if let belief = old?.client.belief, own.contains(belief), own.contains(station) { client.belief = belief }
+        // A node may reply through two interfaces. It does not matter which of them the client has cached.
+        if let belief = old?.client.belief, own.contains(belief), own.contains(mac) { client.belief = belief }
         put(client, sharedAt: old?.sharedAt ?? now)
         if old?.client.hardwareAddress != hardwareAddress || old?.client.belief != client.belief {
             note(id, dueAt: now.advanced(by: Self.newsDelay))
@@ -83,40 +83,40 @@ struct Clients {
         }
     }
 
-    /// A client is told that its address is at `station`.
-    mutating func tell(_ id: Client.ID, of station: MACAddress, at now: Instant) {
+    /// Records that a client was notified that its address is at `mac`, and queues it for publishing.
+    mutating func tell(_ id: Client.ID, of mac: MACAddress, at now: Instant) {
         guard var entry = entries[id.address]?[id.host] else { return }
-        entry.client.belief = station
+        entry.client.belief = mac
         entry.client.toldAt = now
         put(entry.client, sharedAt: entry.sharedAt)
         note(id, dueAt: now.advanced(by: Self.newsDelay))
     }
 
-    /// It is not known any more what the clients of `address` believe.
+    /// Marks the MAC address that each client of `address` has cached as unknown.
     mutating func doubt(_ address: IPAddress) {
         for host in (entries[address] ?? [:]).keys { entries[address]?[host]?.client.belief = .zero }
-        for station in (stations[address] ?? [:]).keys { stations[address]?[station]?.belief = .zero }
+        for mac in (stations[address] ?? [:]).keys { stations[address]?[mac]?.belief = .zero }
     }
 
-    // MARK: What the nodes tell each other
+    // MARK: Exchange with the other nodes
 
     private mutating func note(_ id: Client.ID, dueAt due: Instant) {
         news.insert(id)
         newsDue = min(newsDue ?? due, due)
     }
 
-    /// The clients that the other nodes are to be told of now.
+    /// Removes and returns the clients that are due to be published to the other nodes.
     mutating func takeNews(at now: Instant) -> [Client] {
         guard let due = newsDue, due <= now else { return [] }
-        let told = news.sorted().prefix(Self.newsLimit)
-        news.subtract(told)
+        let batch = news.sorted().prefix(Self.newsLimit)
+        news.subtract(batch)
         newsDue = news.isEmpty ? nil : now.advanced(by: Self.newsDelay)
-        for id in told { entries[id.address]?[id.host]?.sharedAt = now }
-        return told.compactMap { self[$0] }
+        for id in batch { entries[id.address]?[id.host]?.sharedAt = now }
+        return batch.compactMap { self[$0] }
     }
 
-    /// Merges what another node, or the daemon before this one, knows of a client. Of two that were told different
-    /// things, the later one is right.
+    /// Merges an entry from another node or from the previous daemon. If the cached MAC addresses differ, the later
+    /// notification wins.
     mutating func merge(_ client: Client, at now: Instant) {
         guard client.isPossible, !nodes.contains(client.id.host), !Self.isOutdated(client, at: now) else { return }
         var merged = self[client.id] ?? client
@@ -147,14 +147,14 @@ struct Clients {
         if last == nil { stationCount += 1 }
     }
 
-    /// Forgets the stations that no entry has any more.
+    /// Rebuilds `latestByMAC`, which drops the MAC addresses that no entry has any more.
     private mutating func renewStations() {
         (stations, stationCount) = ([:], 0)
         visitCount &+= count
         for (_, entry) in entries.values.joined() { noteStation(of: entry.client) }
     }
 
-    /// Forgets the eighth that has not asked for the longest time, so that this is not needed for each new client.
+    /// Evicts the least recently seen eighth of the table, so that not every new client causes an eviction.
     private mutating func makeRoom() {
         visitCount &+= count
         let clients = entries.values.joined().map(\.value.client).sorted(by: Client.isLater)

@@ -1,20 +1,20 @@
 internal import Wire
 
-/// The clients that are yet to be told, each by itself, where an address is now: three times, unless they answer
-/// earlier. The first round comes before all repeats, and in it the latest clients come first.
+/// The clients that are due a unicast update with an address's new MAC address: three rounds, unless they reply
+/// earlier. First rounds precede all repeats, and go to the most recently seen clients first.
 struct Telling {
-    /// How often a client is told that does not answer.
+    /// How many updates a client gets if it does not reply.
     static let rounds = 3
     /// How long between two rounds for a client.
     static let roundInterval = Duration.milliseconds(100)
     /// How many frames a round has: a request and a reply. One for IPv6 counts the same.
     static let framesPerRound = 2
-    /// How long the first round waits, so that the addresses that are taken together are announced to all before.
+    /// The delay of the first round, so that addresses that are taken together are all broadcast before it.
     static let delay = Duration.milliseconds(1)
     /// The most clients that wait for their first round: some of them may be forgotten by then.
     static let limit = 2 * Clients.limit
 
-    /// A client that is told again.
+    /// A scheduled repeat for one client.
     private struct Turn {
         var id: Client.ID
         var due: Instant
@@ -22,19 +22,19 @@ struct Telling {
 
     /// Each client that is not done, and how many rounds it has had.
     private var roundsSent: [Client.ID: Int] = [:]
-    /// Those that wait for their first round, the latest client last.
+    /// The clients that wait for their first round, most recently seen last.
     private var newcomers: [Client] = []
     private var areSorted = true
     /// When the first round begins.
     private var beginsAt = Instant.zero
-    /// Those that wait for another round, in the order of their turns.
+    /// The clients that wait for another round, earliest first.
     private var repeats: ArraySlice<Turn> = []
-    /// 32 frames every 10 ms, so that 300 clients are told within 0.2 s.
+    /// 32 frames every 10 ms, so that 300 clients are updated within 0.2 s.
     private var peak = Pacer(framesPerSecond: 3200, burst: 64)
     /// After those, a tenth of a slow WiFi's air time: a short frame takes 0.2 ms of it.
     private var steady = Pacer(framesPerSecond: 500, burst: 640)
 
-    /// These clients are to be told. One that is being told gets all rounds anew. Those that are not urgent come
+    /// Queues updates for `clients`. One that is already queued gets all rounds again. Updates that are not urgent come
     /// after all others.
     mutating func begin(_ clients: [Client], isUrgent: Bool = true, at now: Instant) {
         for var client in clients
@@ -46,12 +46,12 @@ struct Telling {
         }
     }
 
-    /// This client knows it, or has nothing to know any more.
+    /// Cancels the updates of a client that is up to date or no longer needs any.
     mutating func end(_ id: Client.ID) {
         roundsSent[id] = nil
     }
 
-    /// The client to tell now; nil if none is due, or the pace does not allow it yet.
+    /// Returns the client to update now, and schedules its repeat; nil if none is due or the rate limit is reached.
     mutating func next(at now: Instant) -> Client.ID? {
         if !areSorted { newcomers.sort { Client.isLater($1, $0) } }
         areSorted = true
@@ -69,7 +69,7 @@ struct Telling {
         }
     }
 
-    /// Counts the frames of a round, if both paces allow them.
+    /// Counts the frames of a round against both rate limits. Returns false, and counts none, if either refuses.
     private mutating func takeRound(at now: Instant) -> Bool {
         var (peak, steady) = (peak, steady)
         guard peak.spend(Self.framesPerRound, at: now), steady.spend(Self.framesPerRound, at: now) else { return false }
@@ -77,7 +77,7 @@ struct Telling {
         return true
     }
 
-    /// When `next` will have a client to tell; nil if none waits.
+    /// When `popDueClient` will next return a client; nil if the queue is empty.
     func wake(at now: Instant) -> Instant? {
         [newcomers.isEmpty ? nil : beginsAt, repeats.first?.due].compactMap { $0 }.min().map { due in
             max(

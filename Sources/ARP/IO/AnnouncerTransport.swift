@@ -3,8 +3,8 @@ internal import Glibc
 public import System
 public import Wire
 
-/// Carries out an `Announcer`'s directives. It has a packet socket for each interface and address family with a claim,
-/// and joins the groups in which hosts ask for IPv6 addresses.
+/// Executes an `Announcer`'s directives. It has a packet socket for each interface and address family with a claim, and
+/// joins the solicited-node multicast groups of IPv6 addresses.
 public final class AnnouncerTransport {
     /// An interface that is up.
     public struct Interface {
@@ -12,7 +12,7 @@ public final class AnnouncerTransport {
         public var index: UInt32
         /// Its Ethernet address.
         public var hardwareAddress: MACAddress
-        /// It is a radio: many of them keep from the host what is not sent to it alone, unless it asks for everything.
+        /// Whether it is wireless. Many such chips pass on only unicast frames, unless the socket requests all frames.
         public var isWireless: Bool
 
         /// An interface with these properties.
@@ -26,11 +26,11 @@ public final class AnnouncerTransport {
     /// Called when the interfaces that cannot send or receive frames change, with their indexes and errors. The
     /// transport tries again by itself with the next frame that it has to send.
     public var onTrouble: ([UInt32: Errno]) -> Void = { _ in }
-    /// Gets the clients that the other nodes are to be told of.
+    /// Called with the clients to publish to the other nodes.
     public var onClients: ([Client]) -> Void = { _ in }
-    /// Gets the shared addresses for which `learn(senders:)` is to be called.
+    /// Called with the shared addresses for which `learn(senders:)` is needed.
     public var onSendersWanted: (Set<IPAddress>) -> Void = { _ in }
-    /// While this is true, it answers and announces nothing, and drops the requests that arrive.
+    /// While this is true, the transport sends nothing and drops incoming requests.
     public var isMuted = false {
         didSet { if isMuted != oldValue { handle(.muted(isMuted)) } }
     }
@@ -47,12 +47,12 @@ public final class AnnouncerTransport {
     private var rng: PRNG
     private var timer: Timer?
     private var lookTimer: Timer?
-    /// They let through the requests for all addresses that may be claimed. By family; empty before the pools are
-    /// known.
+    /// The wide filters by family, which accept requests for all addresses that may be claimed. Empty until the pools
+    /// are known.
     private var filters: [AddressFamily: Filter] = [:]
-    /// The interfaces whose filter lets through ARP requests for its claims alone, so that the others wake nobody here.
-    /// While claims change, perhaps by the thousand, the wide filter spares a new one for each. IPv6 needs none of
-    /// this: its requests go to groups that hardly anyone but the owner has joined.
+    /// The interfaces whose filter accepts ARP requests only for their claims, so that other requests do not wake the
+    /// process. While claims change, perhaps by the thousand, the wide filter avoids a new filter for each. IPv6 needs
+    /// none of this: its requests go to groups that hardly anyone but the owner has joined.
     private var narrowed: Set<UInt32> = []
     private var settled: Timer?
     private var hardwareAddresses: [UInt32: MACAddress] = [:]
@@ -88,29 +88,29 @@ public final class AnnouncerTransport {
     /// What was counted for each claimed address since it was claimed.
     public var tallies: [IPAddress: Tally] { announcer.tallies }
 
-    /// See `Announcer.loads(at:)`.
+    /// See `Announcer.hostsPerShareNode(at:)`.
     public var loads: [IPAddress: [MACAddress: Int]] { announcer.loads(at: loop.now) }
-    /// The clients of all addresses, the latest first.
+    /// The clients of all addresses, most recently seen first.
     public var clients: [Client] { announcer.clients(at: loop.now) }
-    /// The clients of the addresses that this node answers for, the latest first.
+    /// The clients of the addresses that this node announces, most recently seen first.
     public var ownClients: [Client] { clients.filter { announcer.isClaimed($0.id.address) } }
 
-    /// See `Announcer.carries(_:at:now:)`.
+    /// See `Announcer.isShareNode(for:at:now:)`.
     public func carries(_ host: IPAddress, at address: IPAddress) -> Bool? {
         announcer.carries(host, at: address, now: loop.now)
     }
 
-    /// Takes clients that another node knows, or the daemon before this one knew.
+    /// Merges clients from another node or from the previous daemon.
     public func learn(_ clients: [Client]) {
         handle(.clients(clients))
     }
 
-    /// Sets the addresses of the other nodes, which are no clients; replaces the previous ones.
+    /// Sets the addresses of the other nodes, which do not count as clients; replaces the previous ones.
     public func learn(nodes: Set<IPAddress>) {
         handle(.nodes(nodes))
     }
 
-    /// Takes all senders that conntrack has at present for each of these addresses.
+    /// Passes on all senders that conntrack has now for each of these addresses.
     public func learn(senders: [IPAddress: [Sender]]) {
         handle(.senders(senders))
     }
@@ -121,21 +121,21 @@ public final class AnnouncerTransport {
         if !addresses.isEmpty { onSendersWanted(addresses) }
     }
 
-    /// Answers for `address` on the interface with this index from now on, and announces it.
+    /// Starts to announce `address`, and to reply to requests for it, on the interface with this index.
     public func take(_ address: IPAddress, on index: UInt32) {
         widenFilter(on: index)
         handle(.take(address, on: index))
         follow(address, on: index)
     }
 
-    /// Stops answering for `address` on the interface with this index, and stops announcing it.
+    /// Stops announcing `address`, and replying for it, on the interface with this index.
     public func release(_ address: IPAddress, on index: UInt32) {
         widenFilter(on: index)
         handle(.release(address, on: index))
         follow(address, on: index)
     }
 
-    /// Shares the clients of `address` out among nodes from now on; nil ends that.
+    /// Distributes the clients of `address` among share nodes; nil stops that.
     public func share(_ address: IPAddress, _ share: Share?) {
         let indexes = [announcer.shares[address], share].compactMap { $0?.interfaceIndex }
         indexes.forEach(widenFilter)
@@ -143,7 +143,7 @@ public final class AnnouncerTransport {
         for index in indexes { follow(address, on: index) }
     }
 
-    /// Answers for a stalled owner's `address` from now on; nil ends that.
+    /// Starts to reply for a stalled owner's `address`; nil stops that.
     public func proxy(_ address: IPAddress, _ proxy: Proxy?) {
         let indexes = [announcer.proxies[address], proxy].compactMap { $0?.interfaceIndex }
         indexes.forEach(widenFilter)
@@ -151,7 +151,7 @@ public final class AnnouncerTransport {
         for index in indexes { follow(address, on: index) }
     }
 
-    /// Begins or ceases to hear the requests for `address`, as the announcer needs them.
+    /// Opens or closes the socket, and joins or leaves the group, depending on whether `address` is served here.
     private func follow(_ address: IPAddress, on index: UInt32) {
         guard !announcer.listens(on: index, for: address) else {
             _ = port(index, address.family)
@@ -175,7 +175,7 @@ public final class AnnouncerTransport {
         }
     }
 
-    /// Answers the requests that wait in the sockets, up to a few hundred for each.
+    /// Replies to the requests that are queued in the sockets, up to a few hundred for each.
     public func answerWaiting() {
         for (_, port) in ports.sorted(by: { $0.key < $1.key }) { port.receiveWaiting() }
     }
@@ -216,7 +216,7 @@ public final class AnnouncerTransport {
         inheritedGroups = []
     }
 
-    /// Sets the ranges whose requests are heard; replaces the previous ones. Nothing is heard before the first call.
+    /// Sets the ranges whose requests are received; replaces the previous ones. None are before the first call.
     public func listen(for ranges: [AddressRange]) {
         let wanted: [AddressFamily: Filter] = [.ipv4: Filter(for: ranges), .ipv6: .solicitations(for: ranges)]
         guard wanted != filters else { return }
@@ -255,14 +255,14 @@ public final class AnnouncerTransport {
         }
     }
 
-    // MARK: Over a restart
+    // MARK: Across a restart
 
     /// The names under which the service manager keeps the sockets: such as `arp-2` for an interface's, and `mld-0` for
     /// a group's.
     private static let storedPrefixes: [(family: AddressFamily, prefix: String)] = [(.ipv4, "arp-"), (.ipv6, "ndp-")]
     private static let storedGroupPrefix = "mld-"
 
-    /// Has the service manager keep the sockets open: requests wait in them until the next process is up.
+    /// Stores the sockets with the service manager. Requests queue in them until the next process is up.
     public func bequeath() {
         for (id, port) in ports.sorted(by: { $0.key < $1.key }) {
             guard let prefix = Self.storedPrefixes.first(where: { $0.family == id.family })?.prefix else { continue }
@@ -316,8 +316,8 @@ public final class AnnouncerTransport {
     }
 
     private func handle(_ event: Announcer.Event) {
-        let lookDue = announcer.lookDue
-        defer { if let due = announcer.lookDue, due != lookDue { lookTimer?.arm(at: due) } }
+        let previousDue = announcer.lookDue
+        defer { if let due = announcer.lookDue, due != previousDue { lookTimer?.arm(at: due) } }
         for directive in announcer.handle(event, at: loop.now, using: &rng) {
             switch directive {
             case .send(let frame, on: let index): send(frame, on: index)
@@ -368,8 +368,8 @@ public final class AnnouncerTransport {
         if !Self.passing.contains(error.code) { troubles[.port(id)] = error }
     }
 
-    private func solved(_ trouble: Trouble) {
-        if !troubles.isEmpty { troubles[trouble] = nil }
+    private func solved(_ problem: Trouble) {
+        if !troubles.isEmpty { troubles[problem] = nil }
     }
 }
 

@@ -1,8 +1,8 @@
 internal import System
 internal import Wire
 
-/// The groups in which hosts ask for the claimed IPv6 addresses. There may be several sockets, since the kernel limits
-/// the number of groups for each.
+/// The solicited-node multicast groups of the claimed IPv6 addresses. There may be several sockets, since the kernel
+/// limits the number of groups for each.
 final class Groups {
     /// How many groups one socket joins; the kernel's limit is higher.
     private static let groupsPerSocket = 128

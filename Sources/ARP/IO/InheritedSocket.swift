@@ -8,7 +8,7 @@ final class InheritedSocket {
         self.socket = consume socket
     }
 
-    /// The socket; nil from the second call on.
+    /// Removes and returns the socket; nil from the second call on.
     func take() -> PacketSocket? {
         socket.take()
     }

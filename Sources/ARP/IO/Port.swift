@@ -65,8 +65,8 @@ final class Port {
         for _ in 0..<Self.waitingLimit where !receive() { break }
     }
 
-    /// Reads one frame only. The loop calls again while more are waiting, so other sources get their turn, and an
-    /// answer leaves without another system call before it.
+    /// Reads one frame only. The loop calls again while more are queued, so other sources get their turn, and a reply
+    /// leaves without another system call before it.
     ///
     /// - Returns: Whether there was a frame.
     @discardableResult

@@ -2,10 +2,10 @@ public import EventLoop
 public import System
 public import Wire
 
-/// Carries out a `Prober`'s directives. It has a packet socket for each interface and address family, open as long as
-/// addresses are watched or answers are awaited.
+/// Executes a `Prober`'s directives. It has a packet socket for each interface and address family, open while addresses
+/// are watched or replies are awaited.
 public final class ProberTransport {
-    /// The indexes of the interfaces on which every station with an address in the ranges is reported, probed or not.
+    /// The indexes of the interfaces on which every host with an address in the ranges is reported, probed or not.
     public var watched: Set<UInt32> = [] {
         didSet { if watched != oldValue { watch() } }
     }
@@ -20,7 +20,7 @@ public final class ProberTransport {
     private var ranges: [AddressRange] = []
     private var interfaces: [UInt32: MACAddress] = [:]
     private var ports: [PortID: Port] = [:]
-    /// The interfaces on which the probes of other stations are heard: they matter only while this one probes too.
+    /// The interfaces that receive the probes of other hosts, which matter only while this node probes too.
     private var probing: Set<UInt32> = []
     /// The previous process's sockets whose ports are not open yet.
     private var inherited: [PortID: InheritedSocket] = [:]
@@ -61,7 +61,7 @@ public final class ProberTransport {
         handle(.probe(probe))
     }
 
-    // MARK: Over a restart
+    // MARK: Across a restart
 
     /// The service manager keeps an interface's socket under one of these prefixes and the index, such as
     /// `watch-arp-2`.
@@ -70,7 +70,7 @@ public final class ProberTransport {
     /// Whether a socket that the service manager keeps under this name is a prober's.
     public static func isStored(as name: String) -> Bool { storedPrefixes.values.contains { name.hasPrefix($0) } }
 
-    /// Has the service manager keep the sockets open. The kernel takes some 20 ms to close one for good, and the next
+    /// Stores the sockets with the service manager. The kernel takes some 20 ms to close one for good, and the next
     /// process would have to wait for that.
     public func bequeath() {
         for (id, port) in ports {
@@ -89,7 +89,7 @@ public final class ProberTransport {
         inherited[PortID(interfaceIndex: index, family: family)] = InheritedSocket(socket)
     }
 
-    // MARK: Carrying out
+    // MARK: Executing directives
 
     private func watch() {
         handle(.watch(watched.isEmpty ? [] : ranges))
@@ -141,7 +141,7 @@ public final class ProberTransport {
         let port = try Port(
             loop, index: id.interfaceIndex, socket: try socket(id),
             handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
-            // A frame that cannot be received is no answer.
+            // A receive error counts as no reply.
             onError: { _ in })
         ports[id] = port
         return port

@@ -2,10 +2,10 @@ public import EventLoop
 public import System
 public import Wire
 
-/// Carries out a `Resolver`'s directives. It has a packet socket for each interface and address family with a question,
-/// open until no question has been asked for a while.
+/// Executes a `Resolver`'s directives. It has a packet socket for each interface and address family with a query, which
+/// closes after a while without queries.
 public final class ResolverTransport {
-    /// Closing a packet socket takes a thread, so it is kept for a question that recurs each second.
+    /// Closing a packet socket takes a thread, so it is kept for a query that recurs each second.
     private static let lingerTime = Duration.seconds(2)
 
     private let loop: Loop
@@ -14,16 +14,16 @@ public final class ResolverTransport {
     private var timer: Timer?
     private var closer: Timer?
     private var ports: [PortID: Port] = [:]
-    /// Only after a miss, since each overheard request wakes the process.
+    /// Set only after a query without replies, since each overheard request wakes the process.
     private var isOverhearing = false
 
-    /// The addresses for which requests are overheard while questions go unanswered.
+    /// The addresses for which other hosts' requests are received while queries get no reply.
     public var overheard: [AddressRange] = []
 
     /// The last sender of such a request.
     public var lastAsker: ScopedAddress? { resolver.lastAsker }
 
-    /// A resolver without questions; their results go to `onReport`.
+    /// A resolver without queries; their results go to `onReport`.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
     public init(loop: Loop, onReport: @escaping (Resolver.Report) -> Void) throws(Errno) {
@@ -43,7 +43,7 @@ public final class ResolverTransport {
         for id in ports.keys where interfaces[id.interfaceIndex] == nil { ports[id] = nil }
     }
 
-    /// Asks who has an address.
+    /// Starts to resolve an address to the MAC addresses of the hosts that have it.
     public func ask(_ question: ScopedAddress) {
         handle(.ask(question))
     }
@@ -60,7 +60,7 @@ public final class ResolverTransport {
             case .wake(at: let instant): timer?.arm(at: instant)
             case .report(let report):
                 if case .ended(_, answers: []) = report, !isOverhearing, !overheard.isEmpty {
-                    // The next question opens a socket with the wider filter.
+                    // The next query opens a socket with the wider filter.
                     closeUnused()
                     isOverhearing = ports.isEmpty
                 }
@@ -85,7 +85,7 @@ public final class ResolverTransport {
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
                 filter: Filter.answers(of: id.family, andRequestsFor: isOverhearing ? overheard : []).instructions),
             handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
-            // A frame that cannot be received is no answer.
+            // A receive error counts as no reply.
             onError: { _ in })
         ports[id] = port
         return port

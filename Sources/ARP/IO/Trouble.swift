@@ -1,11 +1,11 @@
 internal import System
 internal import Wire
 
-/// What keeps an `AnnouncerTransport` from answering on an interface.
+/// What keeps an `AnnouncerTransport` from replying on an interface.
 enum Trouble: Hashable, Comparable {
     /// The port cannot be opened, or sends or receives no frames.
     case port(PortID)
-    /// The group in which hosts ask for the address cannot be joined.
+    /// The solicited-node multicast group of the address cannot be joined.
     case group(of: IPv6Address, interfaceIndex: UInt32)
 
     var interfaceIndex: UInt32 {
@@ -20,7 +20,7 @@ extension [Trouble: Errno] {
     /// The first error of each interface.
     var byInterface: [UInt32: Errno] {
         var errors: [UInt32: Errno] = [:]
-        for (trouble, error) in sorted(by: { $0.key > $1.key }) { errors[trouble.interfaceIndex] = error }
+        for (problem, error) in sorted(by: { $0.key > $1.key }) { errors[problem.interfaceIndex] = error }
         return errors
     }
 }

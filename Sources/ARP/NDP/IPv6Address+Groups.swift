@@ -6,8 +6,8 @@ extension IPv6Address {
     /// ff02::1, all hosts on the link.
     static let allNodes = IPv6Address(high: 0xFF02_0000_0000_0000, low: 1)
 
-    /// The solicited-node group, in which the owner of this address is asked for it: ff02::1:ff00:0/104 and the
-    /// address's last 24 bits (RFC 4291 section 2.7.1).
+    /// The solicited-node group, to which solicitations for this address are sent: ff02::1:ff00:0/104 and the address's
+    /// last 24 bits (RFC 4291 section 2.7.1).
     var solicitedNodeGroup: IPv6Address {
         IPv6Address(high: 0xFF02_0000_0000_0000, low: 0x1_FF00_0000 | low & 0xFF_FFFF)
     }

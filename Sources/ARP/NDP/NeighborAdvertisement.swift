@@ -1,6 +1,6 @@
 public import Wire
 
-/// The answer to the question who has an IPv6 address (RFC 4861 section 4.4): type 136, 24 bytes and options.
+/// A neighbour advertisement (RFC 4861 section 4.4), IPv6's ARP reply: type 136, 24 bytes and options.
 public struct NeighborAdvertisement: Hashable, Sendable {
     /// The three flags, in the highest bits of the first byte after the checksum.
     public struct Flags: OptionSet, Hashable, Sendable {
@@ -30,7 +30,7 @@ public struct NeighborAdvertisement: Hashable, Sendable {
     /// The Ethernet address that belongs to `target`, from an option.
     public var targetHardwareAddress: MACAddress?
 
-    /// An answer with these fields.
+    /// An advertisement with these fields.
     public init(flags: Flags, target: IPv6Address, targetHardwareAddress: MACAddress?) {
         self.flags = flags
         self.target = target

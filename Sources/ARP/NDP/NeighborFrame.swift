@@ -6,7 +6,7 @@ public import Wire
 public struct NeighborFrame: Hashable, Sendable {
     /// The ICMPv6 message in a frame.
     public enum Message: Hashable, Sendable {
-        /// Who has this address?
+        /// A request for the MAC address of the target.
         case solicitation(NeighborSolicitation)
         /// The sender has this address.
         case advertisement(NeighborAdvertisement)
@@ -139,9 +139,9 @@ extension NeighborFrame.Message {
 }
 
 extension NeighborFrame {
-    /// The answer to the `solicitation` in `frame`: its target is at `hardwareAddress`. The answer goes to the asker
-    /// alone, or to all hosts if the asker has no address yet (RFC 4861 section 7.2.4). It never has the flag R: an
-    /// address of a Service forwards nothing.
+    /// The reply to the `solicitation` in `frame`: its target is at `hardwareAddress`. The reply is unicast, or goes to
+    /// all hosts if the sender has no address yet (RFC 4861 section 7.2.4). It never has the flag R: an address of a
+    /// Service forwards nothing.
     static func answer(
         to frame: NeighborFrame, _ solicitation: NeighborSolicitation, from hardwareAddress: MACAddress
     ) -> NeighborFrame {
@@ -157,8 +157,8 @@ extension NeighborFrame {
                     targetHardwareAddress: hardwareAddress)))
     }
 
-    /// Tells all hosts on the link that `address` is at `hardwareAddress` (RFC 4861 section 7.2.6), or one `host`
-    /// alone.
+    /// Announces that `address` is at `hardwareAddress` (RFC 4861 section 7.2.6), to all hosts on the link or to one
+    /// `host`.
     static func unsolicited(
         for address: IPv6Address, from hardwareAddress: MACAddress, to host: IPv6Address = .allNodes,
         at destination: MACAddress = IPv6Address.allNodes.groupHardwareAddress

@@ -1,16 +1,16 @@
 public import Wire
 
-/// The question who has an IPv6 address (RFC 4861 section 4.3): type 135, 24 bytes and options.
+/// A neighbour solicitation (RFC 4861 section 4.3), IPv6's ARP request: type 135, 24 bytes and options.
 public struct NeighborSolicitation: Hashable, Sendable {
     /// The ICMPv6 type.
     static let type: UInt8 = 135
 
     /// The address that is asked for; never a group's.
     public var target: IPv6Address
-    /// The asker's Ethernet address, from an option; nil in a probe for a duplicate address (RFC 4862 section 5.4.2).
+    /// The sender's Ethernet address, from an option; nil in a probe for a duplicate address (RFC 4862 section 5.4.2).
     public var sourceHardwareAddress: MACAddress?
 
-    /// A question with these fields.
+    /// A solicitation with these fields.
     public init(target: IPv6Address, sourceHardwareAddress: MACAddress?) {
         self.target = target
         self.sourceHardwareAddress = sourceHardwareAddress

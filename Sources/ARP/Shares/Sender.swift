@@ -18,7 +18,7 @@ public struct Sender: Hashable, Sendable {
     public var path: Path
     /// Whether a connection is open, or has just ended.
     public var isActive: Bool
-    /// Whether netfilter has led a connection to an endpoint.
+    /// Whether netfilter has translated a connection to an endpoint.
     public var isTranslated: Bool
 
     /// A sender with these properties.

@@ -1,15 +1,15 @@
 public import Wire
 
-/// The nodes among which the clients of an address are shared out. The owner still answers who asks all, but tells each
-/// client the Ethernet address of its carrier.
+/// The nodes among which the clients of an address are distributed. The owner still replies to broadcast requests, but
+/// gives each client the MAC address of that client's share node.
 public struct Share: Hashable, Sendable {
-    /// The interface on which the clients ask.
+    /// The interface on which the clients' requests arrive.
     public var interfaceIndex: UInt32
-    /// The nodes that can carry clients.
+    /// The share nodes, which can serve clients.
     public var carriers: Set<MACAddress>
     /// The other nodes of that network.
     public var bystanders: Set<MACAddress>
-    /// Whether clients without a connection are led to the carrier that the hash prefers.
+    /// Whether clients without a connection are moved to the share node that the hash prefers.
     public var isRebalanced = false
 
     /// A share with these properties.
@@ -19,34 +19,34 @@ public struct Share: Hashable, Sendable {
         self.bystanders = bystanders
     }
 
-    /// Whether `station` is a node. Those ask only to check the owner.
-    func isNode(_ station: MACAddress) -> Bool { carriers.contains(station) || bystanders.contains(station) }
+    /// Whether `mac` belongs to a node. Nodes send requests only to check the owner.
+    func isNode(_ mac: MACAddress) -> Bool { carriers.contains(mac) || bystanders.contains(mac) }
 
-    /// The carrier of the host at `station`: the one that it was told last, as long as that can carry; else the first
-    /// by a hash of the two. A host has one entry for the address, though it may ask from several of its own.
-    func carrier(of station: MACAddress, lastTold: Client?) -> MACAddress? {
-        if let lastTold, carriers.contains(lastTold.belief) { return lastTold.belief }
-        return preferredCarrier(of: station)
+    /// The share node of the host at `mac`: the one that it was last given, if that is still a share node; else the one
+    /// that the hash prefers. A host has one cache entry for the address, even if it has several IP addresses.
+    func carrier(of mac: MACAddress, lastTold entry: Client?) -> MACAddress? {
+        if let entry, carriers.contains(entry.belief) { return entry.belief }
+        return preferredCarrier(of: mac)
     }
 
-    /// The carrier that the host at `station` gets if it has none.
-    func preferredCarrier(of station: MACAddress) -> MACAddress? {
-        carriers.max { Self.weight($0, station) < Self.weight($1, station) }
+    /// The share node that the host at `mac` gets if it has none.
+    func preferredCarrier(of mac: MACAddress) -> MACAddress? {
+        carriers.max { Self.weight($0, mac) < Self.weight($1, mac) }
     }
 
-    /// Rendezvous hashing: each node comes to the same choice without asking another.
-    private static func weight(_ carrier: MACAddress, _ client: MACAddress) -> UInt64 {
-        var inner = PRNG(seed: carrier.rawValue)
+    /// Rendezvous hashing: all nodes make the same choice without communicating.
+    private static func weight(_ node: MACAddress, _ client: MACAddress) -> UInt64 {
+        var inner = PRNG(seed: node.rawValue)
         var outer = PRNG(seed: inner.next() ^ client.rawValue)
         return outer.next()
     }
 
-    /// How many of the hosts among `clients` each node carries.
+    /// How many of the hosts among `clients` each node serves.
     func loads(of clients: some Sequence<Client>) -> [MACAddress: Int] {
         Dictionary(hosts(among: clients).map { ($0.belief, 1) }, uniquingKeysWith: +)
     }
 
-    /// The hosts that the node at `own` carries although the hash prefers another.
+    /// The hosts that the node at `own` serves although the hash prefers another.
     func misplaced(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
         hosts(among: clients).filter {
             own.contains($0.belief) && carriers.contains($0.belief)
@@ -54,7 +54,7 @@ public struct Share: Hashable, Sendable {
         }
     }
 
-    /// For each host, the entry that was told last.
+    /// The most recently notified entry of each host.
     private func hosts(among clients: some Sequence<Client>) -> [Client] {
         let hosts = Dictionary(clients.map { ($0.hardwareAddress, $0) }) { Client.isToldEarlier($0, $1) ? $1 : $0 }
         return hosts.values.filter { !isNode($0.hardwareAddress) }
@@ -62,9 +62,9 @@ public struct Share: Hashable, Sendable {
 }
 
 extension Sequence<Client> {
-    /// The most recently notified entry of the host at `station`.
-    func lastTold(at station: MACAddress) -> Client? {
-        lazy.filter { $0.hardwareAddress == station }.max(by: Client.isToldEarlier)
+    /// The most recently notified entry of the host at `mac`.
+    func lastTold(at mac: MACAddress) -> Client? {
+        lazy.filter { $0.hardwareAddress == mac }.max(by: Client.isToldEarlier)
     }
 }
 

@@ -1,13 +1,13 @@
 import KubeWatch
 
-/// Whether the API server accepts lbd's kubeconfig, as far as its answers tell.
+/// Whether the API server accepts lbd's kubeconfig, judging by its responses.
 struct Acceptance: Hashable {
-    /// The kinds of which the server tells what changes.
+    /// The kinds whose watch the server has responded to, without an interruption since.
     private var followed: Set<Kind> = []
     /// A watch goes on for minutes after its token was deleted, but writes are refused at once.
     private var refusesWrites = false
 
-    /// Whether nothing speaks against it.
+    /// Whether a watch has been accepted and writes are not refused.
     var isGiven: Bool { !followed.isEmpty && !refusesWrites }
 
     mutating func note(_ change: Change) {
@@ -15,7 +15,7 @@ struct Acceptance: Hashable {
         guard !change.kind.isRoute else { return }
         switch change {
         case .synced(let kind): followed.insert(kind)
-        // The server knows the account, and says what it may not do.
+        // The server has authenticated the account, and only denies this kind.
         case .forbidden(let kind, _): followed.insert(kind)
         case .interrupted(let kind, _): followed.remove(kind)
         case .upserted, .deleted: break

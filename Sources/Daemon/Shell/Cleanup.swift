@@ -21,7 +21,7 @@ package enum Cleanup {
         let state = File.exists("\(configuration.state)/instance") ? try StateFolder(configuration.state) : nil
         var isDone = true
         var isSilent: Bool = true
-        func tell(_ line: String) {
+        func emit(_ line: String) {
             isSilent = false
             Console.print(line)
         }
@@ -29,7 +29,7 @@ package enum Cleanup {
         for name in [PingResponder.tableName, ForwardingWatch.tableName] {
             do throws(Errno) {
                 if try KernelTable(name, isOwned: false).deleteInherited() {
-                    tell("deleted the nftables table \(name)")
+                    emit("deleted the nftables table \(name)")
                 }
             } catch {
                 Console.error("lbd: \(error): cannot delete the nftables table \(name)")
@@ -40,21 +40,21 @@ package enum Cleanup {
             let loop = try Loop()
             let placement = try PlacementTransport(.none, loop: loop)
             placement.onDone = { request in
-                if case .drop(let placed) = request { tell("removed the address \(placed.address)") }
-                if case .removeDevice = request { tell("deleted the interface \(Message.deviceName)") }
+                if case .drop(let placed) = request { emit("removed the address \(placed.address)") }
+                if case .removeDevice = request { emit("deleted the interface \(Message.deviceName)") }
             }
             placement.start()
             placement.end()
             if let state {
                 let networks = LocalNetworks(configuration.interfaces.look(at: try interfaces(on: loop)))
                 isDone =
-                    withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks, tell: tell) }
+                    withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks, tell: emit) }
                     && isDone
             }
         } catch {
             throw .system(error)
         }
-        if isDone, isSilent { tell("nothing to clean up: lbd has left no nftables table, address or port forward") }
+        if isDone, isSilent { emit("nothing to clean up: lbd has left no nftables table, address or port forward") }
         return isDone
     }
 

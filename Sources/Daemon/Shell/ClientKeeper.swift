@@ -2,7 +2,7 @@ import ARP
 import EventLoop
 import Wire
 
-/// Tells the other daemons of the clients that ask this node, takes what they tell, and keeps all of it over a restart.
+/// Exchanges the table of ARP and NDP clients with the other daemons, and saves it across restarts.
 final class ClientKeeper {
     /// How long new clients may be lost in a power cut: each write costs the SD card a little.
     private static let savePeriod = Duration.seconds(6 * 3600)
@@ -14,7 +14,7 @@ final class ClientKeeper {
     private var savedAt: Instant
     private var isUnsaved = false
 
-    /// Begins with what the last daemon has `kept`. `write` writes the file.
+    /// Starts with the clients that the previous daemon has saved in `kept`. `write` writes the file.
     init(
         _ announcer: AnnouncerTransport, _ gossip: Gossip, kept: [UInt8]?, loop: Loop,
         write: @escaping ([UInt8]) -> Void

@@ -18,7 +18,7 @@ final class ClusterConnection {
     /// folder.
     private static let lookPeriod = Duration.seconds(60)
     private static let lookSlack = Duration.seconds(5)
-    /// How long the API server may be silent or refuse the kubeconfig before a new one is looked for.
+    /// How long the API server may be unreachable or refuse the kubeconfig before a new one is fetched.
     private static let patience = Duration.seconds(5)
 
     /// How many random bytes the Secret gets: as many as MetalLB uses.
@@ -68,7 +68,7 @@ final class ClusterConnection {
                 if changed == name { settled?.arm(at: loop.now.advanced(by: Self.settlingTime)) }
             }
         } catch {
-            // No problem that lasts: the kubeconfig is read every `lookPeriod` in any case.
+            // Not a lasting problem: the kubeconfig is read every `pollPeriod` in any case.
             report.warn("\(error): it may take up to a minute to detect a new kubeconfig")
         }
         look = try? loop.timer(slack: Self.lookSlack) { [unowned self] in read() }
@@ -106,7 +106,7 @@ final class ClusterConnection {
         }
     }
 
-    /// There is no kubeconfig. When that is new, lbd-join@.service may change it before a word is said.
+    /// Reports the missing kubeconfig. The first time, it has lbd-join@.service try to fetch one instead.
     private func reportAbsence() {
         if !isAbsent, let joiner {
             isAbsent = true
@@ -116,9 +116,9 @@ final class ClusterConnection {
         report.problem(.kubeconfig, "no kubeconfig at \(path): \(advice)")
     }
 
-    /// Has another kubeconfig looked for while the server does not accept this one.
+    /// Has a new kubeconfig fetched while the server does not accept this one, and stops that once it does.
     private func followAcceptance() {
-        // Connections go on without the file.
+        // Open connections outlive the file.
         guard !isAbsent else { return }
         guard acceptance.isGiven else {
             joiner?.begin(after: Self.patience)
@@ -157,9 +157,9 @@ final class ClusterConnection {
         }
     }
 
-    /// Reads the Secret `name` beside the pools; it comes to `onChange`.
+    /// Reads the Secret `name` in the namespace of the pools; the result goes to `onChange`.
     func readSecret(_ name: String) {
-        // Nobody waits for the outcome: 0 is the number of no write.
+        // Nobody waits for the outcome, and no other write has the number 0.
         write(0, .readSecret(ObjectKey(namespace: settings.namespace, name: name)))
     }
 
@@ -216,6 +216,6 @@ final class ClusterConnection {
         }
     }
 
-    /// How many answers and objects of the API server were dropped.
+    /// How many responses and objects of the API server were dropped.
     var droppedCount: UInt64 { connection?.droppedCount ?? 0 }
 }

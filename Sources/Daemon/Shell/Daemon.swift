@@ -20,9 +20,9 @@ import Web
 import Wire
 import YAMLParser
 
-/// The Shell: owns the Balancer's sockets, timers and files, passes their events to it, carries out its directives, and
+/// The Shell: owns the Balancer's sockets, timers and files, passes their events to it, executes its directives, and
 /// then calls the features. The Balancer decides about addresses; the Shell decides only about its own I/O, such as
-/// when to join the gossip (`waitsToAnswer` in `Gossip`), and the simulation does not cover that.
+/// when to join the gossip (`waitsUntilReady` in `Gossip`), and the simulation does not cover that.
 package final class Daemon: FeatureHost {
     package let loop: Loop
     package let report: Reporter
@@ -105,7 +105,7 @@ package final class Daemon: FeatureHost {
                 handovers: handover?.watches ?? [:],
                 readSecret: { [unowned self] name in cluster?.readSecret(name) }
             ) { [unowned self] in handle(.peering($0)) }
-            // Before the addresses of the previous daemon are taken: what this node answers for is checked more often.
+            // Before the previous daemon's addresses are taken: checks run more often for announced addresses.
             try startHostChecks(network)
             handle(.started(saved: state.saved, handover: handover))
             if configuration.kubernetes.isEnabled {
@@ -155,21 +155,21 @@ package final class Daemon: FeatureHost {
     private var apps: AppReporter? { features.lazy.compactMap { $0 as? AppReporter }.first }
 
     private func openStatus() {
-        let status = { [unowned self] () -> @Sendable () -> NodeStatus in { [account] in account().status } }
+        let status = { [unowned self] () -> @Sendable () -> NodeStatus in { [account = account] in account().status } }
         report.problem(.statusSocket, monitor.openStatus(in: configuration.runtime, loop: loop, status: status))
     }
 
-    /// Makes the whole status, and the past of the apps and nodes.
+    /// A closure that builds the whole status, and the availability history of the apps and nodes.
     private var account: @Sendable () -> (status: NodeStatus, past: Availability) {
-        { [facts, account = apps?.account] in
+        { [facts = facts, account = apps?.account] in
             var status = facts()
             let past = account?(&status) ?? Availability()
             return (status, past)
         }
     }
 
-    /// Makes what the account is made from. It works on a copy: with thousands of Services it takes too long for the
-    /// loop.
+    /// A closure that builds the input of `fullStatusBuilder`. It works on a copy: with thousands of Services it takes
+    /// too long for the loop.
     private var facts: @Sendable () -> NodeStatus {
         let (node, hasCluster) = (configuration.node, configuration.kubernetes.isEnabled)
         let (balancer, loads, now) = (balancer, network?.announcer.loads ?? [:], loop.now)
@@ -186,7 +186,7 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    /// Makes the figures in the same way.
+    /// A closure that builds the metrics, also from a copy.
     private var figures: @Sendable () -> Figures {
         let (account, balancer, counts) = (account, balancer, monitor.counts)
         let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
@@ -375,7 +375,7 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    /// Hands an event to the DHCP client, which exists from the first one on.
+    /// Passes an event to the DHCP client, which the first event creates.
     private func askServers(_ event: DHCP.Client.Event) {
         do throws(Errno) {
             if dhcp == nil {

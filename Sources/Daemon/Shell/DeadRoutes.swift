@@ -3,9 +3,8 @@ import NetLink
 import Wire
 
 extension [Link] {
-    /// The same links, of which those count as down whose IPv4 network the kernel routes through a link without
-    /// carrier. By default Linux keeps the routes of an unplugged cable, so a Pi hears clients by Wi-Fi but
-    /// cannot reply.
+    /// The same links, with those marked down whose IPv4 network the kernel routes through a link without carrier. By
+    /// default Linux keeps the routes of an unplugged cable, so a Pi receives requests by Wi-Fi but cannot reply.
     var withoutDeadRoutes: [Link] {
         let down = filter { !$0.interface.isUp }.map(\.interface)
         let networks = down.flatMap(\.addresses).filter { $0.address.family == .ipv4 }

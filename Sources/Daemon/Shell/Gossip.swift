@@ -11,18 +11,18 @@ import SWIM
 import System
 import Wire
 
-/// This daemon's part in the group of all daemons: the gossip, with its secrets and the address of this node, the beats
-/// that show within a fifth of a second that an owner is gone, and the other direct messages. All of it goes through
-/// one port.
+/// This daemon's communication with the other daemons: the gossip, with its secrets and the address of this node, the
+/// heartbeats that detect a lost owner within a fifth of a second, and the other direct messages. All of it goes
+/// through one port.
 final class Gossip {
     /// How long the secret may be unknown before that is reported.
     private static let patience = Duration.seconds(30)
-    /// How long this node may stay out of the group until it can answer.
+    /// The longest that this node delays joining the group while it is not ready to announce.
     private static let longestWait = Duration.seconds(10)
     /// How often to check whether the default route has changed, and whether some gossip could not be read.
     private static let lookPeriod = Duration.seconds(10)
-    /// How long after a beat this node is not woken for others: longer than the interval between beats, so that a node
-    /// that beats reads them when it is awake for its own.
+    /// How long after a heartbeat this node is not woken for others. It is longer than the heartbeat interval, so a
+    /// node that sends heartbeats reads the others when it wakes for its own.
     private static let networkRest = Heartbeat.Timing().interval.scaled(5, over: 4)
 
     private let settings: Configuration.Gossip
@@ -56,8 +56,7 @@ final class Gossip {
     private var transport: SWIM.Transport?
     /// The address that the others are given for this node; nil while this host has none.
     private var address: IPAddress?
-    /// Whether this node must stay out of the group, because another host has its name. It goes on asking that host
-    /// whether it is still there.
+    /// Whether this node must stay out of the group, because another host has its name. It keeps probing that host.
     var isWithdrawn = false {
         didSet {
             // Not immediately: the message that caused this may have come through the port that is to be closed.
@@ -70,13 +69,13 @@ final class Gossip {
     private var isPortOutdated = false
     private let namesakes: NamesakeWatch
     private var unreadable = UnreadableGossip()
-    /// Whether this node stays out of the group until it can answer. MetalLB's speakers give addresses up as soon as a
-    /// new member appears, even one that does not answer yet.
+    /// Whether this node stays out of the group until it is ready to announce. MetalLB's speakers give addresses up as
+    /// soon as a new member appears, even one that does not announce yet.
     private var waitsToAnswer: Bool
 
-    /// Gets what other daemons tell or ask about clients, and where they listen.
+    /// Called with each client message from another daemon, and that daemon's address.
     var onClientMessage: (ClientMessage, SocketAddress) -> Void = { _, _ in }
-    /// Gets the known addresses of the cluster's nodes, at once and when they change.
+    /// Called with the known addresses of the cluster's nodes, at once and when they change.
     var onHosts: (Set<IPAddress>) -> Void = { _ in } {
         didSet { onHosts(hosts) }
     }
@@ -90,8 +89,8 @@ final class Gossip {
     private var beatEvents = Mailbox<Heartbeat.Event>()
     private var rng: PRNG
 
-    /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip's data from before the
-    /// boot. What is learnt goes to `deliver`, and data to keep goes to `save`. `secretName` says which Secret has the
+    /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip state from before the
+    /// boot. Events go to `deliver`, and the state to persist goes to `save`. `secretName` says which Secret has the
     /// key.
     ///
     /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
@@ -126,10 +125,10 @@ final class Gossip {
         waitsToAnswer = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
         timer = try loop.timer { [unowned self] in look() }
         namesakes.send = { [unowned self] bytes, address in transport?.sendDirectly(bytes, to: address) }
-        // Runs before any request is answered: after a stop of this process it shows that other nodes may answer by
-        // now.
+        // Runs before any ARP request is handled: after this process was paused, it detects that other nodes may have
+        // taken over.
         beatTimer = try loop.timer(priority: -50) { [unowned self] in
-            // No node is taken for dead because its beats were not read.
+            // Read queued heartbeats first, so that no node is declared dead because of unread ones.
             transport?.receiveMulticast()
             if heartbeat.missesPackets(at: loop.now) { transport?.receiveAll() }
             handle(Heartbeat.Event.timer)
@@ -138,7 +137,7 @@ final class Gossip {
         readSecretFile()
     }
 
-    // MARK: What the files, the cluster and the interfaces tell
+    // MARK: Input from files, the cluster and the interfaces
 
     /// Reads the secret's file, if one is set.
     func readSecretFile() {
@@ -155,7 +154,7 @@ final class Gossip {
         }
     }
 
-    /// Follows a change of the Nodes, the Leases or the Secret from the API server.
+    /// Handles a change of the Nodes, the Leases or the Secret from the API server.
     func follow(_ change: Change) {
         for (host, name) in outsiders.follow(change, at: loop.now) {
             if let event = rendezvous.invite(name, at: host) { transport?.handle(event) }
@@ -188,7 +187,7 @@ final class Gossip {
         look()
     }
 
-    /// Takes the interfaces as they are now.
+    /// Sets the current interfaces.
     func linksChanged(_ fresh: [Link]) {
         links = fresh
         rendezvous.follow(fresh)
@@ -196,9 +195,9 @@ final class Gossip {
         updateAddress()
     }
 
-    // MARK: What the Balancer asks for
+    // MARK: Directives of the Balancer
 
-    /// Hands an event to the gossip.
+    /// Passes an event to the gossip protocol.
     func handle(_ event: SWIM.Event) {
         rendezvous.keep(event)
         if case .metadata(let bytes) = event, waitsToAnswer, Balancer.Instance.takesPart(by: bytes) {
@@ -223,12 +222,12 @@ final class Gossip {
         }
     }
 
-    /// Sends beats on these interfaces from now on.
+    /// Sends heartbeats on these interfaces from now on.
     func beat(on interfaces: [UInt32]) {
         rendezvous.beating = Set(interfaces)
     }
 
-    /// Hands an event to the heartbeat.
+    /// Passes an event to the failure detector, and executes its directives.
     func handle(_ event: Heartbeat.Event) {
         beatEvents.append(event)
         while let event = beatEvents.begin() {
@@ -259,7 +258,7 @@ final class Gossip {
         handle(.received(packet, age: age))
     }
 
-    /// Whether the gossip talks to the host at `peer`, which says that these `members` are alive.
+    /// Records the node names that `peer` claims in `members`, and returns whether to exchange gossip with it.
     private func admits(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
         if let own = members.first(where: { $0.address.address == peer.address }) {
             noteClaim(to: own.node, by: Balancer.Instance.daemon(inMetadata: own.metadata), at: peer.address)
@@ -271,7 +270,7 @@ final class Gossip {
         return !isWithdrawn && !outsiders.includes(peer.address, at: loop.now)
     }
 
-    /// The `daemon` at `host` says that it is the node `name`.
+    /// Records that the `daemon` at `host` claims to be the node `name`.
     private func noteClaim(to name: String, by daemon: UInt64?, at host: IPAddress) {
         guard !rendezvous.ownAddresses.contains(host) else { return }
         outsiders.hear(name, daemon: daemon, at: host, now: loop.now)
@@ -281,7 +280,7 @@ final class Gossip {
         guard let address, !rendezvous.ownAddresses.contains(source.address) else { return }
         let own = SocketAddress(address, port: settings.port)
         guard let other = namesakes.hear(packet, from: source, own: own) else { return }
-        // Without a Node the lower address has the name, so both hosts have to compare the same two.
+        // Without a Node the lower address keeps the name, so both hosts have to compare the same two.
         if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
         deliver(.gossip(.nameTaken(by: other)))
     }
@@ -295,13 +294,13 @@ final class Gossip {
         }
     }
 
-    /// Tells which hosts are nodes, and asks each daemon once for the clients that it has heard.
+    /// Updates the set of node addresses, and requests the client table from each daemon once.
     private func meetNodes() {
         if hosts != rendezvous.hosts { hosts = rendezvous.hosts }
         for address in rendezvous.takeUnasked() { send([.wanted], to: address) }
     }
 
-    // MARK: Taking part
+    // MARK: Membership
 
     /// Makes the changes and checks that are due.
     private func look() {
@@ -336,7 +335,7 @@ final class Gossip {
             let transport = try SWIM.Transport(
                 loop: loop, name: node, address: there, listeningAt: SocketAddress(settings.bind, port: settings.port),
                 secret: secrets.current, accepting: secrets.others + otherForms, networkRest: Self.networkRest,
-                // A node that beats wakes up this often anyway.
+                // A node that sends heartbeats wakes up this often anyway.
                 timerSlack: Heartbeat.Timing().interval)
             self.transport = transport
             useSecrets()
@@ -373,7 +372,7 @@ final class Gossip {
     }
 
     private func learn(_ report: SWIM.Report) {
-        // That may be an old address of this very host. Only an answer to `namesakes` counts.
+        // That may be an old address of this very host. Only a reply to `duplicateNames` counts.
         if case .nameTaken = report { return }
         if case .changed(let member) = report, member.name != node, member.status == .alive { secrets.confirm() }
         if let event = rendezvous.follow(report, at: loop.now) { transport?.handle(event) }
@@ -391,15 +390,15 @@ final class Gossip {
         save(fresh.encoded)
     }
 
-    // MARK: What people are shown
+    // MARK: Status and metrics
 
-    /// How often two beats in a row of another node were missing.
+    /// How often two heartbeats in a row of another node were missed.
     var missedBeats: UInt64 { heartbeat.inquiryCount }
 
-    /// How many of the gossip's messages and of the beats were dropped.
+    /// How many gossip messages and heartbeats were dropped.
     var droppedCount: UInt64 { heartbeat.droppedCount + (transport?.droppedCount ?? 0) }
 
-    /// The counters of the gossip; nil while there is none, also since another program has the port.
+    /// The gossip's counters; nil while it is not running, as when another program has the port.
     var traffic: NodeStatus.GossipTraffic? {
         guard report.problems[.gossipPort] == nil, !isWithdrawn else { return nil }
         return transport.map { transport in

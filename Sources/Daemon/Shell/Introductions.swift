@@ -3,12 +3,12 @@ import EventLoop
 import System
 import Wire
 
-/// Holds back a report about a station while its vendor is looked up, so that the journal can name it. If that takes
+/// Delays a report about a MAC address while its vendor is looked up, so that the journal can name it. If that takes
 /// too long, the next report has the name.
 final class Introductions {
     /// The longest that a report is held back: little, compared with the seconds that a conflict takes.
     private static let patience = Duration.milliseconds(200)
-    /// How many stations are remembered. After that all are forgotten, and looked up again.
+    /// How many MAC addresses are remembered. After that all are forgotten, and looked up again.
     private static let limit = 1_024
 
     private let loop: Loop
@@ -28,33 +28,33 @@ final class Introductions {
         self.loop = loop
         self.deliver = deliver
         timer = try loop.timer { [unowned self] in release { _ in true } }
-        finder = try VendorFinder(loop: loop, path: path) { [unowned self] station, vendor in
-            if let vendor { onVendor(station, vendor) }
-            release { $0 == station }
+        finder = try VendorFinder(loop: loop, path: path) { [unowned self] mac, vendor in
+            if let vendor { onVendor(mac, vendor) }
+            release { $0 == mac }
         }
     }
 
-    /// Takes reports of the prober's.
+    /// Delivers the prober's reports, each as soon as its vendor lookup has ended or timed out.
     func introduce(_ reports: [Prober.Report]) {
         let free = reports.filter { !holdsBack($0) }
         if !free.isEmpty { deliver(free) }
     }
 
     private func holdsBack(_ report: Prober.Report) -> Bool {
-        // An address that a program made up has no vendor.
-        guard let station = report.station, !station.isLocal, !known.contains(station) || isWaiting(for: station) else {
+        // A locally administered MAC address has no vendor.
+        guard let mac = report.station, !mac.isLocal, !known.contains(mac) || isWaiting(for: mac) else {
             return false
         }
-        waiting.append((station, report))
-        guard !known.contains(station) else { return true }
+        waiting.append((mac, report))
+        guard !known.contains(mac) else { return true }
         if known.count >= Self.limit { known = [] }
-        known.insert(station)
-        finder?.find(station)
+        known.insert(mac)
+        finder?.find(mac)
         if waiting.count == 1 { timer?.arm(at: loop.now.advanced(by: Self.patience)) }
         return true
     }
 
-    private func isWaiting(for station: MACAddress) -> Bool { waiting.contains { $0.station == station } }
+    private func isWaiting(for mac: MACAddress) -> Bool { waiting.contains { $0.station == mac } }
 
     private func release(where isFree: (MACAddress) -> Bool) {
         let free = waiting.filter { isFree($0.station) }.map(\.report)
@@ -64,10 +64,10 @@ final class Introductions {
 }
 
 extension Prober.Report {
-    /// The station that was heard.
+    /// The MAC address of the host that was seen.
     fileprivate var station: MACAddress? {
         switch self {
-        case .used(_, by: let station), .seen(_, by: let station): station
+        case .used(_, by: let mac), .seen(_, by: let mac): mac
         case .free, .failed: nil
         }
     }

@@ -3,13 +3,13 @@ import EventLoop
 import System
 import Wire
 
-/// Has lbd-join@.service fetch a kubeconfig, again and again while this node needs one.
+/// Has lbd-join@.service fetch a kubeconfig, repeatedly while this node needs one.
 final class Joiner {
     private static let timeoutSeconds = 60
     private static let maximumAnswerLength = 4096
 
     private let loop: Loop
-    /// One of its own, since an answer takes a while.
+    /// A worker of its own, since a response takes a while.
     private let worker: Worker
     private let socket: String
     private let onAnswer: (String?) -> Void
@@ -29,15 +29,15 @@ final class Joiner {
         timer = try loop.timer { [unowned self] in ask() }
     }
 
-    /// Begins to ask, after `delay`. If it has begun already, that changes something only with `anew`.
+    /// Starts the requests after `delay`. If they have already started, only `anew` reschedules them.
     func begin(after delay: Duration, anew: Bool = false) {
         guard anew || !isNeeded else { return }
         isNeeded = true
         if !isAsking { timer?.arm(at: loop.now.advanced(by: delay)) }
     }
 
-    /// Asks no more. Only the first question, if it is due, is asked in any case: `lbd enroll` may have found MetalLB
-    /// in another place since the kubeconfig was written.
+    /// Stops the requests. The very first one is still sent if it is scheduled: `lbd enroll` may have found MetalLB in
+    /// another place since the kubeconfig was written.
     func end() {
         isNeeded = false
         if hasAsked { timer?.disarm() }
@@ -56,7 +56,7 @@ final class Joiner {
         }
     }
 
-    /// All that comes over the socket; nil if that is nothing, as where lbd runs without systemd.
+    /// Connects to `socket` and reads the response; nil if there is none, as where lbd runs without systemd.
     private static func answer(from socket: String) -> String? {
         var bytes: [UInt8] = []
         do throws(Errno) {

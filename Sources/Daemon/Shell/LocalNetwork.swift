@@ -7,8 +7,8 @@ import Reporting
 import System
 import Wire
 
-/// This node's interfaces: answers on them for the addresses that the Balancer takes, places these addresses, and finds
-/// out what other hosts do.
+/// This node's interfaces: announces on them the addresses that the Balancer takes, places these addresses, and probes
+/// other hosts.
 final class LocalNetwork {
     private static let connectTimeout = Duration.milliseconds(500)
 
@@ -31,7 +31,7 @@ final class LocalNetwork {
     private var connections: [SocketAddress: TCPProbe] = [:]
     private var monitor: MonitorTransport?
     private var onLinks: ([Link]?) -> Void = { _ in }
-    /// All of them; nil until they are known.
+    /// All interfaces; nil until they are known.
     private var interfaces: [Interface]?
 
     /// Events go to `deliver`.
@@ -53,10 +53,10 @@ final class LocalNetwork {
         announcer = try AnnouncerTransport(loop: loop, refreshInterval: .seconds(configuration.refreshSeconds))
         senders = try SenderReader(for: announcer, loop: loop)
         resolver = try ResolverTransport(loop: loop) { deliver(.asked($0)) }
-        let introductions = try Introductions(
+        let vendorLookups = try Introductions(
             loop: loop, onVendor: { deliver(.vendor($0, $1)) }, deliver: { deliver(.probed($0)) })
-        self.introductions = introductions
-        prober = try ProberTransport(loop: loop) { [unowned introductions] in introductions.introduce($0) }
+        self.introductions = vendorLookups
+        prober = try ProberTransport(loop: loop) { [unowned vendorLookups] in vendorLookups.introduce($0) }
         announcer.onTrouble = { [unowned self] in report.problem(.answering, troubleText($0)) }
         placement.onProblem = { report.problem(.placement, $0) }
     }
@@ -108,26 +108,26 @@ final class LocalNetwork {
             })
         senders.uplinks = Set(links.filter(\.isUsable).map(\.interface.index))
         placement.update(interfaces: fresh)
-        let stations = fresh.compactMap { interface in
+        let upInterfaces = fresh.compactMap { interface in
             interface.isUp
                 ? interface.macAddress.map { (interface.index, Resolver.Station($0, addresses: interface.addresses)) }
                 : nil
         }
-        resolver.update(interfaces: Dictionary(stations) { $1 })
-        prober.update(interfaces: Dictionary(stations) { $1 }.mapValues(\.hardwareAddress))
+        resolver.update(interfaces: Dictionary(upInterfaces) { $1 })
+        prober.update(interfaces: Dictionary(upInterfaces) { $1 }.mapValues(\.hardwareAddress))
         deliver(.links(links.withoutDeadRoutes))
         onLinks(links)
     }
 
-    // MARK: What the Balancer asks for
+    // MARK: Directives of the Balancer
 
-    /// Places the addresses that the node will answer for, before any other host hears of them.
+    /// Places the addresses that these directives take, before they are announced to any other host.
     func place(_ directives: [Directive]) {
         for case .network(.take(let claim)) in directives { placement.take(claim.address, on: claim.interfaceIndex) }
         placement.settle()
     }
 
-    /// Carries out a directive.
+    /// Executes a directive.
     func carryOut(_ directive: NetworkDirective) {
         switch directive {
         case .take(let claim):
@@ -172,7 +172,7 @@ final class LocalNetwork {
         }
     }
 
-    /// Reads the replies to ARP and NDP that have arrived, so that no host counts as silent because one was not read.
+    /// Reads the queued ARP and NDP replies, so that no host counts as unreachable because of an unread one.
     func receiveReplies() { resolver.receiveWaiting() }
 
     private func answer(_ isOn: Bool) {
@@ -181,7 +181,7 @@ final class LocalNetwork {
             placement.settle()
         }
         announcer.isMuted = !isOn
-        // The kernel would go on answering for the placed addresses.
+        // The kernel would go on replying for the placed addresses.
         if !isOn { placement.answer(false) }
     }
 
@@ -194,22 +194,22 @@ final class LocalNetwork {
         }
     }
 
-    /// How many clients are asked whether this node can be heard.
+    /// How many clients are probed to check this node's connectivity.
     private static let clientCount = 8
 
-    /// Questions for the clients that were heard last, on these interfaces.
+    /// The most recently seen clients on these interfaces, as targets for ARP requests.
     private func latestClients(on indexes: [UInt32]) -> [ScopedAddress] {
-        var questions: [ScopedAddress] = []
-        for client in announcer.clients where questions.count < Self.clientCount && client.id.host.family == .ipv4 {
+        var targets: [ScopedAddress] = []
+        for client in announcer.clients where targets.count < Self.clientCount && client.id.host.family == .ipv4 {
             let near = interfaces?.first { interface in
                 indexes.contains(interface.index) && interface.addresses.contains { $0.contains(client.id.host) }
             }
             guard let near else { continue }
-            let question = ScopedAddress(client.id.host, on: near.index)
-            if !questions.contains(question) { questions.append(question) }
+            let target = ScopedAddress(client.id.host, on: near.index)
+            if !targets.contains(target) { targets.append(target) }
         }
         // If all of those are asleep, a new client must still be able to show that this node is connected.
-        return questions + (resolver.lastAsker.map { questions.isEmpty || questions.contains($0) ? [] : [$0] } ?? [])
+        return targets + (resolver.lastAsker.map { targets.isEmpty || targets.contains($0) ? [] : [$0] } ?? [])
     }
 
     /// Leaves the placed addresses and the sockets to the next daemon.
@@ -224,12 +224,12 @@ final class LocalNetwork {
         placement.end()
     }
 
-    // MARK: What people are shown
+    // MARK: Status and metrics
 
     /// The addresses of this host's interfaces, with their networks.
     var networks: [Prefix] { (interfaces ?? []).flatMap(\.addresses) }
 
-    /// Frames by address, of those that this node answers for.
+    /// The frame counters of each address that this node announces.
     var tallies: [IPAddress: Tally] { announcer.tallies }
 
     /// Frames of other hosts that gave an address of this node's as their own.

@@ -3,11 +3,11 @@ import Reporting
 import System
 import Web
 
-/// What users can ask the daemon for: the status socket and the web server, with the history and the counters that they
+/// The daemon's endpoints for users: the status socket and the web server, with the history and the counters that they
 /// show.
 final class Monitor {
     let history: HistoryKeeper
-    /// Makes the answers, so that no request delays the loop.
+    /// Builds the responses, so that no request delays the loop.
     let worker: Worker
     var counts = Counts()
     var web: WebServer?
@@ -16,7 +16,7 @@ final class Monitor {
     init(state: StateFolder, files: FileWriter, loop: Loop) throws(Errno) {
         worker = try Worker(loop: loop)
         history = HistoryKeeper(folder: state.historyPath, loop: loop) { path, contents in
-            // The Balancer's data, in the same folder, show whether it can be written.
+            // Errors are ignored: writing the Balancer's data to the same folder reports them.
             if state.problem == nil { files.write(path: path, contents: contents, mode: 0o600) { _ in } }
         }
     }

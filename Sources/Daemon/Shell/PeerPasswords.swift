@@ -3,8 +3,8 @@ import EventLoop
 import KubeWatch
 import System
 
-/// The passwords of routers that are in Secrets: `passwordSecret` of a BGPPeer. The Secrets are read again and again,
-/// so that a new password takes effect.
+/// The passwords of routers that are in Secrets: `passwordSecret` of a BGPPeer. The Secrets are polled, so that a new
+/// password takes effect.
 final class PeerPasswords {
     /// How often Secrets are read while one is missing.
     private static let searchPeriod = Duration.seconds(5)
@@ -20,9 +20,9 @@ final class PeerPasswords {
     private var known: [String: String] = [:]
     /// How often in a row a Secret was missing when it was time to read again.
     private var vainLooks = 0
-    /// After how many of these that is reported: at the start the API server may be away.
+    /// After how many failed reads that is reported: at the start the API server may be unreachable.
     private static let patience = 3
-    /// The Secrets that have no password to offer yet, ascending.
+    /// The Secrets whose password is not known yet, ascending.
     private var missing: [String] { needed.filter { known[$0] == nil }.sorted() }
 
     /// `read` is called with the name of a Secret that is to be read, `onChange` when a password is known, or another
@@ -40,7 +40,7 @@ final class PeerPasswords {
         timer = try loop.timer(slack: .seconds(1)) { [unowned self] in look() }
     }
 
-    /// The routers have these passwords.
+    /// Sets the Secrets that hold the routers' passwords, and reads them if the set has changed.
     func need(_ secrets: Set<String>) {
         guard secrets != needed else { return }
         needed = secrets
@@ -56,7 +56,7 @@ final class PeerPasswords {
         timer?.arm(at: loop.now.advanced(by: missing.isEmpty ? Self.lookPeriod : Self.searchPeriod))
     }
 
-    /// Adopts a Secret that was read.
+    /// Stores the password of a Secret that was read, if it is required.
     func adopt(_ secret: Secret) {
         let name = secret.metadata.key.name
         guard needed.contains(name), let bytes = secret.password, let text = String(validating: bytes, as: UTF8.self),

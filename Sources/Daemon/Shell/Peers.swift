@@ -10,13 +10,13 @@ import Wire
 final class Peers {
     private let loop: Loop
     private let report: Reporter
-    /// Whether a daemon has just ended whose routes the peers may have kept; false once routes are announced anew.
+    /// Whether the peers may still hold the routes of the previous daemon; false once routes are announced anew.
     private var isRestart: Bool
     private let deliver: (PeeringReport) -> Void
-    /// Those that the Balancer wants.
+    /// The peerings that the Balancer wants.
     private var wanted: [Peering] = []
     private var passwords: PeerPasswords?
-    /// Those with a session, in the order of the configuration.
+    /// The peerings with a session, in the order of the configuration.
     private var peerings: [Peering] = []
     private var transports: [Peering: BGP.Transport] = [:]
     /// The BFD sessions with the peers.
@@ -27,7 +27,7 @@ final class Peers {
     private let multihop: BFDPort
     /// Accepts connections of routers; nil if they may not connect.
     private let listener: BGP.Listener?
-    /// The sessions that are no longer wanted, until their peers have been told.
+    /// The sessions that are no longer wanted, until their peers have been notified.
     private var leaving: [(transport: BGP.Transport, watch: BFDTransport?)] = []
     /// The routes to announce to the peers; nil until they are known.
     private var routes: [Prefix: PeerPaths]?
@@ -68,7 +68,7 @@ final class Peers {
             })
     }
 
-    /// Carries out a directive of the Balancer's.
+    /// Executes a directive of the Balancer.
     func handle(_ speaking: Speaking) {
         switch speaking {
         case .with(let fresh):
@@ -104,7 +104,7 @@ final class Peers {
         end(peerings, .restart)
     }
 
-    /// Adopts a Secret that was read: it may have the password of a router.
+    /// Passes on a Secret that was read: it may have the password of a router.
     func adopt(_ secret: Secret) { passwords?.adopt(secret) }
 
     private func speak() {
@@ -193,8 +193,8 @@ final class Peers {
         deliver(.session(passwords?.strip(peering) ?? peering, report))
     }
 
-    /// Releases the sessions that have ended. BFD ends last: a router that hears of its end first may take it for a
-    /// failure, and not come back for a minute.
+    /// Releases the sessions that have ended. BFD stops last: a router that sees it go down first may treat that as a
+    /// failure, and not reconnect for a minute.
     private func sweep() {
         for old in leaving where ended.contains(ObjectIdentifier(old.transport)) { old.watch?.handle(.stop) }
         leaving.removeAll { ended.contains(ObjectIdentifier($0.transport)) }
@@ -204,7 +204,7 @@ final class Peers {
         deliver(.ended)
     }
 
-    // MARK: What people are shown
+    // MARK: Status and metrics
 
     /// How many UPDATEs each router was sent.
     var updates: [SocketAddress: UInt64] {
@@ -230,9 +230,9 @@ extension [Prefix: PeerPaths] {
 }
 
 extension Peer {
-    /// Where it listens, which is how users tell routers apart.
+    /// The peer's address and port, by which users tell routers apart.
     fileprivate var place: SocketAddress { SocketAddress(address, port: port) }
 
-    /// How to connect to it.
+    /// How to connect to the peer.
     fileprivate var way: Way { Way(to: place, from: sourceAddress, key: Array(password.utf8), hops: securityHops) }
 }

@@ -3,11 +3,11 @@ import EventLoop
 import KubeWatch
 import System
 
-/// The pools in MetalLB's custom resources. People apply several at once, and each alone may make no sense: they are
-/// read when no more come.
+/// The pools in MetalLB's custom resources. Users apply several at once, and each alone may be invalid, so they are
+/// read once the changes stop.
 ///
-/// They come before the ConfigMap. At the start its changes wait until it is known whether there are any: else its
-/// pools would be in force for a moment.
+/// They take precedence over the ConfigMap. At the start its changes are deferred until it is known whether there are
+/// any resources, or its pools would be active for a moment.
 final class PoolResources {
     private static let settlingTime = Duration.milliseconds(500)
     /// How long the ConfigMap waits at most. A server may not say whether it has the resources.
@@ -37,8 +37,8 @@ final class PoolResources {
         limit = try loop.timer { [unowned self] in release() }
     }
 
-    /// Notes a change in the cluster. Returns true if it is held back: a ConfigMap, until it is known whether there are
-    /// custom resources.
+    /// Applies a change of a custom resource. Returns true if the change is deferred: one of the ConfigMap, until it is
+    /// known whether there are custom resources.
     func holdsBack(_ change: Change) -> Bool {
         if waiting != nil, change.kind == .configMap {
             if waiting?.isEmpty == true { limit?.arm(at: loop.now.advanced(by: Self.patience)) }

@@ -23,7 +23,7 @@ package final class PoolsFile {
     private var configMap: String
     /// The bytes that were read or written last, so that the daemon does not take its own write for an edit.
     private var contents: [UInt8]?
-    /// The mirror's bytes while pools of the cluster are in force, and where those are.
+    /// The mirror's bytes while the cluster's pools are active, and the source of those pools.
     private var mirrored: (bytes: [UInt8], origin: String)?
     /// Whether the file could not be read the last time, which has been reported.
     private var isUnreadable = false
@@ -90,7 +90,7 @@ package final class PoolsFile {
         write(mirrored.bytes)
     }
 
-    /// Delivers the pools of the cluster, or the news of their watch.
+    /// Parses and delivers the cluster's pools, or an event of their watch.
     func read(_ input: PoolsParser.Input) { parser?.parse(input) }
 
     private func note(_ input: PoolsParser.Input) {
@@ -104,20 +104,20 @@ package final class PoolsFile {
         }
     }
 
-    /// Puts the text of `source`, now in force, into the file.
+    /// Writes the text of `source`, which is now active, to the file.
     func mirror(_ source: PoolsSource) {
         guard var text = source.text else { return }
         var (origin, isThere) = (PoolsParser.resources, hasResources)
         if case .configMap = source { (origin, isThere) = (configMap, true) }
         if case .resources(_, _, let beside) = source { text = Mirror.text(text, beside: beside) }
         let bytes = Mirror.contents(of: text, origin: origin)
-        // What is gone from the cluster is edited here.
+        // If the source is gone from the cluster, users edit the file instead.
         mirrored = isThere ? (bytes, origin) : nil
         guard bytes != contents else { return }
         write(bytes)
     }
 
-    /// What the file may mirror is gone: the file stays as it is and is the source again.
+    /// Stops mirroring `origin`, which is gone: the file stays as it is and is the source again.
     private func endMirror(of origin: String) {
         if mirrored?.origin == origin { mirrored = nil }
     }

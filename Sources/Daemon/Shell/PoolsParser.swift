@@ -17,7 +17,7 @@ final class PoolsParser {
         case file([UInt8], path: String)
         /// None if there is no IPAddressPool any more.
         case resources([CustomResource])
-        /// Also the news of its watch, so that the list is not complete before the pools are known.
+        /// Also the events of its watch, so that the list is not complete before the pools are known.
         case configMap(Change)
 
         /// Whether it makes the `older` one obsolete.
@@ -33,7 +33,7 @@ final class PoolsParser {
     private let worker: Worker
     private let report: Reporter
     private let deliver: (Input, Balancer.Event) -> Void
-    /// What was right when it was read last; nil while the worker has it.
+    /// The pools that were valid at the last parse; nil while the worker has them.
     private var right: RightPools? = RightPools()
     /// At most one text of each source.
     private var waiting: [Input] = []
@@ -71,7 +71,7 @@ final class PoolsParser {
     }
 }
 
-/// What an input means.
+/// The result of parsing an input.
 private struct Parsed: Sendable {
     var right: RightPools
     var event = Balancer.Event.resourcesVanished

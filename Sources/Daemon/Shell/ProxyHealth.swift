@@ -4,14 +4,14 @@ import Wire
 
 /// Asks kube-proxy on this host whether it is healthy, as a cloud's load balancers do: `/healthz` at port 10256.
 final class ProxyHealth {
-    /// How often it is asked.
+    /// How often kube-proxy is polled.
     private static let period = Duration.seconds(2)
-    /// How soon it is asked after a first failure. So a question comes just before the Balancer gives it up after four
+    /// How soon it is polled after a first failure. This puts a request just before the Balancer's timeout of four
     /// seconds, and not just after.
     private static let firstRetry = Duration.milliseconds(1_500)
-    /// How much later a question may go out, so that the process need not wake for it alone.
+    /// How much later a request may go out, so that the process need not wake for it alone.
     private static let slack = Duration.milliseconds(500)
-    /// How long an answer may take: on a busy host kube-proxy may be slow.
+    /// How long a response may take: on a busy host kube-proxy may be slow.
     private static let answerLimit = Duration.seconds(20)
     /// The addresses to ask at. By default kube-proxy also listens on other addresses, but k3s has it listen on these
     /// alone.
@@ -28,8 +28,8 @@ final class ProxyHealth {
     private var askedAt = Instant.zero
     private var isHealthy: Bool?
 
-    /// Starts to ask; `onChange` gets the first answer, and each one that differs from the one before. The `rules`
-    /// are looked for with the first answer and with each healthy one, since kube-proxy is healthy before it has any.
+    /// Starts to poll; `onChange` gets the first result, and each one that differs from the one before. The `rules` are
+    /// looked for with the first result and with each healthy one, since kube-proxy is healthy before it has any.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
     init(loop: Loop, port: UInt16 = 10_256, rules: ProxyRules? = nil, onChange: @escaping (Bool) -> Void)
@@ -54,7 +54,7 @@ final class ProxyHealth {
         ask(Self.hosts[...])
     }
 
-    /// Asks at the first of `hosts`, and if that fails at the next.
+    /// Sends the request to the first of `hosts`, and if that fails to the next.
     private func ask(_ hosts: ArraySlice<IPAddress>) {
         guard let host = hosts.first else { return conclude(false) }
         let probe = TCPProbe(SocketAddress(host, port: port), request: Self.request)

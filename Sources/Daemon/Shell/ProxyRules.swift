@@ -8,14 +8,14 @@ final class ProxyRules {
     private static let request =
         "GET /proxyMode HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
 
-    /// It stays true, since the rules outlast kube-proxy.
+    /// Whether the rules were found. This stays true, since they outlast kube-proxy.
     private(set) var areFound = false
     /// Whether they were missing before, as after a boot: lbd starts before Kubernetes.
     private(set) var wereMissing = false
     private let loop: Loop
     private let port: UInt16
     private let onFound: () -> Void
-    /// It stays open, because closing it would wait for a transaction of kube-proxy.
+    /// This socket stays open, because closing it would wait for a transaction of kube-proxy.
     private let tables = try? NFTables.open()
     private var question: TCPProbe?
 
@@ -24,7 +24,7 @@ final class ProxyRules {
         (self.loop, self.port, self.onFound) = (loop, port, onFound)
     }
 
-    /// Looks for them, unless they have been found.
+    /// Looks for the rules, unless they have been found.
     func look() {
         guard !areFound else { return }
         if [AddressFamily.ipv4, .ipv6].contains(where: { (try? tables?.hasKubeProxyRules($0)) == true }) {

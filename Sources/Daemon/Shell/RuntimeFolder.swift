@@ -140,8 +140,8 @@ struct RuntimeFolder {
         return handover
     }
 
-    /// Leaves data for the next daemon. The file is there when this returns: what waits for a slow SD card does not
-    /// hold it up.
+    /// Writes the handover for the next daemon. The file exists when this returns: writes that are queued for a slow SD
+    /// card do not delay it.
     func leave(_ handover: RestartHandover) throws(Errno) {
         try AtomicFile.write(path: handoverPath, contents: Self.encode(handover), mode: 0o600, isDurable: false)
     }

@@ -41,7 +41,7 @@ final class SenderReader {
         }
     }
 
-    /// Empty if they cannot be known.
+    /// The senders that conntrack has for each of `addresses`; empty if they cannot be determined.
     private static func senders(
         to addresses: Set<IPAddress>, uplinks: Set<UInt32>
     ) throws(Errno) -> [IPAddress: [Sender]] {

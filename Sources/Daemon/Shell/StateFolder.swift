@@ -17,7 +17,7 @@ final class StateFolder {
     var tables: [String: [String: [String]]]
     /// The gossip's data from the last daemon.
     let gossip: KeptGossip
-    /// What the last daemon knew of clients, as `ClientKeeper` writes it; nil if there is none.
+    /// The previous daemon's client table, as `ClientTableSync` writes it; nil if there is none.
     let clients: [UInt8]?
     /// Why nothing will be kept; nil if there is no problem.
     let problem: String?
@@ -27,9 +27,9 @@ final class StateFolder {
 
     /// The file with the Balancer's data.
     var savedPath: String { "\(path)/saved.json" }
-    /// The folder with what happened.
+    /// The folder with the history.
     var historyPath: String { "\(path)/history" }
-    /// The file with what is known of clients.
+    /// The file with the client table.
     var clientsPath: String { "\(path)/clients" }
     /// The file with the gossip's data.
     var gossipPath: String { "\(path)/gossip.json" }

@@ -19,8 +19,8 @@ final class Supervision {
         (self.loop, self.report, heap) = (loop, report, try HeapTrimmer(loop: loop))
     }
 
-    /// Asks for real-time scheduling and locks the code, so that the daemon waits neither for the CPU nor for the disk.
-    /// It also works without.
+    /// Requests real-time scheduling and locks the code in memory, so that the daemon waits neither for the CPU nor for
+    /// the disk. A failure is only logged.
     func avoidDelays() {
         locker = try? Worker(loop: loop)
         locker?.run {

@@ -16,7 +16,7 @@ package protocol Feature: AnyObject {
     /// The process is about to end. If it `isRestart`, the next daemon takes over at once.
     func stop(isRestart: Bool)
 
-    /// Another daemon has sent `bytes` by `FeatureHost.post`. Returns whether they are for this feature.
+    /// Handles a datagram of another daemon's `FeatureHost.sendDatagram`. Returns whether it is for this feature.
     func receive(_ bytes: [UInt8]) -> Bool
 
     /// This node is about to take addresses from their owner, and waits for a `FeatureReport.handover`.
@@ -40,23 +40,23 @@ package protocol FeatureHost: AnyObject {
     var loop: Loop { get }
     /// The journal.
     var report: Reporter { get }
-    /// The cluster as the Balancer sees it now.
+    /// The Balancer's current view of the cluster.
     var view: any ClusterView { get }
     /// Whether Services are known to be rules in this node's netfilter. It changes with `ViewPart.kubeProxy`.
     var hasKubeProxyRules: Bool { get }
-    /// Whether this daemon has seen the node without them, as after a boot. No part reports its change.
+    /// Whether this daemon has seen the node without these rules, as after a boot. No `ViewPart` reports a change.
     var wereKubeProxyRulesMissing: Bool { get }
 
-    /// Has the routes listed and watched from now on. Call it once the view's phase is `current`.
+    /// Starts to list and watch the routes. Call it once the view's phase is `current`.
     func watchRoutes()
 
-    /// Sends one request to the API server. `completion` gets nil if there is no answer.
+    /// Sends one request to the API server. `completion` gets nil if there is no response.
     func call(_ call: APICall, completion: @escaping (Reply?) -> Void)
 
     /// Passes `report` to the Balancer. Features may be called again before this returns.
     func tell(_ report: FeatureReport)
 
-    /// Sends one datagram to the daemon of `node`, by the gossip's port. The first byte says whose message it is.
+    /// Sends one datagram to the daemon of `node`, through the gossip port. The first byte identifies the feature.
     func post(_ bytes: [UInt8], to node: String)
 
     /// Whether this node gets the traffic of `client` for an `address` with `lbd.io/share`; nil for an unknown client.

@@ -12,7 +12,7 @@ struct KeptGossip: Hashable {
     var address: IPAddress?
     /// Whether speakers of MetalLB's were among the members.
     var hasSpeakers = false
-    /// The hosts that use a node's name and are not of this cluster, with these names.
+    /// The hosts that use a node's name but do not belong to this cluster, with the name that each uses.
     var outsiders: [IPAddress: String] = [:]
 
     private struct File: Codable {

@@ -3,7 +3,7 @@ import Heartbeat
 import System
 import Wire
 
-/// Asks the hosts that may have this node's name, and answers them: the timer and the packets of `Namesakes`.
+/// Probes the hosts that may have this node's name, and replies to their probes: the timer and I/O for `detector`.
 final class NamesakeWatch {
     /// Sends a direct message.
     var send: ([UInt8], SocketAddress) -> Void = { _, _ in }
@@ -21,13 +21,13 @@ final class NamesakeWatch {
         timer = try loop.timer { [unowned self] in ask() }
     }
 
-    /// The gossip says that `daemon` has this node's name, at `address`.
+    /// Starts to probe `address`, where according to the gossip `daemon` has this node's name.
     func suspect(_ daemon: UInt64, at address: SocketAddress) {
         namesakes.suspect(daemon, at: address, now: loop.now)
         schedule()
     }
 
-    /// Takes a packet with this node's name. Returns where the other daemon gossips, if the packet proves it alive.
+    /// Handles a packet with this node's name. Returns the other daemon's gossip address if it has proved to be alive.
     func hear(_ packet: Heartbeat.Packet, from source: SocketAddress, own: SocketAddress) -> SocketAddress? {
         defer { schedule() }
         switch namesakes.hear(packet, from: source, own: own, at: loop.now) {

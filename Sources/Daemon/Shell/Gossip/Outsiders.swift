@@ -5,9 +5,9 @@ import Wire
 /// The hosts that have the gossip's secret and a node's name, but are not that node: those of a second cluster that was
 /// restored from a backup, for example. Nothing is exchanged with them.
 ///
-/// The cluster's Nodes and Leases say where a node is. Another host with its name is refused while the node's Lease is
-/// fresh. That may still be the node itself at a new address, so the refusal ends with the renewals. It lasts only if
-/// both were seen alive at the same time, and then until the cluster has the address.
+/// The cluster's Nodes and Leases give each node's addresses. Another host with its name is blocked while the node's
+/// Lease is fresh. That host may be the node itself at a new address, so the block ends when the renewals do. If both
+/// were seen alive at the same time, it lasts until the cluster lists the address.
 struct Outsiders {
     /// How long a version of a Lease counts as a sign of life: a little longer than until the next renewal.
     private static let leaseTime = Duration.seconds(15)
@@ -20,7 +20,7 @@ struct Outsiders {
     private struct Holder {
         var daemon: UInt64
         var addresses: Set<IPAddress>
-        /// Further addresses that its daemon was heard at.
+        /// Further addresses that its daemon has sent from.
         var sources: Set<IPAddress> = []
         var version: Lease
         var seenAt: Instant
@@ -50,7 +50,7 @@ struct Outsiders {
     /// The hosts to keep over a boot, after which the API server may be down, and their names.
     var kept: [IPAddress: String] { hosts.compactMapValues { $0.isCertain ? $0.name : nil } }
 
-    /// Follows a change of a Node or a Lease. Returns the refused hosts that the cluster now has, and their names.
+    /// Applies a change of a Node or a Lease. Returns the blocked hosts that the cluster now lists, and their names.
     mutating func follow(_ change: Change, at now: Instant) -> [IPAddress: String] {
         switch change {
         case .upserted(.node(let node)):
@@ -82,8 +82,8 @@ struct Outsiders {
         }
     }
 
-    /// Notes that the host at `address` says that it is the node `name`. `daemon` is its random number; nil for another
-    /// program than lbd.
+    /// Records that the host at `address` claims to be the node `name`. `daemon` is its random number; nil for a
+    /// program other than lbd.
     mutating func hear(_ name: String, daemon: UInt64?, at address: IPAddress, now: Instant) {
         guard !insiders.contains(address) else { return }
         if hosts[address]?.name != name { hosts[address] = nil }

@@ -22,8 +22,8 @@ struct SecretRotation {
 
     /// The secret for sending; nil if none is known.
     private(set) var current: [UInt8]?
-    /// Whether `current` comes from the cluster or a file, or another node uses it, and it was not only kept over a
-    /// boot.
+    /// Whether `current` comes from the cluster or a file, or another node uses it; false if it was only restored after
+    /// a boot.
     private var isConfirmed = false
     private var next: (secret: [UInt8], usedAt: Instant)?
     private var retired: [Retired] = []
@@ -46,10 +46,10 @@ struct SecretRotation {
         [next?.secret, current].compactMap { $0 } + retired.map(\.secret)
     }
 
-    /// Another node is in the group, so the secret is in use: that node needs time to learn the next one.
+    /// Records that another node is in the group and uses the secret: that node needs time to learn the next one.
     mutating func confirm() { isConfirmed = true }
 
-    /// Adopts a secret that the cluster or a file holds.
+    /// Starts the change to a secret from the cluster or a file.
     mutating func adopt(_ secret: [UInt8], at now: Instant) {
         advance(to: now)
         defer { isConfirmed = true }

@@ -1,9 +1,9 @@
 import Wire
 
 /// The hosts whose gossip cannot be read. If a host of this group is among them, it has another secret, which is a
-/// mistake. Any other host most likely belongs to a second cluster on the same network.
+/// configuration error. Any other host most likely belongs to a second cluster on the same network.
 struct UnreadableGossip {
-    /// How long everything from the group must have been readable before the mistake counts as corrected.
+    /// How long all gossip from the group must have been readable before the error counts as corrected.
     static let calm = Duration.seconds(60)
     /// The most other hosts that are reported.
     static let maximumStrangers = 16
@@ -18,8 +18,8 @@ struct UnreadableGossip {
     /// The other hosts whose gossip could not be read lately, in the order in which they came.
     var strangers: [IPAddress] { others.map(\.host) }
 
-    /// Notes the hosts that have sent unreadable gossip since the last call. Returns those that are outside this group
-    /// and new.
+    /// Records the hosts that have sent unreadable gossip since the last call. Returns those that are outside this
+    /// group and new.
     mutating func note(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant) -> [IPAddress] {
         for index in others.indices where hosts.contains(others[index].host) { others[index].heardAt = now }
         others.removeAll { isOfGroup($0.host) || $0.heardAt.advanced(by: Self.strangerMemory) <= now }

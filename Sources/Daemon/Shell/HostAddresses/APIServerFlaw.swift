@@ -4,10 +4,10 @@ import KubeWatch
 import System
 import Wire
 
-/// Finds out what this host's API server lacks although it lives: its etcd, or a certificate that clients accept. With
-/// kubeadm each server has its own of both, so another host's may have them.
+/// Checks whether this host's API server is running but unusable: without its etcd, or without a certificate that
+/// clients accept. With kubeadm each server has its own of both, so another host's server may work.
 final class APIServerFlaw {
-    /// How often the server is asked.
+    /// How often the server is polled.
     private static let period = Duration.seconds(2)
 
     private let loop: Loop
@@ -15,18 +15,18 @@ final class APIServerFlaw {
     private var timer: EventLoop.Timer?
     private var patience = EtcdPatience()
     private var isAsking = false
-    /// Whether this host answers for the address.
+    /// Whether this host announces the address.
     var isOwner = false
 
-    /// Asks `server`, such as `https://127.0.0.1:6443`, from now on.
+    /// Starts to poll `server`, such as `https://127.0.0.1:6443`.
     ///
     /// - Throws: `ConnectionError` if it is no URL, or the loop adds no source.
     init(of server: String, loop: Loop) throws(ConnectionError) {
         self.loop = loop
-        // Unlike the question whether it lives, this one includes etcd, for which the server waits.
+        // Unlike the liveness check, this request includes etcd, for which the server waits.
         client = try HealthClient(loop: loop, server: server, path: "/livez") { [unowned self] answer in
             isAsking = false
-            // A server that knows nobody without credentials does not say; and `HostCheck` notices one that is off.
+            // A server that refuses anonymous requests reveals nothing, and `HostCheck` detects one that is down.
             if case .status(let status) = answer { note(hasEtcd: status < 500) }
         }
         do throws(Errno) { timer = try loop.timer { [unowned self] in ring() } } catch { throw .system(error) }

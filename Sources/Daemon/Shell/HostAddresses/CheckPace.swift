@@ -1,47 +1,47 @@
 import Balancer
 
-/// When to check a program on this host, and when its failures count. Two in a row do: one may be chance.
+/// When to check a program on this host, and when to report a failure: after two in a row, since one may be chance.
 struct CheckPace {
-    /// How long from one check to the next while this node answers for the address.
+    /// The interval between checks while this node announces the address.
     static let period = Duration.milliseconds(400)
-    /// The same while another node does.
+    /// The interval while another node announces it.
     static let idlePeriod = Duration.seconds(2)
     /// How soon a check is repeated after the first failure.
     static let repeatPause = Duration.milliseconds(100)
     /// How many failures in a row count.
     static let failureLimit = 2
-    /// How long a program may take for its answer, at least and at most.
+    /// The lower and upper bound of the timeout.
     static let patience = (least: Duration.milliseconds(350), most: Duration.seconds(2))
-    /// The same as a multiple of its usual time: a busy Pi is slow, and not dead.
+    /// The timeout as a multiple of the usual response time: a busy Pi is slow, but not dead.
     private static let patienceFactor = 4
-    /// How much longer a program may take after each time that it was given up and answered after all, and how long at
-    /// most: where all hosts are busy, the address would go from one to the next.
+    /// The factor by which the timeout grows when a program passes after it had timed out, and the longest timeout.
+    /// Otherwise the address would move from host to host when all are busy.
     private static let growth = 4
     private static let longest = Duration.seconds(8)
-    /// How many checks in a row must pass until one such time is forgotten: a minute's, while this node answers.
+    /// How many passes in a row undo one step of growth: a minute's worth, while this node announces the address.
     private static let calm = 150
     private static let mistakeLimit = 3
 
     private var failures = 0
     private var usualTime = Duration.zero
     private var told: CheckResult?
-    /// Whether `told` is that the program is late.
+    /// Whether `lastReported` is a timeout.
     private var isGivenUp = false
-    /// How often it was given up too early.
+    /// How often a reported timeout was followed by a pass.
     private var mistakes = 0
     private var passes = 0
 
-    /// Whether this node answers for the address.
+    /// Whether this node announces the address.
     var isUrgent = false
 
-    /// How long to wait for the answer.
+    /// How long to wait for the response.
     var limit: Duration {
-        let calm = min(max(Self.patience.least, usualTime * Self.patienceFactor), Self.patience.most)
-        return (0..<mistakes).reduce(calm) { limit, _ in min(limit * Self.growth, Self.longest) }
+        let base = min(max(Self.patience.least, usualTime * Self.patienceFactor), Self.patience.most)
+        return (0..<mistakes).reduce(base) { limit, _ in min(limit * Self.growth, Self.longest) }
     }
 
-    /// Notes the result of a check that took `time`; `isLate` if there was no answer until then. Returns how long to
-    /// wait before the next one, and the result if it is news.
+    /// Records the result of a check that took `time`; `isLate` if it timed out. Returns how long to wait before the
+    /// next one, and the result if it has changed.
     mutating func note(
         _ result: CheckResult, after time: Duration, isLate: Bool = false
     ) -> (pause: Duration, news: CheckResult?) {
@@ -61,7 +61,7 @@ struct CheckPace {
         return (pause, result)
     }
 
-    /// The check has passed.
+    /// Lengthens the timeout if the program had timed out before this pass, and shortens it after many passes.
     private mutating func learn() {
         passes += 1
         if isGivenUp {

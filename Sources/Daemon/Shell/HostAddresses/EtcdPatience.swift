@@ -1,23 +1,22 @@
 import Wire
 
-/// Whether an API server is without its etcd while others may have theirs.
+/// Decides whether an API server has lost its etcd while other servers may still have theirs.
 ///
-/// Without a quorum no server has one, and then the address is to stay. So the host that answers for it is the last to
-/// say that its etcd is missing, and the first to say that it is back.
+/// Without a quorum no server has etcd, and then the address should not move. So the owner is the last to report that
+/// its etcd is missing, and the first to report that it is back.
 struct EtcdPatience {
-    /// How long etcd must be missing until that counts: on the host that answers, and on the others. A new leader of
-    /// etcd, or a slow SD card, takes some seconds.
+    /// How long etcd must be missing until that counts: on the owner, and on the other hosts. An etcd leader election,
+    /// or a slow SD card, takes some seconds.
     static let missing = (owner: Duration.seconds(12), others: Duration.seconds(3))
-    /// How long it must be back.
+    /// How long etcd must be back until that counts.
     static let back = (owner: Duration.zero, others: Duration.seconds(5))
 
     /// Whether the server counts as one without etcd.
     private(set) var isOver = false
-    /// Since when the answers say something else than `isOver`.
+    /// Since when the results have contradicted `isEtcdDown`.
     private var changingSince: Instant?
 
-    /// Notes whether the server had its etcd when it was asked at `time`. `isOwner` says whether this host answers for
-    /// the address.
+    /// Records whether the server had its etcd at `time`. `isOwner` says whether this host announces the address.
     mutating func note(hasEtcd: Bool, isOwner: Bool, at time: Instant) {
         guard hasEtcd == isOver else {
             changingSince = nil

@@ -5,12 +5,12 @@ import KubeWatch
 import System
 import Wire
 
-/// Checks again and again whether the program behind an entry of `hostAddresses` does its work on this host. It never
-/// asks another host, and never blocks the loop.
+/// Checks periodically whether the program behind an entry of `hostAddresses` works on this host. It never contacts
+/// another host, and never blocks the loop.
 final class HostCheck {
-    /// How long a failing check goes by the same port of the API server: its configuration may come later.
+    /// How long a failing check keeps the same port of the API server, whose configuration may appear later.
     private static let portPeriod = Duration.seconds(10)
-    /// What the API server is asked. The state of etcd is left out, since it comes late: `APIServerFlaw` looks at it.
+    /// The API server's liveness path. It excludes etcd, whose state comes late: `APIServerProblemCheck` covers that.
     private static let livenessPath = "/livez?exclude=etcd"
 
     private let entry: Configuration.HostAddress
@@ -22,7 +22,7 @@ final class HostCheck {
     private var timer: EventLoop.Timer?
     private var pace = CheckPace()
     private var claims: Set<IPAddress> = []
-    /// When the question under way was asked; nil if there is none.
+    /// When the running check began; nil if there is none.
     private var askedAt: Instant?
     private var connection: TCPProbe?
     private var client: HealthClient?
@@ -31,7 +31,7 @@ final class HostCheck {
     private var isFailing = false
 
     /// Starts to check `entry`; nil if it has no check. `isOwn` says whether an address is this host's, and `findPort`
-    /// finds the port of the API server. News go to `onResult`.
+    /// finds the port of the API server. Changed results go to `onResult`.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
     init?(
@@ -49,7 +49,7 @@ final class HostCheck {
         timer?.arm(at: loop.now)
     }
 
-    /// Checks more often while this node answers for an address of the entry.
+    /// Checks more often while this node announces an address of the entry.
     func heed(_ directive: NetworkDirective) {
         switch directive {
         case .take(let claim) where entry.addresses.contains(claim.address): claims.insert(claim.address)
@@ -90,7 +90,7 @@ final class HostCheck {
     private func currentPort() -> UInt16 {
         if let port, !isFailing || loop.now < port.until { return port.number }
         let number = findPort()
-        // The same server keeps its flaw: one late answer must not make it pass without etcd.
+        // Keep `problemCheck` for the same server: one late response must not make it pass without etcd.
         if number != port?.number {
             client = nil
             flaw = nil
@@ -125,7 +125,7 @@ final class HostCheck {
         switch (target, answer) {
         case (_, .failure(let reason)):
             conclude(CheckResult(.fails, reason: reason))
-        // A server that knows nobody without credentials lives as well, as k3s's does.
+        // A server that refuses anonymous requests, as k3s's does, is alive too.
         case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
             conclude(flaw?.text.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
         case (.http, .status(200..<400)):
@@ -139,8 +139,8 @@ final class HostCheck {
         let time = askedAt?.duration(to: loop.now) ?? .zero
         askedAt = nil
         isFailing = result.verdict == .fails
-        let (pause, news) = pace.note(result, after: time, isLate: isLate)
+        let (pause, changed) = pace.note(result, after: time, isLate: isLate)
         timer?.arm(at: loop.now.advanced(by: pause))
-        if let news { onResult(news) }
+        if let changed { onResult(changed) }
     }
 }
