@@ -1,12 +1,12 @@
 import SWIM
 import Wire
 
-/// Where members of the group may be: at the configured addresses, at those of the cluster's nodes, where they were
-/// last seen, and where they are heard.
+/// The addresses at which gossip members may be found: the configured ones, those of the cluster's nodes, where members
+/// were last seen, and where messages come from.
 struct PeerBook {
     /// The most members that are remembered.
     static let maximumRemembered = 64
-    /// How long a dead member still gets beats, so that it is heard at once if it was only cut off.
+    /// How long a dead member still gets heartbeats, so that it is heard at once if it was only cut off.
     static let lostTime = Duration.seconds(3600)
     /// The most addresses at which missing members are looked for.
     static let maximumSeeds = 512
@@ -20,10 +20,10 @@ struct PeerBook {
     private var networks: [String: [IPAddress]] = [:]
     /// By name, this node left out.
     private var members: [String: Member] = [:]
-    /// Where each daemon was last heard that is not a member yet, by name.
+    /// The last source address of each daemon that is not a member yet, by name.
     private var heard: [String: SocketAddress] = [:]
     /// The lbd members that have died, or were there before a boot, by name: where they were, and until when they get
-    /// beats.
+    /// heartbeats.
     private var lost: [String: (address: SocketAddress, until: Instant)] = [:]
     /// Where members were last seen alive, by name.
     private(set) var remembered: [String: SocketAddress]
@@ -41,12 +41,12 @@ struct PeerBook {
         lost = remembered.mapValues { ($0, now.advanced(by: Self.lostTime)) }
     }
 
-    /// Takes the addresses of a node of the cluster; nil if the node is gone.
+    /// Sets the addresses of a node of the cluster; nil if the node is gone.
     mutating func update(node name: String, _ addresses: [IPAddress]?) {
         nodes[name] = addresses?.filter { families.contains($0.family) }
     }
 
-    /// Takes the addresses that a node publishes in its Lease; nil if the Lease is gone.
+    /// Sets the addresses that a node publishes in its Lease; nil if the Lease is gone.
     mutating func update(lease name: String, _ addresses: [IPAddress]?) {
         networks[name] = addresses
     }
@@ -57,7 +57,7 @@ struct PeerBook {
         return Set(places.map(\.address)).union(nodes.values.joined()).union(networks.values.joined())
     }
 
-    /// Takes a member as the group reports it.
+    /// Records a member as the gossip reports it.
     mutating func update(_ member: Member, at now: Instant) {
         members[member.name] = member
         heard[member.name] = nil
@@ -70,7 +70,7 @@ struct PeerBook {
         remembered[member.name] = member.address
     }
 
-    /// Notes the address at which a daemon was heard. It may not be a member yet, because it or this daemon has just
+    /// Records the source address of a daemon's message. It may not be a member yet, because it or this daemon has just
     /// started. Returns whether the address is new.
     mutating func hear(_ name: String, at address: SocketAddress) -> Bool {
         guard members[name] == nil, heard[name] != address,
@@ -93,7 +93,7 @@ struct PeerBook {
             ?? nodes[name]?.first.map { SocketAddress($0, port: port) }
     }
 
-    /// Where the lbd members listen that are not dead, ascending.
+    /// The addresses of the lbd members that are alive or suspected, ascending.
     var addressesOfOurs: [SocketAddress] {
         members.values.filter { ($0.status == .alive || $0.status == .suspect) && $0.isOurs }.map(\.address).sorted()
     }
@@ -101,7 +101,7 @@ struct PeerBook {
     /// Whether a live member is a speaker of MetalLB's.
     var hasSpeakers: Bool { members.values.contains { $0.status == .alive && $0.metadata.isEmpty } }
 
-    /// Where all lbd members listen, ascending, including those that died lately: they may hear this node all the same.
+    /// The addresses of all lbd members, ascending, including those that died lately: they may still receive.
     func addressesToReach(at now: Instant) -> [SocketAddress] {
         (addressesOfOurs + lost.values.filter { $0.until > now }.map(\.address)).sorted()
     }
@@ -116,11 +116,11 @@ struct PeerBook {
     func seeds(own: Set<IPAddress>) -> [SocketAddress] {
         // A node that is alive is not looked for: it may listen at another address than its Node's.
         let present = Set(members.values.filter { $0.status == .alive }.map(\.name))
-        let absent = nodes.filter { !present.contains($0.key) }.flatMap {
+        let missing = nodes.filter { !present.contains($0.key) }.flatMap {
             $0.value.map { SocketAddress($0, port: port) }
         }
         let lost = remembered.filter { !present.contains($0.key) }.values
-        let known = Set(configured).union(absent).union(lost).union(heard.values).filter {
+        let known = Set(configured).union(missing).union(lost).union(heard.values).filter {
             !(own.contains($0.address) && $0.port == port)
         }
         return Array(known.sorted().prefix(Self.maximumSeeds))

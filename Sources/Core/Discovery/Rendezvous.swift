@@ -4,8 +4,8 @@ import Model
 import SWIM
 import Wire
 
-/// How this node meets the other members of the group: where they are looked for, what a new port tells them first, and
-/// where a direct message goes. The daemon and its simulation both run it.
+/// Finds the other gossip members: chooses the seeds to join, the first events for a newly opened port, and the
+/// destinations of direct messages. The daemon and its simulation both run it.
 package struct Rendezvous {
     /// Where to send a direct message.
     package enum Destination: Hashable {
@@ -19,7 +19,7 @@ package struct Rendezvous {
     /// The families of the addresses that can be reached from where this node listens.
     private let families: [AddressFamily]
     private var book: PeerBook
-    /// Where the group was last told to look for members.
+    /// The seeds of the last join event.
     private var seeds: [SocketAddress] = []
     /// Where the daemons listen that were asked for their clients.
     private var asked: Set<SocketAddress> = []
@@ -27,16 +27,16 @@ package struct Rendezvous {
     private var speakers: Set<ObjectKey> = []
     /// This node's metadata in the gossip.
     private var metadata: [UInt8] = []
-    /// This node's knowledge of which node answers for which address.
+    /// This node's owner records, encoded as the gossip's user state.
     private var userState: [UInt8] = []
 
     /// The addresses of this host.
     package private(set) var ownAddresses: Set<IPAddress> = []
-    /// The interfaces on which messages by multicast are heard.
+    /// The interfaces on which multicast is received.
     package private(set) var listening: Set<UInt32> = []
     /// The interfaces on which multicast does not reach all members.
     private var addressing: Set<UInt32> = []
-    /// The interfaces on which beats are sent.
+    /// The interfaces on which heartbeats are sent.
     package var beating: Set<UInt32> = []
 
     /// The node `node`, which listens on `port` as all others do, looks for members at the `configured` addresses and
@@ -50,29 +50,29 @@ package struct Rendezvous {
         book = PeerBook(configured: configured, port: port, families: families, remembered: remembered, at: now)
     }
 
-    // MARK: Entering the group
+    // MARK: Joining the group
 
-    /// What a new port has to tell the gossip before it opens.
+    /// The events that give the gossip this node's metadata and user state before a new port opens.
     package func introduction() -> [SWIM.Event] {
         (metadata.isEmpty ? [] : [.metadata(metadata)]) + [.userState(userState)]
     }
 
-    /// Tells the gossip where to look for members.
+    /// Recomputes the seeds, and returns the event that makes the gossip join them.
     package mutating func join() -> SWIM.Event {
         seeds = book.seeds(own: ownAddresses)
         return .join(seeds)
     }
 
-    /// The same, but nil if nothing has changed.
+    /// The same, but nil if the seeds have not changed.
     private mutating func joinAnew() -> SWIM.Event? {
         let old = seeds
         let event = join()
         return seeds == old ? nil : event
     }
 
-    // MARK: What it learns
+    // MARK: Input
 
-    /// Follows a change of a Node or a Lease from the API server. Returns what the gossip has to know of it.
+    /// Handles a change of a Node, a Lease or a speaker's Pod. Returns the event for the gossip, if any.
     package mutating func follow(_ change: Change) -> SWIM.Event? {
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name != node:
@@ -93,7 +93,7 @@ package struct Rendezvous {
                 return nil
             }
             guard speakers.insert(pod.metadata.key).inserted, let name = pod.nodeName, name != node else { return nil }
-            // It looks for other speakers alone, and takes every address until this node has joined it.
+            // A speaker looks only for other speakers, and announces every address until this node has joined it.
             return book.address(of: name).map { .received([], from: $0) }
         case .deleted(.pod, let key):
             speakers.remove(key)
@@ -103,7 +103,7 @@ package struct Rendezvous {
         return nil
     }
 
-    /// Follows what the gossip reports. Returns what it has to know of that.
+    /// Records a changed or forgotten member. Returns a join event if the seeds have changed.
     package mutating func follow(_ report: SWIM.Report, at now: Instant) -> SWIM.Event? {
         switch report {
         case .changed(let member) where member.name != node: book.update(member, at: now)
@@ -113,21 +113,21 @@ package struct Rendezvous {
         return joinAnew()
     }
 
-    /// Notes the `address` from which the daemon of the node `name` has sent a direct message. It can be answered
-    /// there, even if the gossip does not know it yet. Returns what the gossip has to know of it.
+    /// Records the `address` from which the daemon of the node `name` has sent a direct message. Replies can go there,
+    /// even if the gossip does not know it yet. Returns a join event if the seeds have changed.
     package mutating func hear(_ name: String, at address: SocketAddress) -> SWIM.Event? {
         book.hear(name, at: address) ? joinAnew() : nil
     }
 
-    /// The node `name` was refused at `address`, and may wait long until it tries again. Returns what the gossip has to
-    /// know to join it there.
+    /// Adds `address` as a seed for the node `name`, which was refused there and may wait long until it tries again.
+    /// Returns a join event if the seeds have changed.
     package mutating func invite(_ name: String, at address: IPAddress) -> SWIM.Event? {
         guard name != node else { return nil }
         book.expect(name, at: address)
         return joinAnew()
     }
 
-    /// Follows the interfaces as they are now.
+    /// Updates this host's addresses, and which interfaces use multicast or unicast.
     package mutating func follow(_ links: [Link]) {
         ownAddresses = Set(links.flatMap(\.interface.addresses).map(\.address))
         let usable = links.filter { !$0.isExcluded && $0.interface.isUp && $0.interface.canBroadcast }
@@ -136,7 +136,7 @@ package struct Rendezvous {
         addressing = Set(usable.filter { !$0.carriesGroups || families != [.ipv4] }.map(\.interface.index))
     }
 
-    /// Keeps what `event` says about this node, for the next port.
+    /// Keeps this node's metadata or user state from `event`, for the next port.
     package mutating func keep(_ event: SWIM.Event) {
         switch event {
         case .metadata(let bytes): metadata = bytes
@@ -147,7 +147,7 @@ package struct Rendezvous {
 
     // MARK: Direct messages
 
-    /// Whether multicast reaches all members that are to hear this node's beats. If not, each of them gets its own.
+    /// Whether multicast reaches all members that need this node's heartbeats. If not, each gets them by unicast.
     package var isMulticastEnough: Bool { beating.isDisjoint(with: addressing) }
 
     /// Where to send a direct message for `audience`.
@@ -170,7 +170,7 @@ package struct Rendezvous {
     /// All known addresses of the cluster's nodes, and of what belongs to the group for another reason.
     package var hosts: Set<IPAddress> { book.hosts }
 
-    /// Where the daemons listen that have not been asked for their clients yet.
+    /// Returns the addresses of the daemons that were not asked for their clients yet, and marks them as asked.
     package mutating func takeUnasked() -> [SocketAddress] {
         let daemons = book.addressesOfOurs.filter { !asked.contains($0) }
         asked.formUnion(daemons)

@@ -1,11 +1,11 @@
 public import Wire
 
 /// An entry of `hostAddresses` in `lbd.yaml`: addresses of the hosts themselves, without a Service. One of the hosts
-/// that have this entry answers for them.
+/// that have this entry announces them.
 public struct HostAddress: Hashable, Sendable {
     /// One address, or one of each family; never empty.
     public var addresses: [IPAddress]
-    /// Whether this host checks the program that is reached there. Without a check it counts as well.
+    /// Whether this host checks the program that is reached there. Without a check it counts as healthy.
     public var isChecked: Bool
 
     /// The entry with these addresses.
@@ -17,17 +17,17 @@ public struct HostAddress: Hashable, Sendable {
 
 /// The result of a host's check.
 public struct CheckResult: Hashable, Sendable {
-    /// What the other hosts are told.
+    /// The outcome that is published to the other hosts.
     public enum Verdict: String, CaseIterable, Hashable, Sendable {
         /// The program does its work.
         case passes = "passes"
-        /// It answers, and is not ready yet, or not well.
+        /// The program replies, but is not ready yet, or not healthy.
         case starting = "starting"
-        /// It does not answer.
+        /// The program does not reply.
         case fails = "fails"
     }
 
-    /// What the other hosts are told.
+    /// The outcome that is published to the other hosts.
     public var verdict: Verdict
     /// What was seen, such as `connection refused`; nil if the check passes.
     public var reason: String?

@@ -14,23 +14,23 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let releasesEarly = Mutation(rawValue: 2)
     /// A leader does not wait for the last writes of MetalLB's controller.
     package static let followsMetalLBAtOnce = Mutation(rawValue: 4)
-    /// The address of a write without an answer is free at once.
+    /// The address of a write without a response is free at once.
     package static let forgetsReservations = Mutation(rawValue: 8)
     /// A node ignores that an interface is down.
     package static let ignoresLinks = Mutation(rawValue: 16)
-    /// A node ignores what the gossip and the beats tell.
+    /// A node ignores the gossip and the heartbeats.
     package static let trustsLeasesAlone = Mutation(rawValue: 32)
     /// A node that takes an address over does not count its epoch up.
     package static let keepsEpoch = Mutation(rawValue: 64)
-    /// Of two registers the earlier one holds.
+    /// Of two owner records the earlier one wins.
     package static let prefersEarlier = Mutation(rawValue: 128)
-    /// Of two registers that are equally late each node keeps the one that it heard first.
+    /// Of two equally recent owner records each node keeps the one that it received first.
     package static let prefersFirstHeard = Mutation(rawValue: 256)
-    /// A node answers for what another has taken.
+    /// A node keeps announcing an address that another has taken over.
     package static let neverConcedes = Mutation(rawValue: 512)
-    /// A node that was away answers at once.
+    /// A node that was away announces at once, without a resync.
     package static let ignoresAbsence = Mutation(rawValue: 1_024)
-    /// Custom resources that go take the addresses of Services along at once.
+    /// Deleting custom resources removes the addresses of Services at once.
     package static let hasNoOrphanGrace = Mutation(rawValue: 2_048)
     /// A daemon that stops does not wait until other nodes have taken its addresses.
     package static let stopsAtOnce = Mutation(rawValue: 4_096)
@@ -46,7 +46,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let needsConfigMap = Mutation(rawValue: 1 << 20)
     /// A node that takes an address from an unreachable owner lets the pods reset the open connections at once.
     package static let hasNoGrace = Mutation(rawValue: 1 << 24)
-    /// An owner with a Service's only pods gives way when its kube-proxy is silent.
+    /// An owner with a Service's only pods gives way when its kube-proxy is unhealthy.
     package static let ignoresOnlyPods = Mutation(rawValue: 1 << 25)
     /// A node that reaches nobody takes itself for the last survivor, unless a gateway fails to reply.
     package static let trustsItself = Mutation(rawValue: 1 << 26)
@@ -62,7 +62,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let trustsOldRenewals = Mutation(rawValue: 1 << 19)
     /// An owner that has kept its gateway yields to a claim from the other side of a partition.
     package static let yieldsToAnyClaim = Mutation(rawValue: 1 << 21)
-    /// A node that is alone never asks its gateway again.
+    /// A node that reaches no peer never probes its gateway again.
     package static let trustsOldReplies = Mutation(rawValue: 1 << 22)
     /// An owner that returns after the grace time is not asked for its connections.
     package static let forgetsAbsentOwners = Mutation(rawValue: 1 << 23)

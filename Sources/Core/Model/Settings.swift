@@ -10,7 +10,7 @@ public enum AllocationPolicy: String, CaseIterable, Hashable, Sendable {
     case never = "never"
 }
 
-/// `election`: this node's influence on which node answers for an address.
+/// `election`: this node's influence on which node announces an address.
 public struct ElectionPolicy: Hashable, Sendable {
     /// `failback`: addresses whose order puts this node first go back to it some time after its return.
     public var failsBack = false
@@ -31,7 +31,7 @@ public struct Settings: Hashable, Sendable {
     /// The random ID of this installation, kept in the state folder over restarts. Follows the node's name in the
     /// leader's Lease.
     public var installationID: String
-    /// The random number of this process, drawn at each start, for the gossip and the beats.
+    /// The random number of this process, drawn at each start, for the gossip and the heartbeats.
     public var instance: UInt64
     /// `kubernetes.leaseNamespace`.
     public var leaseNamespace: String
@@ -40,7 +40,7 @@ public struct Settings: Hashable, Sendable {
     public var loadBalancerClass: String?
     /// `allocate`.
     public var allocation: AllocationPolicy
-    /// `election`: this node's influence on which node answers for an address.
+    /// `election`: this node's influence on which node announces an address.
     public var election: ElectionPolicy
 
     /// `hostAddresses`.
@@ -48,12 +48,12 @@ public struct Settings: Hashable, Sendable {
     /// `kubernetes.enabled`: whether there is a cluster.
     public var hasCluster: Bool
 
-    /// `placement`: whether the kernel bears the addresses that a node answers for.
+    /// `placement`: whether the addresses that a node announces are also put on its interface.
     public var bearsAddresses: Bool
 
     /// `addresses.probe`: whether addresses are probed on the network before Services get them.
     public var probes: Bool
-    /// `addresses.conflicts`: whether no node answers for an address while another host persists in using it.
+    /// `addresses.conflicts`: whether no node announces an address while another host persists in using it.
     public var withdraws: Bool
     /// `addresses.strict`: whether a configuration is refused if its pools hold addresses that no Service can have in
     /// the nodes' networks.

@@ -1,15 +1,15 @@
 internal import Wire
 
-/// A sign of life.
+/// The contents of a heartbeat.
 public struct Beat: Hashable, Sendable {
-    /// How many addresses the sender answers for. A sender with none falls silent after a few beats that say so,
-    /// unless it `isSteady`.
+    /// How many addresses the sender announces. A sender with none stops after a few heartbeats that say so, unless it
+    /// `isSteady`.
     public var claimCount: UInt32
-    /// A digest of these addresses. A receiver that believes the sender to answer for others gets a different one.
+    /// A digest of these addresses, which a receiver compares with those that it believes the sender to announce.
     public var digest: UInt64 = 0
-    /// The longest time until the next beat, in milliseconds.
+    /// The longest time until the next heartbeat, in milliseconds.
     public var intervalMilliseconds: UInt16
-    /// How long the sender may be silent from now on because it is being restarted, in milliseconds; otherwise 0.
+    /// How long the sender may send nothing from now on because it is being restarted, in milliseconds; otherwise 0.
     /// Receivers allow 5 s at most.
     public var pauseMilliseconds: UInt16 = 0
     /// Whether the sender keeps sending although it has no address.

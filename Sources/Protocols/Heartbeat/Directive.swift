@@ -1,6 +1,6 @@
 public import Wire
 
-/// What an `Instance` asks its shell to do. Directives must be carried out in order.
+/// What a `FailureDetector` asks its shell to do. Directives must be carried out in order.
 public enum Directive: Hashable, Sendable {
     /// Send the packet.
     case send(Packet, to: Audience)

@@ -1,13 +1,13 @@
-/// What happens to an `Instance`.
+/// The input of a `FailureDetector`.
 public enum Event: Hashable, Sendable {
-    /// The number of addresses that this node answers for from now on, and their digest.
+    /// The number of addresses that this node announces from now on, and their digest.
     case claims(count: Int, digest: UInt64 = 0)
     /// Whether to send heartbeats also without addresses, so that the others notice this node's failure quickly.
     case steady(Bool)
-    /// The digests of the addresses that other nodes are believed to answer for; 0 for none.
+    /// The digests of the addresses that other nodes are believed to announce; 0 for none.
     case digests([String: UInt64])
-    /// The other nodes that the gossip calls alive, each with the instance that its daemon has told there. This node
-    /// expects to hear them, and may ask them.
+    /// The other nodes that the gossip calls alive, each with the instance that its daemon has published there. This
+    /// node monitors them, and may use them as indirect probers.
     case members([String: UInt64])
     /// A packet has come. `age` is how long it waited to be read.
     case received(Packet, age: Duration = .zero)

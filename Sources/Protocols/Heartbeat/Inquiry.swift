@@ -1,22 +1,22 @@
 internal import Wire
 
-/// The question to other nodes whether they have heard a node that this one does not hear.
+/// One round of probes for an overdue node: it is probed directly, and other nodes are asked if they have heard it.
 struct Inquiry: Hashable {
     let number: UInt32
-    /// The number of the first question about the same silence. On a slow link, the answer to it may come late.
+    /// The number of the first round for the same outage. On a slow link, a reply to it may come late.
     let firstNumber: UInt32
-    /// How many nodes have answered that they have not heard it either.
+    /// How many nodes have replied that they have not heard it either.
     var silentCount = 0
-    /// Whether any node was asked besides the silent one.
+    /// Whether any node was asked besides the overdue one.
     let hasWitnesses: Bool
-    /// When the answers must have come.
+    /// When the replies must have arrived.
     let deadline: Instant
-    /// When the silent node itself is asked again, latest first.
+    /// When the direct probe is repeated, latest first.
     var directAt: [Instant]
 
-    /// Whether `number` is that of a question about this silence.
+    /// Whether `number` is that of a round for this outage.
     func includes(_ number: UInt32) -> Bool { number &- firstNumber <= self.number &- firstNumber }
 
-    /// When there is something to do.
+    /// When the next direct probe is due, or else the round ends.
     var nextDeadline: Instant { directAt.last ?? deadline }
 }

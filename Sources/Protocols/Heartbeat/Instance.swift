@@ -1,33 +1,33 @@
 public import Wire
 
-/// Tells the network that this node is there as long as it answers for addresses. Finds out within a fifth of a second
-/// when another such node is gone.
+/// Sends heartbeats while this node announces addresses, and detects within a fifth of a second that another such node
+/// has failed.
 ///
-/// A node that answers for addresses sends beats to the whole network at once. They take the same way as the packets of
-/// clients, and cost the same for one address as for a thousand. If an owner is not heard, this node asks it directly,
-/// and asks other nodes about it. The owner counts as silent only if none of them has heard it, so two lost beats cost
-/// a question and not a failover. A process that was itself stopped or starved declares no node silent: it begins to
-/// listen anew, and reports that.
+/// Heartbeats go to the whole network at once. They take the same path as the packets of clients, and cost the same for
+/// one address as for a thousand. If an owner's heartbeats stop, this node probes it directly and through other nodes.
+/// The owner counts as unreachable only if none of them has heard it, so two lost heartbeats cost a probe and not a
+/// failover. A process that was itself stopped or starved declares no node unreachable: it restarts its timeouts, and
+/// reports the stall.
 public struct Instance: Sendable {
-    /// The shortest time between two beats, however often the claims change.
+    /// The shortest time between two heartbeats, however often the announced addresses change.
     private static let shortestInterval = Duration.milliseconds(15)
-    /// How often a silent node is asked whether it is back. By then it may have nothing to beat for.
+    /// How often an unreachable node is probed. When it is back, it may have no reason to send heartbeats.
     private static let searchInterval = Duration.seconds(1)
-    /// How often a node that the gossip does not call alive is reported as heard.
+    /// How often an unknown sender, a node that the gossip does not call alive, is reported as heard.
     private static let strangerInterval = Duration.seconds(1)
-    /// The most such nodes that are remembered.
+    /// The most unknown senders that are remembered.
     private static let strangerLimit = 128
 
-    /// How long a node must hear no other, although it asks, to count as cut off itself.
+    /// How long a node must hear no other, despite its probes, to count as cut off itself.
     private static let isolation = Duration.milliseconds(400)
 
-    /// How often it is reported that a node answers for other addresses than is believed. When a beat comes, the news
-    /// of a change may still be on its way.
+    /// How often a digest mismatch is reported: a node announces other addresses than this one believes. When a
+    /// heartbeat arrives, the news of a change may still be on its way.
     private static let differenceInterval = Duration.milliseconds(50)
 
     /// How many packets were an earlier daemon's, were sent again, or came from a node that is not known to be alive.
     public private(set) var droppedCount: UInt64 = 0
-    /// How often other nodes were asked about one that was not heard.
+    /// How many probe rounds were started for overdue nodes.
     public private(set) var inquiryCount: UInt64 = 0
 
     private let name: String
@@ -43,12 +43,12 @@ public struct Instance: Sendable {
     private var beatAt: Instant?
     private var lastBeatAt: Instant?
 
-    /// The members that do not hear this node's multicast.
+    /// Tracks the members that do not receive this node's multicast.
     private var unreached = Unreached()
 
     private var members: [String: UInt64] = [:]
     private var digests: [String: UInt64] = [:]
-    /// For each node that answers for other addresses than is believed, when that was last reported.
+    /// When the digest mismatch of each node was last reported.
     private var differencesAt: [String: Instant] = [:]
     private var peers: [String: Peer] = [:]
     /// When any other node was heard last.
@@ -64,7 +64,7 @@ public struct Instance: Sendable {
         self.init(name: name, instance: instance, timing: timing, mutations: [])
     }
 
-    /// The same node with planted mistakes.
+    /// The same, with bugs planted by the simulation.
     package init(name: String, instance: UInt64, timing: Timing, mutations: Mutation) {
         self.mutations = mutations
         self.name = name
@@ -87,7 +87,7 @@ public struct Instance: Sendable {
         case .digests(let digests):
             let steady = peers.keys.filter { !hasAddresses($0) }
             self.digests = digests
-            // A new owner gets its full time: it has just shown that it lives, and this node's link may have been down.
+            // A new owner gets a full timeout: it was just alive, and this node's link may have been down.
             for name in steady where isOwner(name) { peers[name]?.forgive(at: now) }
             expectOwners(at: now)
         case .members(let members):
@@ -99,7 +99,7 @@ public struct Instance: Sendable {
             receive(packet, age: age, at: now, &directives)
         case .pause(let duration):
             let milliseconds = UInt16(clamping: duration.nanoseconds / 1_000_000)
-            // Twice, because no later beat would make up for a lost one.
+            // Twice, because no later heartbeat would make up for a lost one.
             for _ in 0..<2 { directives += beatToAll(at: now, pauseMilliseconds: milliseconds) }
             beatAt = nil
         case .timer:
@@ -115,7 +115,7 @@ public struct Instance: Sendable {
         return directives
     }
 
-    /// Notices that this process was stopped or starved, because it comes late for its timer.
+    /// Detects from a late timer that this process was stopped or starved, and restarts all peers' timeouts.
     private mutating func notice(at now: Instant, _ directives: inout [Directive]) {
         guard let due = wakeAt, due.duration(to: now) > timing.interval else { return }
         wakeAt = nil
@@ -136,7 +136,7 @@ public struct Instance: Sendable {
         if hasBegun || count == 0 { announceChange(at: now) }
     }
 
-    /// The others must know at once that there is a node to listen for, or none any more.
+    /// Sends a heartbeat as soon as allowed, so that the others start or stop monitoring this node at once.
     private mutating func announceChange(at now: Instant) {
         farewellsLeft = timing.farewellCount
         beatAt = lastBeatAt.map { max(now, $0.advanced(by: Self.shortestInterval)) } ?? now
@@ -147,30 +147,30 @@ public struct Instance: Sendable {
         if !mutations.contains(.neverBeats) { directives += beatToAll(at: now) }
         lastBeatAt = now
         if claimCount == 0, !isSteady { farewellsLeft -= 1 }
-        // Counted from when this beat was due, so that small delays do not add up.
+        // Counted from when this heartbeat was due, so that small delays do not add up.
         let next = max(due.advanced(by: timing.interval), now.advanced(by: timing.interval.scaled(1, over: 2)))
         beatAt = claimCount > 0 || isSteady || farewellsLeft > 0 ? next : nil
     }
 
-    /// The same packet goes to all. A receiver that gets it twice drops the second one.
+    /// Sends one heartbeat by multicast, and by unicast where needed. A receiver drops a duplicate.
     private mutating func beatToAll(at now: Instant, pauseMilliseconds: UInt16 = 0) -> [Directive] {
-        let beat = beat(to: .network, pauseMilliseconds: pauseMilliseconds)
-        guard case .send(let packet, to: _) = beat else { return [beat] }
-        return [beat] + unreachedMembers(at: now).map { Directive.send(packet, to: .unreached($0)) }
+        let heartbeat = beat(to: .network, pauseMilliseconds: pauseMilliseconds)
+        guard case .send(let packet, to: _) = heartbeat else { return [heartbeat] }
+        return [heartbeat] + unreachedMembers(at: now).map { Directive.send(packet, to: .unreached($0)) }
     }
 
-    /// The members that do not hear this node's multicast, ascending.
+    /// The members that do not receive this node's multicast, ascending.
     public func unreachedMembers(at now: Instant) -> [String] {
         unreached.names(at: now).filter { members[$0] != nil }
     }
 
     private mutating func beat(to audience: Audience, pauseMilliseconds: UInt16 = 0) -> Directive {
         let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
-        let beat = Beat(
+        let payload = Beat(
             claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
             pauseMilliseconds: pauseMilliseconds,
             isSteady: isSteady && claimCount == 0)
-        return send(.beat(beat), to: audience)
+        return send(.beat(payload), to: audience)
     }
 
     private mutating func send(_ body: Packet.Body, to audience: Audience) -> Directive {
@@ -178,7 +178,7 @@ public struct Instance: Sendable {
         return .send(Packet(sender: name, instance: instance, counter: sentCount, body: body), to: audience)
     }
 
-    // MARK: The others
+    // MARK: Other nodes
 
     private mutating func receive(
         _ packet: Packet, age: Duration, at now: Instant, _ directives: inout [Directive]
@@ -231,8 +231,8 @@ public struct Instance: Sendable {
         }
     }
 
-    /// Also listens for members that are believed to answer for addresses but were not heard yet: one of them may fall
-    /// silent before its first beat.
+    /// Monitors the members that are believed to announce addresses but were not heard yet: one of them may fail before
+    /// its first heartbeat.
     private mutating func expectOwners(at now: Instant) {
         for (name, peer) in peers where peer.isUnheard && !isOwner(name) { peers[name] = nil }
         for (name, instance) in members where peers[name] == nil && isOwner(name) {
@@ -240,13 +240,13 @@ public struct Instance: Sendable {
         }
     }
 
-    /// Whether `node` is believed to answer for addresses, whatever it says itself.
+    /// Whether `node` is believed to announce addresses, whatever it says itself.
     private func isOwner(_ node: String) -> Bool { digests[node] ?? 0 != 0 }
 
-    /// Whether the silence of `node` would free addresses. It may have taken some since its last beat.
+    /// Whether a failure of `node` would free addresses. It may have taken some over since its last heartbeat.
     private func hasAddresses(_ node: String) -> Bool { peers[node]?.isSteady != true || isOwner(node) }
 
-    /// Checks whether the sender answers for the addresses that it is believed to answer for.
+    /// Reports a heartbeat whose sender announces other addresses than this node believes.
     private mutating func compare(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
         guard case .beat(let beat) = packet.body else { return }
         guard beat.digest != digests[packet.sender] ?? 0 else {
@@ -258,7 +258,7 @@ public struct Instance: Sendable {
         directives.append(.report(.differs(packet.sender)))
     }
 
-    /// Takes a packet of a node that the gossip does not call alive. After a network failure the gossip may not have
+    /// Handles a packet of a node that the gossip does not call alive. After a network failure the gossip may not have
     /// reached this node again yet, and the sender's addresses are not free.
     private mutating func meet(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
         let sender = packet.sender
@@ -267,42 +267,42 @@ public struct Instance: Sendable {
             droppedCount += 1
             return
         }
-        // This is another daemon than the one that was listened for.
+        // The sender is another daemon than the monitored one.
         if peers[sender]?.isUnheard == true { peers[sender]?.forgive(at: now) }
-        var stranger = strangers[sender]?.after(packet) ?? Stranger(instance: packet.instance, counter: packet.counter)
-        defer { remember(stranger, as: sender) }
-        if let last = stranger.toldAt, last.duration(to: now) < Self.strangerInterval { return }
-        stranger.toldAt = now
+        var unknown = strangers[sender]?.after(packet) ?? Stranger(instance: packet.instance, counter: packet.counter)
+        defer { remember(unknown, as: sender) }
+        if let last = unknown.toldAt, last.duration(to: now) < Self.strangerInterval { return }
+        unknown.toldAt = now
         if members[sender] != nil { directives.append(.report(.replaced(sender))) }
         directives.append(.report(.heard(sender)))
         guard members[sender] == nil, case .beat(let beat) = packet.body, beat.claimCount > 0 else { return }
-        stranger.isToldToAnswer = true
+        unknown.isToldToAnswer = true
         directives.append(.report(.answering(sender, true)))
     }
 
-    /// The gossip no longer calls the node alive, or names another daemon. Remembers the last packet, so that only
-    /// newer ones of the same daemon count.
+    /// Drops a peer that the gossip no longer calls alive, or whose daemon was replaced. Remembers its last packet, so
+    /// that only newer ones of the same daemon count.
     private mutating func forget(_ name: String) {
         guard let peer = peers.removeValue(forKey: name) else { return }
         remember(Stranger(instance: peer.instance, counter: peer.counter), as: name)
     }
 
-    private mutating func remember(_ stranger: Stranger, as name: String) {
+    private mutating func remember(_ unknown: Stranger, as name: String) {
         if strangers[name] == nil, strangers.count >= Self.strangerLimit { strangers = [:] }
-        strangers[name] = stranger
+        strangers[name] = unknown
     }
 
-    /// Takes back the report that a stranger answers for addresses if the gossip now names another daemon, which was
-    /// not heard.
+    /// Retracts the report that an unknown sender announces addresses, if the gossip now names another daemon on that
+    /// node, which was not heard.
     private mutating func recognize(_ directives: inout [Directive]) {
-        for (name, stranger) in strangers.sorted(by: { $0.key < $1.key }) where stranger.isToldToAnswer {
+        for (name, unknown) in strangers.sorted(by: { $0.key < $1.key }) where unknown.isToldToAnswer {
             guard let known = members[name] else { continue }
             strangers[name]?.isToldToAnswer = false
-            if known != stranger.instance { directives.append(.report(.answering(name, false))) }
+            if known != unknown.instance { directives.append(.report(.answering(name, false))) }
         }
     }
 
-    /// Checks whether it is time to ask about a node, or to give it up.
+    /// Sends the probes that are due for `node`, or declares it unreachable once they have failed.
     private mutating func listen(
         for node: String, at now: Instant, using rng: inout PRNG, _ directives: inout [Directive]
     ) {
@@ -315,19 +315,19 @@ public struct Instance: Sendable {
             return
         }
         guard !mutations.contains(.asksNobody) else { return giveUp(node, at: now, &directives) }
-        guard var inquiry = peer.inquiry else { return ask(about: node, at: now, using: &rng, &directives) }
-        if let direct = inquiry.directAt.last, direct <= now {
-            inquiry.directAt.removeLast()
-            peers[node]?.inquiry = inquiry
-            directives.append(send(.inquiry(number: inquiry.number, node: node), to: .member(node)))
+        guard var round = peer.inquiry else { return ask(about: node, at: now, using: &rng, &directives) }
+        if let direct = round.directAt.last, direct <= now {
+            round.directAt.removeLast()
+            peers[node]?.inquiry = round
+            directives.append(send(.inquiry(number: round.number, node: node), to: .member(node)))
         }
-        guard inquiry.deadline <= now else { return }
-        // Without a witness, this node may be the one that is cut off. It must have reported that before it frees
-        // addresses, and a late packet of any node delays the report.
+        guard round.deadline <= now else { return }
+        // Without an indirect prober, this node may be the one that is cut off. It must have reported that before it
+        // frees addresses, and a late packet of any node delays the report.
         let mayDecideAlone = aloneSince != nil || !hasAddresses(node)
-        // The witnesses may be dead too, and giving up a node without addresses only has its host probed.
-        let hasAskedEnough = inquiry.number != inquiry.firstNumber && !hasAddresses(node)
-        if inquiry.silentCount > 0 || !inquiry.hasWitnesses && mayDecideAlone || hasAskedEnough {
+        // The indirect probers may be dead too, and failing a node without addresses only has its host probed.
+        let hasAskedEnough = round.number != round.firstNumber && !hasAddresses(node)
+        if round.silentCount > 0 || !round.hasWitnesses && mayDecideAlone || hasAskedEnough {
             giveUp(node, at: now, &directives)
         } else {
             ask(about: node, at: now, using: &rng, &directives)
@@ -346,29 +346,29 @@ public struct Instance: Sendable {
             directives.append(.report(.alone(true)))
         }
         if hasAddresses(node), !peer.isPaused { directives.append(.report(.overdue(node))) }
-        // A node that is itself in question is no witness.
-        let witnesses = members.keys.filter { other in
+        // A node that is itself being probed is no indirect prober.
+        let probers = members.keys.filter { other in
             other != node && peers[other]?.isSilent != true && peers[other]?.inquiry == nil
         }.sorted().shuffled(using: &rng).prefix(timing.inquiryCount)
         let slack = (peer.limit(timing) - timing.limit) / 4
         let timeout = min(
-            max(witnesses.isEmpty ? timing.directTimeout : timing.inquiryTimeout, slack), timing.longestInquiryTimeout)
+            max(probers.isEmpty ? timing.directTimeout : timing.inquiryTimeout, slack), timing.longestInquiryTimeout)
         let repeats = (1..<max(timing.directCount, 1)).reversed()
         peers[node]?.inquiry = Inquiry(
             number: inquiryNumber, firstNumber: peer.inquiry?.firstNumber ?? inquiryNumber,
-            hasWitnesses: !witnesses.isEmpty,
+            hasWitnesses: !probers.isEmpty,
             deadline: now.advanced(by: timeout),
             directAt: repeats.map { now.advanced(by: timeout * $0 / timing.directCount) })
-        for other in [node] + witnesses {
+        for other in [node] + probers {
             directives.append(send(.inquiry(number: inquiryNumber, node: node), to: .member(other)))
         }
     }
 
-    /// Takes an answer about `node`, even if it is late.
+    /// Handles another node's reply to a probe about `node`, even if it is late.
     private mutating func learn(
         _ number: UInt32, _ node: String, silenceMilliseconds: UInt32, at now: Instant
     ) {
-        guard var peer = peers[node], var inquiry = peer.inquiry, inquiry.includes(number) else { return }
+        guard var peer = peers[node], var round = peer.inquiry, round.includes(number) else { return }
         let silence = Duration.milliseconds(Int64(silenceMilliseconds))
         if silence < peer.limit(timing) - timing.inquiryTimeout / 2 {
             // The other node has heard it since this one did.
@@ -376,8 +376,8 @@ public struct Instance: Sendable {
             peer.heardAt = max(peer.heardAt, now.advanced(by: .zero - silence))
             peers[node] = peer
         } else {
-            inquiry.silentCount += 1
-            peers[node]?.inquiry = inquiry
+            round.silentCount += 1
+            peers[node]?.inquiry = round
         }
     }
 
@@ -391,7 +391,7 @@ public struct Instance: Sendable {
     /// Whether a timer at `now` would find another node overdue.
     public func missesPackets(at now: Instant) -> Bool { nextDeadline.map { $0 <= now } ?? false }
 
-    /// When there is something to do about another node.
+    /// The next time at which a peer must be probed or declared unreachable.
     private var nextDeadline: Instant? {
         var next: Instant?
         for (name, peer) in peers {

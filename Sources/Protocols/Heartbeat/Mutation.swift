@@ -1,4 +1,4 @@
-/// Bugs that the simulation puts into an `Instance` to see whether it finds them. The daemon has none of them.
+/// Bugs that the simulation puts into a `FailureDetector` to see whether it finds them. The daemon has none of them.
 package struct Mutation: OptionSet, Sendable {
     /// The mutations, a bit each.
     package let rawValue: UInt8
@@ -8,8 +8,8 @@ package struct Mutation: OptionSet, Sendable {
         self.rawValue = rawValue
     }
 
-    /// A node counts as silent although no other node was asked.
+    /// An overdue node counts as unreachable without any probe.
     package static let asksNobody = Mutation(rawValue: 1)
-    /// An owner does not beat.
+    /// An owner sends no heartbeats.
     package static let neverBeats = Mutation(rawValue: 2)
 }

@@ -1,22 +1,22 @@
 public import Wire
 
-/// Finds out whether other daemons with this node's name are alive, by asking the hosts where one may be.
+/// Detects other live daemons with this node's name, by probing the hosts where one may be.
 ///
-/// The gossip cannot tell: what it says may be about an old address of this very host, and two daemons with one name
-/// never become members of each other's group. The question is an inquiry about the own name, which releases up to 0.3
-/// ignore. The answer is a finding whose `node` is the address that the other daemon gossips at. It repeats a random
-/// number, so that a recorded packet proves nothing.
+/// The gossip cannot detect them: what it says may be about an old address of this very host, and two daemons with one
+/// name never become members of each other's group. The probe is an `inquiry` about the sender's own name, which
+/// releases up to 0.3 ignore. The reply is a `finding` whose `node` is the address that the other daemon gossips at. It
+/// repeats a random number, so that a replayed packet proves nothing.
 public struct Namesakes: Sendable {
-    /// How often a host is asked that has answered.
+    /// How often a host that has replied is probed.
     private static let period = Duration.seconds(5)
-    /// How soon an unanswered question is repeated.
+    /// How soon a probe without a reply is repeated.
     private static let retryPeriod = Duration.seconds(1)
-    /// How long a host is asked after its last sign.
+    /// How long a host is probed after the last sign of a duplicate there.
     private static let patience = Duration.seconds(90)
-    /// The most hosts that are asked.
+    /// The most hosts that are probed.
     private static let limit = 16
 
-    /// What follows from a packet.
+    /// The result of handling a packet.
     public enum Reaction: Hashable, Sendable {
         /// Send this packet back to where the other came from.
         case answer(Packet)
@@ -27,7 +27,7 @@ public struct Namesakes: Sendable {
     private struct Host {
         var dueAt: Instant
         var until: Instant
-        /// The number of the unanswered questions.
+        /// The random number in the probes that await a reply.
         var number: UInt32?
     }
 
@@ -41,13 +41,13 @@ public struct Namesakes: Sendable {
         self.instance = instance
     }
 
-    /// The daemon `other` is said to have this node's name, at `address`.
+    /// Probes `address` for a while, because the daemon `other` is said to have this node's name there.
     public mutating func suspect(_ other: UInt64, at address: SocketAddress, now: Instant) {
         guard other != instance, hosts[address] != nil || hosts.count < Self.limit else { return }
         hosts[address, default: Host(dueAt: now, until: now)].until = now.advanced(by: Self.patience)
     }
 
-    /// Takes a packet with this node's name that came from `source`. This daemon gossips at `own`.
+    /// Handles a packet with this node's name that came from `source`. This daemon gossips at `own`.
     public mutating func hear(
         _ packet: Packet, from source: SocketAddress, own: SocketAddress, at now: Instant
     ) -> Reaction? {
@@ -57,13 +57,13 @@ public struct Namesakes: Sendable {
             guard case .inquiry(let number, name) = packet.body else { return nil }
             return .answer(self.packet(.finding(number: number, node: own.description, silenceMilliseconds: 0)))
         }
-        // A host with several addresses may answer from another one than was asked.
+        // A host with several addresses may reply from another one than was probed.
         guard let asked = hosts.first(where: { $0.value.number == number })?.key else { return nil }
         hosts[asked] = Host(dueAt: now.advanced(by: Self.period), until: now.advanced(by: Self.patience))
         return .alive(at: address)
     }
 
-    /// The questions that are due, ascending by address.
+    /// Returns the probes that are due, ascending by address, and schedules their retries.
     public mutating func takeDue(at now: Instant, using rng: inout PRNG) -> [(packet: Packet, to: SocketAddress)] {
         hosts = hosts.filter { now < $0.value.until }
         return hosts.filter { $0.value.dueAt <= now }.keys.sorted().map { address in
@@ -74,7 +74,7 @@ public struct Namesakes: Sendable {
         }
     }
 
-    /// When the next question is due.
+    /// When the next probe is due.
     public var nextDeadline: Instant? { hosts.values.lazy.map(\.dueAt).min() }
 
     private func packet(_ body: Packet.Body) -> Packet {

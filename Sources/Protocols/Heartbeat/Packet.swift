@@ -1,7 +1,7 @@
 public import Wire
 
-/// What daemons tell each other about the nodes on the network. Packets travel in the user messages of memberlist's
-/// protocol, which keep them secret and intact.
+/// A heartbeat, a probe or a probe's reply. Packets travel in the user messages of memberlist's protocol, which keep
+/// them secret and intact.
 ///
 /// ```
 /// kind 1 | version 1 | instance 8 | counter 8 | sender: length 1, name | body
@@ -10,14 +10,13 @@ public import Wire
 /// All numbers are in network byte order. `instance` is drawn at random at each start of a daemon, and `counter` grows
 /// with each packet that it sends. So a packet that was recorded and is sent again is known to be old.
 public struct Packet: Hashable, Sendable {
-    /// What a packet tells.
+    /// The kind of packet, with its payload.
     public enum Body: Hashable, Sendable {
-        /// The sender is there.
+        /// A heartbeat.
         case beat(Beat)
-        /// Asks whether the receiver has heard from `node`. The node itself is asked too, and answers with a beat.
+        /// A probe: has the receiver heard from `node`? The node itself is probed too, and replies with a heartbeat.
         case inquiry(number: UInt32, node: String)
-        /// The answer: how many milliseconds ago the sender last heard from `node`. The largest number stands for
-        /// never.
+        /// The reply: how many milliseconds ago the sender last heard from `node`. The largest number stands for never.
         case finding(number: UInt32, node: String, silenceMilliseconds: UInt32)
     }
 
@@ -30,7 +29,7 @@ public struct Packet: Hashable, Sendable {
     public var instance: UInt64
     /// How many packets that daemon has sent.
     public var counter: UInt64
-    /// What it tells.
+    /// The payload.
     public var body: Body
 }
 

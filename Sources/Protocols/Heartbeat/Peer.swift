@@ -1,10 +1,10 @@
 internal import Wire
 
-/// Another node, as its packets show it.
+/// The state of a monitored node, derived from its packets.
 struct Peer: Hashable {
     /// How little a new gap counts in the mean deviation: one part in this many (RFC 6298).
     private static let weight: Int64 = 4
-    /// How many mean deviations a beat may be late (RFC 6298).
+    /// How many mean deviations a heartbeat may be late (RFC 6298).
     private static let deviations: Int64 = 4
     private static let longestGap = Duration.seconds(1)
     private static let shortestInterval = Duration.milliseconds(10)
@@ -15,11 +15,11 @@ struct Peer: Hashable {
     /// When it was heard last; later if another node has heard it since.
     var heardAt: Instant
     private var lastBeatAt: Instant?
-    /// The mean deviation of the gaps between beats from the interval.
+    /// The jitter: the mean deviation of the gaps between heartbeats from the interval.
     private var deviation = Duration.zero
-    /// Until when it may be silent, as it has announced.
+    /// The end of the pause that it has asked for.
     private var pausedUntil: Instant?
-    /// When to ask again whether it is back. Set only if it was silent for too long and no other node had heard it.
+    /// When to probe whether it is back. Set only once it has been declared unreachable.
     var searchAt: Instant?
     var inquiry: Inquiry?
 
@@ -38,7 +38,7 @@ struct Peer: Hashable {
         if case .beat(let beat) = packet.body { hear(beat, at: now) }
     }
 
-    /// Notes a packet of the same daemon. Returns false if it is not newer than all before.
+    /// Records a packet of the same daemon. Returns false if it is not newer than all before.
     mutating func hear(_ packet: Packet, at now: Instant) -> Bool {
         guard packet.counter > counter else { return false }
         counter = packet.counter
@@ -47,15 +47,15 @@ struct Peer: Hashable {
         return true
     }
 
-    /// When its next beat is due; nil if none is, or if it is being asked. Another packet stands in for that one beat,
-    /// which it may have overtaken, and for no later one: only an inquiry tells the node that its multicast is lost.
+    /// When its next heartbeat is due; nil if none is, or if it is being probed. Another packet stands in only for that
+    /// one heartbeat, which it may have overtaken: only a probe shows the node that its multicast is lost.
     private var nextBeatAt: Instant? {
         guard let beat, beat.isRegular, inquiry == nil, !isSilent else { return nil }
         return lastBeatAt?.advanced(by: beat.interval)
     }
 
     private mutating func hear(_ new: Beat, at now: Instant) {
-        // A gap in which the node was given up is a fault, not a property of the link.
+        // A gap in which the node counted as unreachable is a fault, not a property of the link.
         if let last = lastBeatAt, let beat, beat.isRegular, new.isRegular, !isSilent {
             let gap = last.duration(to: now) - beat.interval
             // So is the part of a gap beyond `longestGap`.
@@ -68,40 +68,40 @@ struct Peer: Hashable {
         pausedUntil = pauseMilliseconds > 0 ? now.advanced(by: .milliseconds(pauseMilliseconds)) : nil
     }
 
-    /// Whether it has sent no beat yet, and was not given up either.
+    /// Whether it has sent no heartbeat yet, and was not declared unreachable either.
     var isUnheard: Bool { beat == nil && !isSilent }
 
-    /// Whether it answers for addresses, and is heard.
+    /// Whether it announces addresses, and is reachable.
     var isAnswering: Bool { beat.map { $0.claimCount > 0 } ?? false && !isSilent }
 
-    /// Whether its last beat said that it keeps sending without addresses.
+    /// Whether its last heartbeat said that it keeps sending without addresses.
     var isSteady: Bool { beat?.isSteady ?? false }
 
-    /// Whether it has announced a restart.
+    /// Whether it has asked for a pause to restart.
     var isPaused: Bool { pausedUntil != nil }
 
-    /// Whether it was silent for too long.
+    /// Whether it has been declared unreachable.
     var isSilent: Bool { searchAt != nil }
 
-    /// When its silence has lasted too long; nil if it need not be heard. A node that has sent no beat yet must be
-    /// heard if it `isOwner`, as others say.
+    /// When it becomes overdue; nil if no heartbeat is expected. A node that has sent none yet is expected to if it
+    /// `isOwner`, as others say.
     func deadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
         guard isAnswering || !isSilent && (isSteady || beat == nil && isOwner()) else { return nil }
         let due = heardAt.advanced(by: limit(timing))
         return pausedUntil.map { max($0, due) } ?? due
     }
 
-    /// How long it may be silent. Irregular beats make this longer.
+    /// How long its heartbeats may be missing. Jitter makes this longer.
     func limit(_ timing: Timing) -> Duration {
         let interval = max(beat?.interval ?? timing.interval, Self.shortestInterval)
         let regular = interval.scaled(timing.limitThousandths, over: 1_000)
         return min(max(regular, interval + deviation.scaled(Self.deviations)), timing.longestLimit)
     }
 
-    /// Leaves the present gap between beats out of the mean deviation, because this node caused it.
+    /// Leaves the present gap between heartbeats out of the mean deviation, because this node caused it.
     mutating func disregardGap() { lastBeatAt = nil }
 
-    /// Gives it its full time again, because this node may have been unable to hear it.
+    /// Restarts the timeout and cancels the probes, because this node may have been unable to receive.
     mutating func forgive(at now: Instant) {
         heardAt = now
         inquiry = nil
@@ -110,6 +110,6 @@ struct Peer: Hashable {
 
 extension Beat {
     fileprivate var interval: Duration { Duration(nanoseconds: Int64(intervalMilliseconds) * 1_000_000) }
-    /// Whether another beat follows after the interval.
+    /// Whether another heartbeat follows after the interval.
     fileprivate var isRegular: Bool { (claimCount > 0 || isSteady) && pauseMilliseconds == 0 }
 }

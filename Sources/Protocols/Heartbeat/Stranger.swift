@@ -1,12 +1,12 @@
 internal import Wire
 
-/// A daemon that the gossip does not call alive, or did not until lately, as its last packet shows it.
+/// The last packet of a daemon that the gossip does not call alive, or did not until lately.
 struct Stranger: Hashable {
     let instance: UInt64
     private(set) var counter: UInt64
     /// When it was last reported as heard.
     var toldAt: Instant?
-    /// Whether it was reported to answer for addresses.
+    /// Whether it was reported to announce addresses.
     var isToldToAnswer = false
 
     init(instance: UInt64, counter: UInt64) {

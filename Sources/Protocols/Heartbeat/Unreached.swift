@@ -1,29 +1,29 @@
 internal import Wire
 
-/// The nodes that multicast does not reach. A switch that snoops IGMP and hears no querier drops it, and so do many
-/// access points. Such a node is recognized because it asks again and again whether this one is there.
+/// Finds the nodes that need heartbeats by unicast. A switch that snoops IGMP and hears no querier drops multicast, and
+/// so do many access points. A node behind one is recognized because it probes this node again and again.
 struct Unreached: Hashable {
-    /// How many questions within `window` mark such a node. With 5 % of all packets lost, one comes every half minute.
+    /// How many probes within `window` mark such a node. With 5 % of all packets lost, one comes every half minute.
     private static let questionCount = 5
-    /// How long these questions may take together. A node that allows longer silences asks every three seconds.
+    /// How long these probes may take together. A node with a longer timeout probes every three seconds.
     private static let window = Duration.seconds(15)
-    /// How long such a node gets beats of its own before multicast is tried again.
+    /// How long such a node gets heartbeats by unicast before multicast is tried again.
     private static let time = Duration.seconds(600)
     /// The most nodes that are watched.
     private static let limit = 128
 
     private struct Listener: Hashable {
-        /// The number of its last question. The same question is sent several times.
+        /// The number of its last probe. The same probe is sent several times.
         var number: UInt32?
-        /// When it has asked lately, ascending.
+        /// The times of its latest probes, ascending.
         var askedAt: [Instant] = []
-        /// Until when it gets beats of its own.
+        /// Until when it gets heartbeats by unicast.
         var until: Instant?
     }
 
     private var listeners: [String: Listener] = [:]
 
-    /// Notes the question of `node` whether this one is there.
+    /// Records that `node` has probed this one, and switches it to unicast if it does so too often.
     mutating func hear(_ number: UInt32, from node: String, at now: Instant) {
         if listeners[node] == nil, listeners.count >= Self.limit { listeners = [:] }
         var listener = listeners[node] ?? Listener()
@@ -36,7 +36,7 @@ struct Unreached: Hashable {
         listeners[node] = listener
     }
 
-    /// The nodes that get beats of their own, ascending.
+    /// The nodes that get heartbeats by unicast, ascending.
     func names(at now: Instant) -> [String] {
         guard !listeners.isEmpty else { return [] }
         return listeners.filter { $0.value.until.map { now < $0 } ?? false }.keys.sorted()

@@ -2,7 +2,7 @@ import ARP
 import KubeWatch
 import Wire
 
-/// What the Balancer knows of the cluster, read-only: its outlet for features.
+/// A read-only view of what the Balancer knows of the cluster, for features.
 ///
 /// Do not store a view. It shares the Balancer's tables, so the Balancer's next write would copy them.
 package protocol ClusterView: AnyObject, Sendable {
@@ -98,7 +98,7 @@ package enum ViewPart: Hashable, Sendable {
 package enum DaemonPhase {
     /// The lists from the API server have not been complete yet, or there is no cluster.
     case starting
-    /// They have been complete. This lasts while the API server is unreachable.
+    /// The lists have been complete. This lasts while the API server is unreachable.
     case current
     /// Another host has this node's name, so this one takes no part.
     case aside

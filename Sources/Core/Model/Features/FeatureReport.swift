@@ -1,7 +1,7 @@
 public import KubeWatch
 public import Wire
 
-/// What a feature can tell the Balancer.
+/// What a feature can report to the Balancer.
 public enum FeatureReport: Hashable, Sendable {
     /// Write a Kubernetes Event of the type Warning about this Service.
     case warning(about: ObjectKey, reason: String, message: String)

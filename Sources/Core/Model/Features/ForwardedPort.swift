@@ -19,7 +19,7 @@ public struct ForwardedPort: Hashable, Sendable {
     package var isGranted = false
     /// Why another Service cannot have it.
     package var cause = ""
-    /// What ends that, and when.
+    /// How that can be resolved, and when.
     package var cure = ""
 
     /// Whether it justifies taking the address from a Service that has it already.

@@ -1,10 +1,10 @@
 public import Wire
 
-/// Addresses that this node is about to take from their owner, with their open connections.
+/// Addresses that this node is about to take over from their owner, with their open connections.
 public struct HandoverRequest: Hashable, Sendable {
     /// The addresses, ascending. An optional request has one.
     public var addresses: [IPAddress]
-    /// The node that announces them now.
+    /// The previous owner, which announces them now and is the source of the connections.
     public var donor: String
     /// Whether the addresses are to stay where they are unless all connections can go along.
     public var isOptional: Bool
@@ -27,14 +27,14 @@ public struct HandoverRequest: Hashable, Sendable {
     }
 }
 
-/// News of the handover of connections.
+/// The progress of a handover of connections.
 public enum HandoverReport: Hashable, Sendable {
     /// This node can give and take connections.
     case supported
     /// The connections of these addresses lead through this node now, as far as that was possible. A request that was
     /// given up gets no report.
     case fetched([IPAddress], from: String)
-    /// The unknown connections of these addresses are safe from resets now, until their `absent` owner returns.
+    /// The unknown connections of these addresses are safe from resets now, until their unreachable owner returns.
     case held([IPAddress])
     /// Whether another node is still fetching connections from this one.
     case donating(Bool)

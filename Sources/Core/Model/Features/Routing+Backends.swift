@@ -23,8 +23,8 @@ extension Routing {
         func rank(_ service: Service) -> (Int, ObjectKey) {
             (service.ports.contains { [80, 443].contains($0.number) } ? 0 : 1, service.metadata.key)
         }
-        let holders = services.values.filter { $0.ingress.contains(where: addresses.contains) }
-        let byAddress = Dictionary(holders.flatMap { service in service.ingress.map { ($0, service) } }) {
+        let assignees = services.values.filter { $0.ingress.contains(where: addresses.contains) }
+        let byAddress = Dictionary(assignees.flatMap { service in service.ingress.map { ($0, service) } }) {
             rank($0) < rank($1) ? $0 : $1
         }
         return all.map { ($0, $0.addresses.compactMap { byAddress[.ip($0)]?.metadata.key }.first) }

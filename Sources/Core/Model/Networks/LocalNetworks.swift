@@ -3,7 +3,7 @@ import DHCP
 import NetLink
 import Wire
 
-/// On which of this node's interfaces an address is answered.
+/// This node's usable interfaces, and on which of them an address is announced.
 package struct LocalNetworks: Hashable, Sendable {
     /// A network that this node is in.
     package struct Network: Hashable, Sendable {
@@ -27,7 +27,7 @@ package struct LocalNetworks: Hashable, Sendable {
         /// The networks that it is in, without IPv6's link-local one, which every interface has.
         var networks: Set<AddressRange> { Set(prefixes.filter { !$0.isLinkLocalIPv6 }.map(\.range)) }
 
-        /// Whether any address can be answered for on it.
+        /// Whether any address can be announced on it.
         var isPlaced: Bool { isNamed || prefixes.contains { !$0.isLinkLocalIPv6 } }
 
         /// Whether it is in no network of this family.
@@ -44,9 +44,9 @@ package struct LocalNetworks: Hashable, Sendable {
     package private(set) var addresses: Set<IPAddress> = []
     /// The IPv4 networks of interfaces that are not usable here, by their names.
     private var otherNetworks: [String: [Prefix]] = [:]
-    /// What the other nodes are told about the interfaces. Every event asks for it.
+    /// What is published to the other nodes about the interfaces. Stored, because every event reads it.
     package private(set) var presence = Presence(prefixes: [], hasNamedInterface: false)
-    /// The MAC addresses of the first interfaces that answer for a network. Wi-Fi beside a cable does not.
+    /// The MAC addresses of the first interfaces that announce in a network. Wi-Fi beside a cable does not.
     package private(set) var announcingAddresses: [MACAddress] = []
 
     /// No interface is known yet.
@@ -75,11 +75,11 @@ package struct LocalNetworks: Hashable, Sendable {
         announcingAddresses = announcing.prefix(Offer.stationLimit).compactMap(hardwareAddress)
     }
 
-    /// The interfaces on which to answer for `address`, ascending. It is the one in the subnet of `address`; of several
+    /// The interfaces on which to announce `address`, ascending. That is the one in the subnet of `address`; of several
     /// only one, since clients would take two for two hosts. If there is none, it is those that the settings name. If
     /// some of these have no network of their own, it is only them: they can be named for nothing else.
     package func interfaces(for address: IPAddress) -> [UInt32] {
-        if let neighbour = neighbouringInterface(of: address) { return [neighbour] }
+        if let index = neighbouringInterface(of: address) { return [index] }
         let named = ports.filter(\.isNamed)
         let unnumbered = named.filter { $0.isUnnumbered(address.family) }
         return (unnumbered.isEmpty ? named : unnumbered).map(\.index)
@@ -94,13 +94,13 @@ package struct LocalNetworks: Hashable, Sendable {
         return chosen.neighbouringInterface(of: address).map { [$0] } ?? chosen.interfaces
     }
 
-    /// Whether `address` may be answered for on the interface `index`, chosen or not.
+    /// Whether `address` may be announced on the interface `index`, chosen or not.
     package func canAnswer(for address: IPAddress, on index: UInt32) -> Bool {
         interfaces(for: address).contains(index)
             || ports.contains { port in port.index == index && port.prefixes.contains { $0.contains(address) } }
     }
 
-    /// Those of `names` that are interfaces of this node. One with a comma cannot be told to other nodes.
+    /// Those of `names` that are usable interfaces of this node. A name with a comma cannot be published.
     package func names(among names: Set<String>) -> Set<String> {
         names.isEmpty ? [] : names.intersection(ports.map(\.name).filter { !$0.contains(",") })
     }
@@ -121,7 +121,7 @@ package struct LocalNetworks: Hashable, Sendable {
         return best?.port.index
     }
 
-    /// `address` on that interface; nil if there is none.
+    /// `address` scoped to the interface in its subnet; nil if there is none.
     package func scoped(_ address: IPAddress) -> ScopedAddress? {
         neighbouringInterface(of: address).map { ScopedAddress(address, on: $0) }
     }
@@ -132,13 +132,13 @@ package struct LocalNetworks: Hashable, Sendable {
         return prefixes.contains { $0.contains(address) }
     }
 
-    /// Where to ask for leases: on the interface that has one of `addresses`, the node's own in Kubernetes, or else on
-    /// the first with an IPv4 address. One with a gateway, of those with the indices `gateways`, comes before all
-    /// others: the nodes may have a network of their own, without a DHCP server.
+    /// The interface for DHCP requests: the one that has one of `addresses`, the node's own in Kubernetes, or else the
+    /// first with an IPv4 address. One with a gateway, of those with the indices `gateways`, comes before all others:
+    /// the nodes may have a network of their own, without a DHCP server.
     package func place(of addresses: [IPAddress], gateways: Set<UInt32> = []) -> DHCP.Place? {
         let numbered = ports.filter { port in port.prefixes.contains { $0.address.family == .ipv4 } }
-        let led = numbered.filter { gateways.contains($0.index) }
-        let candidates = led.isEmpty ? numbered : led
+        let routed = numbered.filter { gateways.contains($0.index) }
+        let candidates = routed.isEmpty ? numbered : routed
         let port =
             candidates.first { port in port.prefixes.contains { addresses.contains($0.address) } } ?? candidates.first
         guard let port, let hardwareAddress = port.hardwareAddress else { return nil }
@@ -164,7 +164,7 @@ package struct LocalNetworks: Hashable, Sendable {
     /// The Ethernet address of the interface `index`, while it is usable.
     package func hardwareAddress(of index: UInt32) -> MACAddress? { ports.first { $0.index == index }?.hardwareAddress }
 
-    /// All interfaces as their networks see them, by index.
+    /// The MAC address and the IP addresses of each usable interface, by index.
     package var stations: [UInt32: Resolver.Station] {
         let pairs = ports.compactMap { port in
             port.hardwareAddress.map { (port.index, Resolver.Station($0, addresses: port.prefixes)) }
@@ -194,7 +194,7 @@ package struct LocalNetworks: Hashable, Sendable {
         return (near.isEmpty ? named.isEmpty ? ports : named : near).allSatisfy(\.isWireless)
     }
 
-    /// Whether `other` could answer wherever this one can: by the same interface, or by another in the same network.
+    /// Whether `other` can announce wherever this one can: by the same interface, or another in the same network.
     package func isCovered(by other: LocalNetworks) -> Bool {
         let networks = Set(other.ports.flatMap(\.networks))
         let hasNamed = other.ports.contains(where: \.isNamed)
@@ -204,7 +204,7 @@ package struct LocalNetworks: Hashable, Sendable {
         }
     }
 
-    /// Why this node can answer for no address, and what to do about it; nil if it can.
+    /// Why this node can announce no address, and what to do about it; nil if it can.
     package var problem: String? {
         if ports.isEmpty { return "no usable interface: plug in a cable, or check `interfaces` in lbd.yaml" }
         guard presence.prefixes.isEmpty, !presence.hasNamedInterface else { return nil }
@@ -214,7 +214,7 @@ package struct LocalNetworks: Hashable, Sendable {
 }
 
 extension Presence {
-    /// What the other nodes are told about these interfaces. Link-local IPv6 addresses are left out: no pool holds such
+    /// The attributes to publish for these interfaces. Link-local IPv6 addresses are left out: no pool holds such
     /// addresses.
     fileprivate init(of ports: [LocalNetworks.Port]) {
         let prefixes = Set(ports.flatMap(\.prefixes)).filter { !$0.isLinkLocalIPv6 }
@@ -230,8 +230,8 @@ extension Presence {
 }
 
 extension Link {
-    /// Whether the interface can answer ARP for an address: up, wanted, and the node's own end of a link that resolves
-    /// addresses.
+    /// Whether the interface can reply to ARP for an address: up, not excluded, and the node's own end of a link that
+    /// resolves addresses.
     public var isUsable: Bool {
         !isExcluded && interface.isUp && !interface.isLoopback && interface.canBroadcast && !interface.isNoARP
             && interface.masterIndex == nil && interface.macAddress != nil

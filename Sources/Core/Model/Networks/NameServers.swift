@@ -1,7 +1,7 @@
 import KubeWatch
 import Wire
 
-/// The DNS servers that a host asks.
+/// The DNS servers that a host uses.
 package struct NameServers: Hashable, Sendable {
     /// The most bytes of a resolv.conf(5) that are worth reading.
     package static let fileLimit = 65_536
@@ -12,7 +12,7 @@ package struct NameServers: Hashable, Sendable {
     /// The servers at these addresses.
     package init(_ addresses: [IPAddress]) { self.addresses = addresses }
 
-    /// This host's servers, or those of systemd-resolved if it asks that. `read` returns the file at a path.
+    /// This host's servers, or those of systemd-resolved if it uses that. `read` returns the file at a path.
     package init(read: (String) -> [UInt8]?) {
         func servers(in path: String) -> [IPAddress] {
             String(decoding: read(path) ?? [], as: UTF8.self).split(whereSeparator: \.isNewline).compactMap { line in

@@ -4,30 +4,30 @@ import Wire
 /// Why an address is never given to a Service, though a pool holds it. If a Service has such an address already, this
 /// is what happens:
 ///
-/// | it is | a Service that has it | it is answered for by |
+/// | it is | a Service that has it | it is announced by |
 /// |---|---|---|
 /// | a node's own, the gateway's, one of `hostAddresses` | gets another | nobody, as far as the Service goes |
 /// | on a node beside its own | keeps it | that node |
 /// | in another Service's externalIPs | keeps it | any node |
 /// | an end of a subnet | keeps it | any node |
 package enum Obstacle: Hashable, CustomStringConvertible, Sendable {
-    /// A node has it itself.
+    /// The address is a node's own.
     case node(String)
-    /// A node bears it beside its own: another program, such as kube-vip or keepalived, has put it there.
+    /// A node has it besides its own: another program, such as kube-vip or keepalived, has put it there.
     case leftover(Leftover, on: String)
-    /// It is in the `hostAddresses` of a node.
+    /// The address is in the `hostAddresses` of a node.
     case host(String)
-    /// It is the default gateway's.
+    /// The address is the default gateway's.
     case gateway
-    /// It is in spec.externalIPs of a Service that is no load balancer: some other program, such as a Gateway's
-    /// controller, sees to it.
+    /// The address is in spec.externalIPs of a Service that is no load balancer: some other program, such as a
+    /// Gateway's controller, handles it.
     case external(ObjectKey)
-    /// It stands for the network: the first address of a subnet (RFC 4291 section 2.6.1 for IPv6).
+    /// The network address: the first address of a subnet (RFC 4291 section 2.6.1 for IPv6).
     case network(Prefix)
-    /// It stands for all hosts of a subnet (RFC 919).
+    /// The broadcast address of a subnet (RFC 919).
     case broadcast(Prefix)
-    /// It ends in .0 or .255, and this pool leaves such addresses out. Only a reason for messages: the pool does not
-    /// hold the address.
+    /// The address ends in .0 or .255, and this pool leaves such addresses out. Only a reason for messages: the pool
+    /// does not hold the address.
     case buggy(pool: String)
 
     /// What it is, in words that complete "it is …".
@@ -45,7 +45,7 @@ package enum Obstacle: Hashable, CustomStringConvertible, Sendable {
         }
     }
 
-    /// Whether it is a mistake to correct. That a pool runs to the end of a subnet is common, and does no harm.
+    /// Whether the user should correct it. That a pool runs to the end of a subnet is common, and does no harm.
     package var isMistake: Bool {
         switch self {
         case .node, .leftover, .gateway, .host: true
@@ -62,11 +62,11 @@ package enum Obstacle: Hashable, CustomStringConvertible, Sendable {
     }
 }
 
-/// An address that an interface bears beside the node's own, and that its kernel answers for.
+/// An address on an interface besides the node's own, for which its kernel replies.
 package struct Leftover: Hashable, Sendable {
     /// The address with its prefix length there.
     package var prefix: Prefix
-    /// The interface's name; nil if the node does not tell it, like an older daemon.
+    /// The interface's name; nil if the node does not publish it, like an older daemon.
     package var interface: String?
 
     /// The command that removes it.

@@ -3,34 +3,34 @@ import Wire
 
 /// The addresses of the nodes' networks that no Service gets.
 package struct Obstacles: Hashable, Sendable {
-    /// All obstacles.
+    /// The reason for each reserved address.
     package private(set) var byAddress: [IPAddress: Obstacle] = [:]
 
-    /// No obstacles.
+    /// No reserved addresses.
     package init() {}
 
-    /// The obstacles that follow from the networks of the nodes, `presences` by name, from what their Node objects say,
-    /// from the gateways that this node knows, and from the `external` addresses of other Services.
+    /// The reserved addresses that follow from the nodes' attributes, `byNode`, from their Node objects, from the
+    /// gateways that this node knows, and from the `external` addresses of other Services.
     package init(
-        presences: [String: Presence], nodes: [String: Node], gateways: [IPAddress],
+        presences byNode: [String: Presence], nodes: [String: Node], gateways: [IPAddress],
         external: [IPAddress: ObjectKey] = [:]
     ) {
         for (address, key) in external { byAddress[address] = .external(key) }
         // Later entries replace earlier ones, so the more important reasons come later.
-        for prefix in presences.values.flatMap(\.prefixes).sorted() { insert(endsOf: prefix) }
-        for (name, presence) in presences.sorted(by: { $0.key > $1.key }) {
-            for leftover in presence.leftovers { byAddress[leftover.prefix.address] = .leftover(leftover, on: name) }
+        for prefix in byNode.values.flatMap(\.prefixes).sorted() { insert(endsOf: prefix) }
+        for (name, published) in byNode.sorted(by: { $0.key > $1.key }) {
+            for leftover in published.leftovers { byAddress[leftover.prefix.address] = .leftover(leftover, on: name) }
         }
-        for (name, presence) in presences.sorted(by: { $0.key > $1.key }) {
-            for address in presence.hostAddresses.keys { byAddress[address] = .host(name) }
+        for (name, published) in byNode.sorted(by: { $0.key > $1.key }) {
+            for address in published.hostAddresses.keys { byAddress[address] = .host(name) }
         }
         for gateway in gateways.sorted() { byAddress[gateway] = .gateway }
         for (name, node) in nodes.sorted(by: { $0.key < $1.key }) {
             for address in node.internalAddresses { byAddress[address] = .node(name) }
         }
-        for (name, presence) in presences.sorted(by: { $0.key < $1.key }) {
-            let leftovers = Set(presence.leftovers.map(\.prefix))
-            for prefix in presence.prefixes where !leftovers.contains(prefix) {
+        for (name, published) in byNode.sorted(by: { $0.key < $1.key }) {
+            let leftovers = Set(published.leftovers.map(\.prefix))
+            for prefix in published.prefixes where !leftovers.contains(prefix) {
                 byAddress[prefix.address] = .node(name)
             }
         }
@@ -53,7 +53,7 @@ package struct Obstacles: Hashable, Sendable {
         Set(byAddress.keys).union(other.byAddress.keys).filter { self[$0] != other[$0] }.sorted()
     }
 
-    /// Those in `pool`, ascending.
+    /// The reserved addresses in `pool`, ascending.
     package func inside(_ pool: Pool) -> [(address: IPAddress, obstacle: Obstacle)] {
         byAddress.filter { pool.contains($0.key) }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }

@@ -1,7 +1,7 @@
 /// Why a node cannot deliver the traffic that it attracts, although its daemon and its kube-proxy may run. Such a node
-/// announces an address only if no other can. The raw value is its word in the `Presence`.
+/// announces an address only if no other can. The raw value is its word in the `NodeAttributes`.
 public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConvertible {
-    /// It cannot reach the API server, and other nodes can.
+    /// The node cannot reach the API server, and other nodes can.
     case staleView = "stale"
     /// Its kubelet does not report to the API server, so its kube-proxy is probably locked out too.
     case kubelet = "kubelet"
@@ -9,7 +9,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     case forwardingOff = "forwarding"
     /// kube-proxy's rules are gone.
     case noRules = "rules"
-    /// It cannot reach pods on other nodes. Its own pods are not affected.
+    /// The node cannot reach pods on other nodes. Its own pods are not affected.
     case noRoute = "route"
     /// Clients get no replies through it. Only daemons of 0.4 report this.
     case noReplies = "replies"
@@ -35,9 +35,9 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
 
 /// A defect of this node.
 public struct Diagnosis: Hashable, Sendable {
-    /// What the other nodes are told.
+    /// The part that is published to the other nodes.
     public var defect: Defect
-    /// The cause and the cure, for the journal, the status and the doctor.
+    /// The cause and the remedy, for the journal, the status and the doctor.
     public var problem: String
 
     /// A diagnosis with these fields.
@@ -49,8 +49,8 @@ public struct Diagnosis: Hashable, Sendable {
 
 /// The state of a node's kube-proxy, which forwards the traffic that the node attracts.
 package enum KubeProxy: String, Hashable, Sendable {
-    /// It reports that it is healthy.
+    /// Its health check passes.
     case healthy = "healthy"
-    /// It does not answer, or reports that it is not healthy.
+    /// Its health check fails, or gets no reply.
     case silent = "silent"
 }

@@ -4,15 +4,15 @@ package struct HostState: Hashable, Sendable {
     package enum Daemon: Sendable {
         /// Its heartbeats or its gossip arrive.
         case alive
-        /// It is silent, but may be back in a moment. It keeps its addresses.
+        /// The daemon sends nothing, but may be back in a moment. It keeps its addresses.
         case stalled
-        /// It runs, but its datagrams do not arrive, as behind a firewall.
+        /// The daemon runs, but its datagrams do not arrive, as behind a firewall.
         case blocked
         /// Nothing shows that it runs.
         case silent
-        /// It has said that its host is shutting down.
+        /// The daemon has said that its host is shutting down.
         case shuttingDown
-        /// It has been stopped.
+        /// The daemon has been stopped.
         case left
         /// The gossip knows no daemon there.
         case absent

@@ -1,26 +1,26 @@
 import Wire
 
-/// What a node tells the others while a Service asks for a share. Its words in a `Presence`:
+/// What a node publishes while a Service asks for a share. Its words in the `NodeAttributes`:
 ///
-/// - `share`, or `share/placement`, `share/ipvs` or `share/wifi` for a node with that flaw
+/// - `share`, or `share/placement`, `share/ipvs` or `share/wifi` for a node with that problem
 /// - `+dc:a6:32:00:00:01@192.168.2.11/24` for its Ethernet address in a network of the pools
 package struct Offer: Hashable, Sendable {
-    /// The most networks that are told: the gossip has little room.
+    /// The most networks that are published: the gossip has little room.
     package static let stationLimit = 4
     private static let word = "share"
     private static let stationMark = "+"
 
-    /// Why a node carries nobody.
+    /// Why a node cannot be a share node.
     package enum Flaw: String, Sendable {
         /// Its kernel has the addresses that it owns.
         case placement = "placement"
-        /// Its kernel answers for the addresses of all Services.
+        /// Its kernel replies for the addresses of all Services.
         case ipvs = "ipvs"
-        /// It has no cable.
+        /// The node has no cable.
         case wifi = "wifi"
     }
 
-    /// nil if the node can carry clients.
+    /// nil if the node can be a share node.
     package var flaw: Flaw?
     /// Its MAC address in each network.
     package var stations: [Prefix: MACAddress] = [:]
@@ -43,7 +43,7 @@ package struct Offer: Hashable, Sendable {
 }
 
 extension Offer {
-    /// Finds it among the words of a presence; nil if there is none, or one with a flaw that is not known here.
+    /// Parses the offer among the words of node attributes; nil if there is none, or its problem is not known here.
     package init?(among words: [Substring]) {
         flaw = words.first { $0.hasPrefix("\(Self.word)/") }.flatMap {
             Flaw(rawValue: String($0.dropFirst(Self.word.count + 1)))

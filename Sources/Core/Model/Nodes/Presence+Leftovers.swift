@@ -1,8 +1,8 @@
 import Wire
 
-/// The addresses that a node bears beside its own, as kube-vip and keepalived leave them.
+/// The addresses on a node's interfaces besides its own, as kube-vip and keepalived leave them.
 extension Presence {
-    /// How many of them are told with their interfaces.
+    /// How many of them are published with their interfaces.
     private static let interfaceLimit = 4
 
     /// These addresses, ascending. An older daemon does not mark them: there they are the addresses without a network,

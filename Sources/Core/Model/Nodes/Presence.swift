@@ -1,30 +1,29 @@
 import Wire
 
-/// What a node tells the others about its network, in its Lease's annotation `lbd.io/addresses`: the addresses of its
-/// usable interfaces with their prefix lengths, ascending and joined by commas, then words:
+/// What a node publishes about its network, in its Lease's annotation `lbd.io/addresses`: the addresses of its usable
+/// interfaces with their prefix lengths, ascending and joined by commas, then words:
 ///
-/// - `named` where one of those interfaces was named in the settings and so also answers for addresses outside its
+/// - `named` where one of those interfaces was named in the settings and so also announces addresses outside its
 ///   subnet; `unnumbered` where one of the named ones has no address of IPv4
 /// - `preferred` where this node is to come before others, and `wireless` where it is to come after those with a cable
 /// - `returning`, in the gossip alone, where this node comes after all others for now
 /// - `shutdown` where its host is shutting down
-/// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is silent
-/// - `defect:rules` or another `Defect`. The text then also calls kube-proxy silent, which older daemons understand
+/// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is not
+/// - `defect:rules` or another `Defect`. The text then also has `!kube-proxy`, which older daemons understand
 /// - `local` where it cannot deliver in general, but still can to its own pods
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
 ///   pods, and `handover` where it can give and take open connections
 /// - in the gossip alone: `grace` where it waits for a stalled owner and yields after a partition, and
 ///   `*dc:a6:32:00:00:01` for each MAC address with which others may reply for it while it is stalled
 /// - `no-gateway`, in the Lease alone, while neither its gateway nor some other node replies
-/// - `eth0:192.168.2.140/32` for an address that the interface bears beside the node's own
+/// - `eth0:192.168.2.140/32` for an address on that interface besides the node's own
 /// - `@eth0` for an interface that an L2Advertisement chooses
-/// - `-blackberry`, in the gossip alone, for a node that lives and that this one hears nothing of by the gossip; `-`
-///   for all
+/// - `-blackberry`, in the gossip alone, for a live node from which this one receives no gossip; `-` for all
 /// - `=192.168.2.10` for an address of `hostAddresses` whose check passes there, `^` where it is starting, `~` where it
 ///   fails
-/// - those of its `Offer`, while a Service asks for a share
+/// - those of its `ShareOffer`, while a Service asks for a share
 ///
-/// The Lease has one word more, the `Edition` in which the gossip has told the same. For example
+/// The Lease has one word more, the `AttributesVersion` under which the gossip has published the same. For example
 /// `192.168.2.11/24,fd00::11/64,named,kube-proxy,edition:9f3a.4`.
 package struct Presence: Hashable, Sendable {
     /// How up to date a node's view of the cluster is.
@@ -51,25 +50,24 @@ package struct Presence: Hashable, Sendable {
 
     /// The addresses with their prefix lengths.
     package var prefixes: [Prefix] = []
-    /// The interfaces of the addresses that the node bears beside its own.
+    /// The interface of each address that the node has besides its own.
     package var interfaces: [Prefix: String] = [:]
     /// The names of its interfaces that L2Advertisements choose.
     package var chosenInterfaces: Set<String> = []
-    /// The nodes that live and that the gossip does not bring it any news of.
+    /// The live nodes from which it receives no gossip.
     package var unheard: Set<String> = []
-    /// The addresses in its `hostAddresses`, and how their checks stand.
+    /// The addresses in its `hostAddresses`, and the results of their checks.
     package var hostAddresses: [IPAddress: CheckResult.Verdict] = [:]
     /// An interface was named in the settings.
     package var hasNamedInterface = false
-    /// One of the named interfaces has no IPv4 address: it is there to answer for addresses that are in no node's
-    /// subnet.
+    /// One of the named interfaces has no IPv4 address: it is there to announce addresses that are in no node's subnet.
     package var hasUnnumberedInterface = false
     /// The node's settings say that it comes first.
     package var isPreferred = false
     /// Only wireless interfaces connect it to the pools' networks, and its settings say that this counts.
     package var isWireless = false
-    /// It was cut off until just now and takes nothing over yet, it serves from memory, or it has just booted. The
-    /// other nodes are not to wait for it.
+    /// The node was cut off until just now and takes nothing over yet, serves from memory, or has just booted. The
+    /// other nodes must not wait for it.
     package var isReturning = false
     /// Its host is shutting down, so its pods are about to stop.
     package var isShuttingDown = false
@@ -77,36 +75,36 @@ package struct Presence: Hashable, Sendable {
     package var kubeProxy: KubeProxy?
     /// Why it cannot deliver traffic, if that is not just kube-proxy's health.
     package var defect: Defect?
-    /// It can deliver to its own pods, although it does not `canDeliver`.
+    /// Whether it can deliver to its own pods although `canDeliver` is false.
     package var servesOwnPods = false
     /// nil for a daemon of 0.3 or older, and without a cluster.
     package var view: View?
     /// Its settings say that nodes with an endpoint come first.
     package var followsPods = false
-    /// It can give and take open connections.
+    /// Whether it can hand over and receive open connections.
     package var handsOver = false
-    /// It waits for a stalled owner, and yields after a partition, as releases after 0.5 do.
+    /// Whether it waits for a stalled owner, and yields after a partition, as releases after 0.5 do.
     package var hasGrace = false
     /// The MAC addresses with which it announces; empty if its addresses are not to wait for a stalled daemon.
     package var macAddresses: [MACAddress] = []
     /// Neither its gateway nor some other node replies, so it may be behind a dead uplink.
     package var lacksGateway = false
-    /// Whether it can carry clients of other nodes' addresses; nil while nobody asks for that.
+    /// Whether it can be a share node for other nodes' addresses; nil while no Service asks for a share.
     package var offer: Offer?
-    /// Nothing is known of its network: it counts as able to answer for any address.
+    /// Nothing is known of its network: it counts as able to announce any address.
     package var isAnywhere = false
 
-    /// `unheard` of a node that hears no other.
+    /// The `unheardNodes` of a node that receives gossip from no other.
     package static let everybody: Set = [""]
 
-    /// A node that tells nothing of its network, like MetalLB's speakers.
+    /// A node that publishes nothing about its network, like MetalLB's speakers.
     package static let anywhere: Presence = {
-        var presence = Presence(prefixes: [], hasNamedInterface: false)
-        presence.isAnywhere = true
-        return presence
+        var attributes = Presence(prefixes: [], hasNamedInterface: false)
+        attributes.isAnywhere = true
+        return attributes
     }()
 
-    /// A node that has no network to answer on.
+    /// A node that has no network to announce on.
     package static let nowhere = Presence(prefixes: [], hasNamedInterface: false)
 
     /// A node in these networks.
@@ -172,7 +170,7 @@ package struct Presence: Hashable, Sendable {
     package var text: String { text(marking: "") }
 
     /// The text for the gossip. Unless it `canDeliver`, each address and `named` have a `!` in front. Daemons of the
-    /// first release skip such words: to them the node has no network, and they answer in its place.
+    /// first release skip such words: to them the node has no network, and they announce in its place.
     package var groupText: String { text(marking: !canDeliver && !isNowhere ? String(Self.silenceMark) : "") }
 
     private func text(marking mark: String) -> String {
@@ -202,23 +200,23 @@ package struct Presence: Hashable, Sendable {
 
     /// The same with as many networks as fit into `length` bytes of text: the `important` ones, in that order.
     package func cut(to length: Int, keeping important: [Prefix]) -> Presence {
-        var presence = self
-        presence.prefixes = []
-        for prefix in important where prefixes.contains(prefix) && !presence.prefixes.contains(prefix) {
-            presence.prefixes.append(prefix)
-            if presence.groupText.utf8.count > length { presence.prefixes.removeLast() }
+        var attributes = self
+        attributes.prefixes = []
+        for prefix in important where prefixes.contains(prefix) && !attributes.prefixes.contains(prefix) {
+            attributes.prefixes.append(prefix)
+            if attributes.groupText.utf8.count > length { attributes.prefixes.removeLast() }
         }
-        presence.prefixes.sort()
-        return presence
+        attributes.prefixes.sort()
+        return attributes
     }
 
     /// Whether traffic through it reaches the pods, as far as that is known.
     package var canDeliver: Bool { kubeProxy != .silent && defect == nil }
 
-    /// Whether it can answer for nothing.
+    /// Whether it can announce no address at all.
     package var isNowhere: Bool { prefixes.isEmpty && !hasNamedInterface && !isAnywhere }
 
-    /// Whether the gossip brings it news of the node `name`.
+    /// Whether it receives gossip from the node `name`.
     package func hears(_ name: String) -> Bool { unheard != Self.everybody && !unheard.contains(name) }
 
     /// Nodes with a smaller rank come first.

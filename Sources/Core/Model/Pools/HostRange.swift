@@ -23,7 +23,7 @@ public struct HostRange: Hashable, Sendable, CustomStringConvertible {
     /// The number of addresses in one network.
     public var count: UInt128 { UInt128(last - first) + 1 }
 
-    /// Whether it follows the interface `name`.
+    /// Whether `name` matches its `interface` pattern.
     package func follows(_ name: String) -> Bool {
         interface.hasSuffix("*") ? name.hasPrefix(interface.dropLast()) : name == interface
     }

@@ -1,4 +1,4 @@
-/// An L2Advertisement as it concerns one pool: which nodes answer for the pool's addresses, and on which interfaces.
+/// An L2Advertisement as it concerns one pool: which nodes announce the pool's addresses, and on which interfaces.
 public struct L2Advertisement: Hashable, Sendable {
     /// One of `preferredNodeSelectors`.
     public struct Preference: Hashable, Sendable {
@@ -14,9 +14,9 @@ public struct L2Advertisement: Hashable, Sendable {
         }
     }
 
-    /// `interfaces`: the names of those on which nodes answer; all where empty.
+    /// `interfaces`: the names of those on which nodes announce; all where empty.
     public var interfaces: Set<String>
-    /// `nodeSelectors`: the nodes that answer, any of these; all where empty.
+    /// `nodeSelectors`: the nodes that announce, any of these; all where empty.
     public var nodeSelectors: [LabelSelector]
     /// `serviceSelectors`: the Services that it is for, any of these; all where empty.
     public var serviceSelectors: [LabelSelector]
@@ -34,10 +34,10 @@ public struct L2Advertisement: Hashable, Sendable {
         self.preferences = preferences
     }
 
-    /// Whether a node with these labels and this presence may answer by it.
-    package func admits(_ labels: [String: String]?, _ presence: Presence) -> Bool {
+    /// Whether it lets a node with these labels and attributes announce.
+    package func admits(_ labels: [String: String]?, _ node: Presence) -> Bool {
         nodeSelectors.choose(labels)
-            && (interfaces.isEmpty || presence.isAnywhere || !presence.chosenInterfaces.isDisjoint(with: interfaces))
+            && (interfaces.isEmpty || node.isAnywhere || !node.chosenInterfaces.isDisjoint(with: interfaces))
     }
 
     /// By how much a node with these labels comes before others.

@@ -33,8 +33,8 @@ public struct LabelSelector: Hashable, Sendable {
         self.requirements = requirements
     }
 
-    /// Whether an object with these labels meets all requirements, as Kubernetes judges it: a label that is not there
-    /// is in no list of values.
+    /// Whether an object with these labels meets all requirements. As in Kubernetes, a missing label is in no list of
+    /// values.
     public func matches(_ labels: [String: String]) -> Bool {
         requirements.allSatisfy { requirement in
             let value = labels[requirement.key]
@@ -49,8 +49,8 @@ public struct LabelSelector: Hashable, Sendable {
 }
 
 extension [LabelSelector] {
-    /// Whether an object with these labels is chosen: any of the selectors matches, or there are none. One whose labels
-    /// are not known may be.
+    /// Whether an object with these labels is selected: any of the selectors matches, or there are none. True if the
+    /// labels are not known.
     package func choose(_ labels: [String: String]?) -> Bool {
         guard let labels, !isEmpty else { return true }
         return contains { $0.matches(labels) }

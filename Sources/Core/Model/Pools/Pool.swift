@@ -25,7 +25,7 @@ public struct Pool: Hashable, Sendable {
     package private(set) var leaving: [AddressRange] = []
     /// `dhcp` among `addresses`: a DHCP server gives the IPv4 addresses. `ranges` has those that Services have.
     public var isLeased: Bool
-    /// Whether it is a ConfigMap's pool that IPAddressPools do not replace: see `Pools.staying`.
+    /// Whether it is a ConfigMap's pool that IPAddressPools do not replace: see `Pools.keptBesideResources`.
     package var staysBesideResources = false
     /// `auto-assign`: whether a Service that does not ask for this pool may get an address of it.
     public var isAutoAssigned: Bool
@@ -34,13 +34,13 @@ public struct Pool: Hashable, Sendable {
     /// `serviceAllocation` of an IPAddressPool; nil if the pool is for all Services, and tried after those that have
     /// one.
     public var allocation: ServiceAllocation?
-    /// How nodes answer for the addresses by ARP and NDP; empty if they do not. A layer2 pool of a ConfigMap has one,
-    /// for all nodes.
+    /// How nodes announce the addresses by ARP and NDP; empty if they do not. A layer2 pool of a ConfigMap has one, for
+    /// all nodes.
     public var l2Advertisements: [L2Advertisement]
     /// `bgp-advertisements`; one with the defaults where a bgp pool has none, empty for layer2.
     public var advertisements: [Advertisement]
-    /// Whether nodes answer for the addresses, or announce them to routers. If no advertisement is for an
-    /// IPAddressPool, Services get its addresses all the same, as under MetalLB.
+    /// Whether nodes announce the addresses, by layer 2 or to routers. If no advertisement is for an IPAddressPool,
+    /// Services get its addresses all the same, as under MetalLB.
     public var isAnnounced: Bool { !l2Advertisements.isEmpty || !advertisements.isEmpty }
 
     /// A pool with these settings.
@@ -67,19 +67,19 @@ public struct Pool: Hashable, Sendable {
         gives(address) || kept.contains { $0.contains(address) } || isLeaving(address)
     }
 
-    /// Whether `address` is one of those that are given.
+    /// Whether `address` may be newly assigned to a Service.
     package func gives(_ address: IPAddress) -> Bool {
         ranges.contains { $0.contains(address) } && !(avoidsBuggyIPs && Self.isBuggy(address))
     }
 
-    /// Whether the network of `address` is deprecated, and its Service to move.
+    /// Whether `address` is in one of the `deprecatedRanges`, so that its Service must move.
     package func isLeaving(_ address: IPAddress) -> Bool { leaving.contains { $0.contains(address) } }
 
     /// All ranges that Services have addresses of.
     package var allRanges: [AddressRange] { ranges + kept + leaving }
 
-    /// The pool resolved for the networks of this node. A network is ignored if its range would overlap `others`, the
-    /// ranges that the configuration spells out, ascending.
+    /// The pool with its `hosts` turned into ranges in this node's networks. A network is ignored if its range would
+    /// overlap `others`, the ranges that the configuration spells out, ascending.
     package func resolved(by prefixes: [GlobalPrefix], besides others: [AddressRange]) -> Pool {
         var pool = self
         for index in hosts.indices {
@@ -105,7 +105,7 @@ public struct Pool: Hashable, Sendable {
         return pool
     }
 
-    /// Takes the addresses that are leased.
+    /// Adds the addresses leased by DHCP: current ones to `ranges`, former ones to `deprecatedRanges`.
     package mutating func lease(_ leased: LeasedAddresses) {
         func singles(_ addresses: Set<IPAddress>) -> [AddressRange] {
             addresses.sorted().compactMap { AddressRange($0, $0) }

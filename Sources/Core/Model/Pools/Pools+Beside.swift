@@ -1,6 +1,6 @@
 import Wire
 
-/// The pools of a ConfigMap that stay in force beside IPAddressPools. MetalLB cannot read a ConfigMap with a DHCP pool,
+/// The pools of a ConfigMap that stay active beside IPAddressPools. MetalLB cannot read a ConfigMap with a DHCP pool,
 /// so such a one is no leftover of a migration, and an IPAddressPool adds to it.
 extension Pools {
     /// What is appended to the name of a DHCP pool if an IPAddressPool has that name.
@@ -31,8 +31,8 @@ extension Pools {
         var all = self
         all.pools += staying.compactMap { pool in
             var pool = pool
-            if let isNamesakeLeased = isLeased[pool.name] {
-                guard pool.isLeased, !isNamesakeLeased else { return nil }
+            if let isSameNameLeased = isLeased[pool.name] {
+                guard pool.isLeased, !isSameNameLeased else { return nil }
                 while !names.insert(pool.name).inserted { pool.name += Self.leasedSuffix }
             }
             pool.ranges = pool.ranges.flatMap { $0.subtracting(ranges) }

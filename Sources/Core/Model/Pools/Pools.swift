@@ -76,7 +76,7 @@ public struct Pools: Hashable, Sendable {
         pools.lazy.flatMap(\.hosts).compactMap { $0.successor(of: address) }.first
     }
 
-    /// The pools resolved for the networks of this node.
+    /// The pools with their host ranges turned into ranges in this node's networks.
     package func resolved(by prefixes: [GlobalPrefix]) -> Pools {
         guard pools.contains(where: { !$0.hosts.isEmpty }) else { return self }
         var resolved = self
@@ -85,7 +85,7 @@ public struct Pools: Hashable, Sendable {
         return resolved
     }
 
-    /// The pools with the Namespaces looked up that their allocation is for. `labels` are those of all Namespaces, by
+    /// The pools with the namespace selectors of their allocations resolved. `labels` are those of all Namespaces, by
     /// name; nil while they are not known.
     package func resolved(by labels: [String: [String: String]]?) -> Pools {
         guard let labels, pools.contains(where: { $0.allocation != nil }) else { return self }

@@ -1,13 +1,13 @@
 public import KubeWatch
 
-/// A part of a pools configuration that is wrong. The rest is in force without it, or with what the part said before.
+/// An invalid part of a pools configuration. The rest is active without it, or with what the part said before.
 public struct PoolsMistake: Hashable, Sendable {
-    /// The mistake, and what follows for the part, as people read it.
+    /// The error, and what follows for the part, as people read it.
     public var problem: String
-    /// The object in the cluster with the mistake; nil if that is the ConfigMap, or a file.
+    /// The object in the cluster with the error; nil if that is the ConfigMap, or a file.
     public var object: ResourceReference?
 
-    /// A mistake with these fields.
+    /// A problem with these fields.
     public init(_ problem: String, in object: ResourceReference? = nil) {
         self.problem = problem
         self.object = object

@@ -3,7 +3,7 @@ public import Wire
 
 /// Addresses that got another owner at the same time and for the same reason, as one node sees it.
 public struct Move: Hashable, Sendable {
-    /// Why the old owner does not answer for them any more. The raw value is for programs.
+    /// Why the old owner does not announce them any more. The raw value is for programs.
     public enum Reason: String, CaseIterable, Hashable, Sendable {
         /// There was no owner.
         case new = "new"
@@ -11,13 +11,13 @@ public struct Move: Hashable, Sendable {
         case unneeded = "unneeded"
         /// The old owner's daemon was stopped.
         case stopped = "stopped"
-        /// The old owner is not heard any more.
+        /// The old owner is unreachable.
         case silent = "silent"
         /// The old owner has lost its network there.
         case network = "network"
-        /// By its Node object, the old owner is to answer for nothing.
+        /// The old owner's Node object excludes it from announcing.
         case barred = "barred"
-        /// The old owner's kube-proxy is silent.
+        /// The old owner's kube-proxy is unhealthy.
         case kubeProxy = "kube-proxy"
         /// The old owner has another `Defect`.
         case defect = "defect"
@@ -89,8 +89,8 @@ public struct Move: Hashable, Sendable {
         return "\(subject) \(verb) from \"\(from)\" to \"\(to)\": \"\(from)\" \(words)"
     }
 
-    /// The `services` after their address in a message. An address of `hostAddresses` has none, and one that was
-    /// inherited from the previous daemon may have none any more.
+    /// ` of "a/b", "c/d"`: the `services` after their address in a message. An address of `hostAddresses` has none, and
+    /// one that was inherited from the previous daemon may have none any more.
     package static func whose(_ services: [ObjectKey]) -> String {
         services.isEmpty ? "" : " of " + services.map { "\"\($0)\"" }.joined(separator: ", ")
     }

@@ -1,4 +1,4 @@
-/// How things stand, as one node sees them: what `lbd status` shows. All lists are sorted.
+/// The state of the cluster as one node sees it: what `lbd status` shows. All lists are sorted.
 public struct Overview: Hashable, Sendable {
     /// A Service that is lbd's to serve.
     public struct Service: Hashable, Sendable, Codable {
@@ -10,9 +10,9 @@ public struct Overview: Hashable, Sendable {
         public var addresses: [Address]
         /// How many of its endpoints serve.
         public var readyEndpoints: Int
-        /// Why it has no address, or not the one it asks for, or why nobody answers for it; nil where all is well.
+        /// Why it has no address, or not the one it asks for, or why no node announces it; nil where all is well.
         public var problem: String?
-        /// Its names in `.local` that this node answers for, the best one first; nil if there are none.
+        /// Its names in `.local` that this node publishes, the best one first; nil if there are none.
         public var names: [String]?
         /// What a browser can open there; nil if it speaks no HTTP.
         public var links: [Link]?
@@ -74,13 +74,13 @@ public struct Overview: Hashable, Sendable {
     public struct Address: Hashable, Sendable, Codable {
         /// The address.
         public var address: String
-        /// The node that answers for it; nil where none can.
+        /// The node that announces it; nil where none can.
         public var owner: String?
-        /// The nodes that tell routers of it, ascending; empty where it is not told to routers.
+        /// The nodes that advertise it to routers, ascending; empty where it is not advertised.
         public var advertisers: [String] = []
-        /// The names of the interfaces that this node answers on, ascending; empty where another node does.
+        /// The names of the interfaces that this node announces it on, ascending; empty where another node does.
         public var interfaces: [String]
-        /// How long this node has answered for it, or announced it to routers, in whole seconds; nil if it does not.
+        /// How long this node has announced it, by layer 2 or to routers, in whole seconds; nil if it does not.
         public var announcedSeconds: Int?
         /// The nodes among which its clients are shared out, ascending; nil where the owner has them all.
         public var carriers: [Carrier]?
@@ -100,11 +100,11 @@ public struct Overview: Hashable, Sendable {
         }
     }
 
-    /// A node that carries some clients of an address.
+    /// A node that gets the traffic of some clients of a shared address.
     public struct Carrier: Hashable, Sendable, Codable {
         /// Its name.
         public var node: String
-        /// How many of the hosts that have asked for the address within a week were told this node.
+        /// How many of the hosts that have resolved the address within a week were sent to this node.
         public var clients: Int
 
         /// A value with these fields.
@@ -115,9 +115,9 @@ public struct Overview: Hashable, Sendable {
 
     /// An address of the hosts themselves, from `hostAddresses` in lbd.yaml.
     public struct HostAddress: Hashable, Sendable, Codable {
-        /// The address, and the node that answers for it.
+        /// The address, and the node that announces it.
         public var address: Address
-        /// How its check stands on each node that has the entry, ascending by node.
+        /// The result of its check on each node that has the entry, ascending by node.
         public var checks: [Check]
 
         /// A value with these fields.
@@ -169,7 +169,7 @@ public struct Overview: Hashable, Sendable {
         private enum CodingKeys: String, CodingKey { case address = "address", reason = "reason" }
     }
 
-    /// A pool in force.
+    /// An active pool.
     public struct Pool: Hashable, Sendable, Codable {
         /// Its name.
         public var name: String
@@ -212,9 +212,9 @@ public struct Overview: Hashable, Sendable {
         public var isAlive: Bool
         /// The addresses of its usable interfaces, with their prefix lengths, ascending.
         public var addresses: [String]
-        /// How its kube-proxy does: `healthy` or `silent`; nil where that is not known, or the cluster has none.
+        /// The state of its kube-proxy: `healthy` or `silent`; nil where that is not known, or the cluster has none.
         public var kubeProxy: String?
-        /// Why it answers for nothing, or only as a last resort, although its daemon is alive; nil where it may.
+        /// Why it announces nothing, or only as a last resort, although its daemon is alive; nil where it may.
         public var problem: String?
 
         /// A value with these fields.
@@ -239,7 +239,7 @@ public struct Overview: Hashable, Sendable {
         public var address: String
         /// How long it has had this status, in whole seconds.
         public var seconds: Int
-        /// By what factor the gossip extends the member's time to answer, since it is slow or its link loses packets;
+        /// By what factor the gossip extends the member's time to reply, since it is slow or its link loses packets;
         /// nil for the usual time.
         public var stretch: Int?
 
