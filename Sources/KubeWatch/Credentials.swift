@@ -38,7 +38,7 @@ public struct Credentials: Hashable, Sendable {
     public var server: String
     /// The CA certificates that the server's certificate is checked against; nil for those of the system.
     public var certificateAuthority: PEM?
-    /// The name that the server's certificate must bear; nil for the host of `server`.
+    /// The name that the server's certificate must have; nil for the host of `server`.
     public var tlsServerName: String?
     /// insecure-skip-tls-verify: accept any certificate.
     public var skipsVerification: Bool

@@ -62,10 +62,10 @@ extension AddressMessage {
             default: break
             }
         }
-        guard let bearer = local ?? address else {
+        guard let own = local ?? address else {
             throw .malformed(text: "", expected: "the address of an interface")
         }
-        guard let prefix = Prefix(bearer, length: Int(length)) else {
+        guard let prefix = Prefix(own, length: Int(length)) else {
             throw .invalid(field: "ifa_prefixlen", value: UInt64(length))
         }
         self.init(interfaceIndex: index, prefix: prefix, isPlaced: isPlaced, state: state)

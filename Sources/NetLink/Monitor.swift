@@ -59,7 +59,7 @@ public struct Monitor: Sendable {
     /// Every interface, ascending by index; empty until `isComplete`.
     public var interfaces: [Interface] { table.interfaces }
 
-    /// Takes an event and returns what is to be done about it, in order.
+    /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
         case .started:

@@ -2,7 +2,7 @@ import Reporting
 import YAMLParser
 
 extension Console {
-    /// Writes the mistakes of a file to standard error, one a line.
+    /// Writes the errors of a file to standard error, one a line.
     static func error(_ mistakes: ConfigurationError) {
         for diagnostic in mistakes.diagnostics { error(diagnostic.description) }
     }

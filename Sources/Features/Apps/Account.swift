@@ -102,7 +102,7 @@ struct Account {
         open.append(next)
     }
 
-    /// Notes which Services are down with the node, and which apps have moved away from it.
+    /// Records which Services are down with the node, and which apps have moved away from it.
     private func followServices(of open: inout OpenIncident, on node: String) {
         let id: String = open.incident.id
         let isDown = { (key: ObjectKey) in faults.ofPods(of: key)?.incidents.contains(id) == true }
@@ -127,7 +127,7 @@ struct Account {
 
     // MARK: Apps
 
-    /// Follows the incidents that are no node's. `before` has them, and those of nodes that were deleted.
+    /// Updates the incidents that are no node's. `before` has them, and those of nodes that were deleted.
     private mutating func followApps(_ before: [String: OpenIncident], _ status: NodeStatus) {
         let order: [String] = before.values.sorted {
             ($0.incident.start, $0.incident.id) < ($1.incident.start, $1.incident.id)

@@ -14,7 +14,7 @@ struct Faults {
     /// The nodes on which the bypass finds no pod of a Service that accepts connections.
     private var unanswered: [ObjectKey: Set<String>] = [:]
     private let lacksBGPSession: Bool
-    /// Whether no node is or was in trouble, so that the pods of thousands of Services need no look.
+    /// Whether no node has or had a problem, so that the pods of thousands of Services need no check.
     let isCalm: Bool
 
     init(_ status: NodeStatus, _ routing: Routing, conditions: [String: NodeCondition], open: [OpenIncident]) {
@@ -150,21 +150,21 @@ struct Faults {
 
     private func mistake(in rule: WebRoute.Rule, of route: WebRoute) -> Fault? {
         let key: ObjectKey = route.metadata.key
-        func mistake(_ words: String, _ cause: String, _ advice: String) -> Fault {
+        func invalid(_ words: String, _ cause: String, _ advice: String) -> Fault {
             let outage = Overview.Outage(.badRoute, cause: cause, advice: advice, command: route.describeCommand)
             return Fault(outage: outage, words: words, incidents: ["\(route.kind.rawValue.lowercased())/\(key)"])
         }
         if let reason = route.rejection {
-            return mistake("misconfigured", "its Gateway rejects it (\(reason))", "The route's status has the details:")
+            return invalid("misconfigured", "its Gateway rejects it (\(reason))", "The route's status has the details:")
         }
         guard let backend = rule.backend else { return nil }
         let service: ObjectKey = backend.service
         let subject: String = "its Service \(service.namespace == key.namespace ? service.name : service.description)"
         switch routing.fault(of: backend) {
         case .noService:
-            return mistake("not installed", "\(subject) does not exist", "Create the Service, or correct the route:")
+            return invalid("not installed", "\(subject) does not exist", "Create the Service, or correct the route:")
         case .noPort:
-            return mistake(
+            return invalid(
                 "misconfigured", "\(subject) has no port \(backend.port)", "Name one of its ports in the route:")
         case .noPods:
             let outage = Overview.Outage(

@@ -12,7 +12,7 @@ struct OpenIncident: Codable, Hashable, Sendable {
     /// When it was last seen, if that was by an earlier daemon.
     var lastSeen: Int?
 
-    /// Notes that the cause is gone.
+    /// Records that the cause is gone.
     mutating func endCause(at now: Int) {
         guard incident.causeEnd == nil else { return }
         let unseen: Int? = lastSeen.flatMap { now - $0 > 60 ? $0 : nil }

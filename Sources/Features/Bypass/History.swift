@@ -46,7 +46,7 @@ struct History: Hashable, Codable, Sendable {
         return known.values.map(\.endpoint).filter { !serving.contains($0.address) }.sorted { $0.address < $1.address }
     }
 
-    /// Follows the present `ports`. Returns the nodes of which an endpoint has just been dropped.
+    /// Records the present `ports`. Returns the nodes of which an endpoint has just been dropped.
     mutating func note(_ ports: [ServicePort], _ failures: [String: Failure]) -> Set<String> {
         var serving: [ServicePort.ID: Set<SocketAddress>] = [:]
         for port in ports {

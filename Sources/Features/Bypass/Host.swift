@@ -19,7 +19,7 @@ struct Host {
     /// Whether its daemon is alive, and its pods are within reach.
     var isAlive: Bool { state?.daemon == .alive && state?.reachability == .reachable }
 
-    /// Follows the verdict, which is nil for this node. Until `reconnectedAt`, kube-proxy may lack the API server.
+    /// Applies the verdict, which is nil for this node. Until `reconnectedAt`, kube-proxy may lack the API server.
     mutating func follow(_ new: HostState?, reconnectedAt: Instant?, at now: Instant) {
         if let new, let cause = cause(after: new) { incident.enter(cause, daemon: new.process, at: now) }
         state = new

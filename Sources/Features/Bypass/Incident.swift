@@ -89,16 +89,16 @@ struct Incident {
         }
     }
 
-    /// Notes that this process is heard on the node.
+    /// Records that this process is heard on the node.
     mutating func hear(daemon: UInt64, at now: Instant) {
         if let due = settlesAt, now < due { return }
         if failure?.cause == .recovering, failure?.daemon == daemon { failure?.isIntact = true }
     }
 
-    /// Notes that no listed endpoint is avoided any more while this process runs on the node.
+    /// Records that no listed endpoint is avoided any more while this process runs on the node.
     mutating func confirm(daemon: UInt64) { if failure?.isRouted == true { failure?.daemon = daemon } }
 
-    /// Notes how the probe of an endpoint has ended.
+    /// Records how the probe of an endpoint has ended.
     mutating func hear(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
         guard var changed = failure, changed.cause == .recovering else { return }
         switch result {
@@ -112,7 +112,7 @@ struct Incident {
         failure = changed
     }
 
-    /// Notes that Kubernetes has dropped an endpoint.
+    /// Records that Kubernetes has dropped an endpoint.
     mutating func noteDrop(at now: Instant) {
         failure?.isLagging = true
         lagEndsAt = nil

@@ -2,7 +2,7 @@ import KubeWatch
 import Reporting
 import Wire
 
-/// Follows the failed nodes, and decides when their endpoints can be used again. What follows for each Service is a
+/// Tracks the failed nodes, and decides when their endpoints can be used again. What follows for each Service is a
 /// `Plan`, which takes too long for the loop: it is made and applied on another thread, one at a time.
 struct Instance {
     enum Event {
@@ -58,7 +58,7 @@ struct Instance {
     private var reconnectedAt = Instant.zero
     private var wakeAt: Instant?
 
-    /// The instance of the node `nodeName`, which continues with what the previous daemon knew.
+    /// The controller of the node `nodeName`, which continues with what the previous daemon knew.
     init(nodeName: String, after handover: Handover? = nil, at now: Instant) {
         surroundings = Surroundings(nodeName: nodeName)
         hosts = handover?.failures.mapValues { Host($0, at: now) } ?? [:]

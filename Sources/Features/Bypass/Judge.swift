@@ -19,7 +19,7 @@ struct Standing {
     var isReused = false
 }
 
-/// Judges the endpoints on failed nodes.
+/// Evaluates the endpoints on failed nodes.
 struct Judge {
     /// The nodes with a dropped endpoint of which kube-proxy may not have heard.
     let lagging: Set<String>
@@ -58,18 +58,18 @@ struct Judge {
 
     private func standing(ofServing endpoint: ServicePort.Endpoint, in port: ServicePort) -> Standing? {
         guard let node = endpoint.node, let failure = failures[node], !failure.isIntact else { return nil }
-        var standing = Standing(endpoint: endpoint, kind: .suspect, node: node, cause: failure.cause)
-        guard failure.cause == .recovering else { return standing }
+        var result = Standing(endpoint: endpoint, kind: .suspect, node: node, cause: failure.cause)
+        guard failure.cause == .recovering else { return result }
         guard history.age(of: endpoint, in: port) == .old else {
-            standing.kind = .unrouted
-            return failure.isRouted || endpoint.isOnHostNetwork ? nil : standing
+            result.kind = .unrouted
+            return failure.isRouted || endpoint.isOnHostNetwork ? nil : result
         }
         // A probe would reach the other pod.
-        standing.isReused = reused.contains(endpoint.address.address)
+        result.isReused = reused.contains(endpoint.address.address)
         let isRestored =
             port.transport == .tcp || endpoint.isOnHostNetwork
             ? failure.restored.contains(endpoint.address) : restored.contains(endpoint.address.address)
-        return isRestored && !standing.isReused ? nil : standing
+        return isRestored && !result.isReused ? nil : result
     }
 
     private func standing(ofDropped endpoint: ServicePort.Endpoint) -> Standing? {

@@ -37,6 +37,6 @@ struct Probes {
         return due
     }
 
-    /// Notes that a connection attempt has ended. Returns its target, if it was a probe.
+    /// Records that a connection attempt has ended. Returns its target, if it was a probe.
     mutating func finish(_ endpoint: SocketAddress) -> Target? { open.remove(endpoint).flatMap { targets[$0] } }
 }

@@ -3,7 +3,7 @@ import Model
 import Reporting
 import Wire
 
-/// What people are told about the plan in force: the journal, Kubernetes Events and the status.
+/// What people are told about the active plan: the journal, Kubernetes Events and the status.
 struct Report: Sendable {
     /// The most Services that a line of the journal names.
     private static let nameLimit = 5
@@ -13,7 +13,7 @@ struct Report: Sendable {
     private var outcome = Outcome()
     private var failures: [String: Failure] = [:]
 
-    /// Takes the outcome of the plan for the failures `new`. Returns the lines and Events for what has changed.
+    /// Records the outcome of the plan for the failures `new`. Returns the lines and Events for what has changed.
     mutating func adopt(_ fresh: Outcome, of new: [String: Failure], writesEvents: Bool) -> [Instance.Directive] {
         let old = self
         (outcome, failures) = (fresh, new)

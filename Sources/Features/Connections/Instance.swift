@@ -46,7 +46,7 @@ struct Instance {
         case release
         /// Replace the table of `Ruleset.takeover`.
         case holdUnknown(Takeovers.Held)
-        /// Find the ports of these addresses that only have pods on nodes with a silent daemon.
+        /// Find the ports of these addresses that only have pods on nodes without a live daemon.
         case findPods(of: Set<IPAddress>)
         case report(HandoverReport)
         case log(String, MessageID)

@@ -28,7 +28,7 @@ struct Leftovers {
         return rest
     }
 
-    /// Notes how a probe has ended.
+    /// Records how a probe has ended.
     mutating func note(_ outcome: ConnectOutcome, of endpoint: SocketAddress, at now: Instant) {
         probed.remove(endpoint)
         gone[endpoint] = outcome == .accepted ? nil : now.advanced(by: Self.lifetime)

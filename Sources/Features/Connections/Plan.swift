@@ -26,7 +26,7 @@ struct Plan: Hashable, Sendable {
             else { continue }
             nodes[address] = endpoint.nodeName ?? nodes[address]
         }
-        // A donor of 0.4 lists finished queries too.
+        // A previous owner on 0.4 lists finished queries too.
         for connection in all where !connection.isFinishedQuery {
             if let node = nodes[connection.server.address], participants.contains(node) {
                 // An entry would pin the flow to a pod that is about to end. Without one, the bypass picks another.
@@ -86,9 +86,9 @@ struct Installation: Hashable, Sendable {
     /// The problem of a `node` on which packets reach the pods without passing conntrack, as with Cilium.
     static func untracked(on node: String) -> String { "conntrack on \"\(node)\" does not see some of them" }
 
-    /// What the `donor` and the pods' nodes have to do, in order.
+    /// What the previous owner and the pods' nodes have to do, in order.
     func requests(donor: String) -> [(node: String, body: Message.Body)] {
-        // A superseded entry would keep the newer connection from ever moving to the donor.
+        // A superseded entry would keep the newer connection from ever moving to the previous owner.
         let obsolete = moved.filter { $0.node != donor }.map(\.connection) + superseded
         var requests = Message.pages(of: obsolete).map { (node: donor, body: Message.Body.expire($0)) }
         for (node, group) in Dictionary(grouping: moved, by: \.node).sorted(by: { $0.key < $1.key }) {

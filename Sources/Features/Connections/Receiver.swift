@@ -262,7 +262,7 @@ struct Receiver {
         }
     }
 
-    /// Tells the `donor` that it may exit, unless another round needs it.
+    /// Tells the previous owner that it may exit, unless another round needs it.
     private func release(_ donor: String, _ directives: inout [Instance.Directive]) {
         guard !waiting.contains(where: { $0.request.donor == donor }) else { return }
         directives.append(.send(Message(sender: nodeName, number: number, .end), to: donor))

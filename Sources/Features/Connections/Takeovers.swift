@@ -115,7 +115,7 @@ struct Takeovers {
     /// The end of a `Directive.holdUnknown`.
     mutating func finishApplying() { (isApplying, hasChanged) = (false, true) }
 
-    /// The donor has handed over the connections of this `request`.
+    /// The previous owner has handed over the connections of this `request`.
     mutating func finishFetching(_ request: HandoverRequest) {
         for address in request.addresses where byAddress[address]?.returned.contains(request.donor) == true {
             byAddress[address]?.fetched.insert(request.donor)
@@ -123,7 +123,7 @@ struct Takeovers {
         }
     }
 
-    /// The end of a `Directive.findPods`: the ports whose pods are all on these silent nodes.
+    /// The end of a `Directive.findPods`: the ports whose pods are all on these nodes without a live daemon.
     mutating func note(_ nodes: [SocketAddress: Set<String>], at now: Instant) {
         for (port, nodes) in nodes where byAddress[port.address] != nil && nodes.isSubset(of: surroundings.unreachable)
         {

@@ -1,7 +1,7 @@
 import Model
 import Wire
 
-/// Judges from periodic readings of the kernel whether this node forwards its clients' traffic to the pods.
+/// Decides from periodic readings of the kernel whether this node forwards its clients' traffic to the pods.
 ///
 /// That traffic proves nothing: a packet without a reply may be denied by a NetworkPolicy, be one-way UDP, or end at a
 /// broken node. So it only starts the checks of `Rules` and `Paths`, or raises `Warnings`. Rules and routes count as

@@ -60,7 +60,7 @@ struct Paths {
         }
     }
 
-    /// Judges the last attempts and begins the next.
+    /// Evaluates the last attempts and begins the next.
     mutating func judge(_ reading: Reading, _ targets: Targets, at now: Instant) -> [Instance.Directive] {
         var directives: [Instance.Directive] = []
         for (path, attempt) in attempts.sorted(by: { $0.key < $1.key }) {
@@ -105,8 +105,8 @@ struct Paths {
         // They take turns, since some may be broken too.
         let others = targets.liveNodes.subtracting([nodeName, path.node]).sorted()
         return (0..<min(Self.witnessCount, others.count)).map {
-            let witness = others[(check.failures * Self.witnessCount + $0) % others.count]
-            return .post(Message(sender: nodeName, path: path, .question), to: witness)
+            let prober = others[(check.failures * Self.witnessCount + $0) % others.count]
+            return .post(Message(sender: nodeName, path: path, .question), to: prober)
         }
     }
 

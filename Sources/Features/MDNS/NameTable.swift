@@ -104,8 +104,8 @@ struct NameTable {
         }
     }
 
-    /// Notes which holders are away, and the devices with wanted names. An object that is `present` and no longer asks
-    /// for its name gives it up.
+    /// Records which holders are away, and the devices with wanted names. An object that is `present` and no longer
+    /// asks for its name gives it up.
     private mutating func updateReservations(
         _ claims: [Claim], present: Set<ObjectKey>, heard: [String: Reservations.Device], today: Int
     ) {

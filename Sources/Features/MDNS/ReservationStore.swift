@@ -16,7 +16,7 @@ struct ReservationStore {
     private var lease: Lease?
     private var backoff = Backoff(first: .seconds(2), longest: .seconds(300))
 
-    /// Takes the Lease as the watch shows it. Returns whether it was deleted, which is how people release names.
+    /// Records the Lease as the watch shows it. Returns whether it was deleted, which is how people release names.
     mutating func adopt(_ new: Lease?) -> Bool {
         guard new != lease else { return false }
         let wasDeleted = lease != nil && lease?.metadata.uid != new?.metadata.uid

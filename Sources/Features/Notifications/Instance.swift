@@ -118,7 +118,7 @@ struct Instance {
         return report(at: now).map { .post($0, to: nil) }
     }
 
-    /// Notes that some node has sent a notification, so its turn is over.
+    /// Records that some node has sent a notification, so its turn is over.
     private mutating func count(at now: Instant) {
         sentAt = (sentAt.filter { $0.duration(to: now) < .seconds(3_600) } + [now]).suffix(Self.busyCount)
         waitsUntil = sentAt.count >= Self.busyCount ? now.advanced(by: Self.busyPause) : nil

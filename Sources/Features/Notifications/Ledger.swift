@@ -94,7 +94,7 @@ struct Ledger: Hashable, Sendable {
         return (Notice(incident: newest, count: fresh.count), end + Self.settleSeconds + (isOwn ? Self.skewSeconds : 0))
     }
 
-    /// Notes that the user has got `notices`, which were made at `time`.
+    /// Records that the user has got `notices`, which were made at `time`.
     mutating func note(_ notices: [Notice], madeAt time: Int) {
         for incident in notices.map(\.incident) {
             records[incident.key] = Record(isOpen: incident.end == nil, toldAt: time, start: incident.start)
@@ -110,7 +110,7 @@ struct Ledger: Hashable, Sendable {
         }
     }
 
-    /// Takes those of another node's records that are newer.
+    /// Merges those of another node's records that are newer.
     mutating func merge(_ entries: [Message.Entry], at now: Int) {
         for entry in entries.prefix(Message.entryLimit) {
             let record = Record(
@@ -134,7 +134,7 @@ struct Ledger: Hashable, Sendable {
         records = Dictionary(uniqueKeysWithValues: Array(ranked.prefix(Self.recordLimit)).map { ($0.key, $0.value) })
     }
 
-    /// Follows a clock that was set by `seconds`. The incidents' times are corrected too.
+    /// Adjusts to a clock that was set by `seconds`. The incidents' times are corrected too.
     mutating func shift(by seconds: Int, from start: Int) {
         if since >= start { since = max(0, since + seconds) }
         for (key, record) in records where record.toldAt >= start {

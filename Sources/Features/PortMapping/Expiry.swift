@@ -11,7 +11,7 @@ struct Expiry {
     /// The times at which `isOver` changes.
     var deadlines: [Instant] { lapses.values.map { $0.advanced(by: Self.margin) } }
 
-    /// Notes that exactly these entries are not renewed.
+    /// Records that exactly these entries are not renewed.
     mutating func note(_ ending: [Entry], at now: Instant) {
         let pairs = ending.compactMap { entry in
             entry.lifetime.map { (entry.forward, lapses[entry.forward] ?? now.advanced(by: $0)) }

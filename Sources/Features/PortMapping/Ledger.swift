@@ -40,7 +40,7 @@ struct Ledger: Sendable {
         return entry.isClosing == true ? nil : entry.scope
     }
 
-    /// Takes the Lease as the watch shows it; nil if there is none. The forwards that this node has `renewed` are put
+    /// Records the Lease as the watch shows it; nil if there is none. The forwards that this node has `renewed` are put
     /// back if they have vanished.
     mutating func adopt(_ new: Lease?, renewed: Set<Forward> = []) {
         guard new != lease || new == nil && !stored.isEmpty else { return }

@@ -79,10 +79,10 @@ struct Situation {
             if let entry = ledger[forward], entry.problem != Entry.unasked { return entry.status }
             return forward.status(.pending, "\(Entry.unasked): if this lasts, \(cure)")
         }
-        let mistakes = wishes.mistakes.map {
+        let problems = wishes.mistakes.map {
             isAllowed ? $0.status : NodeStatus.Forward(service: $0.service, state: .off, reason: $0.text)
         }
-        return (wanted + closing.map { $0.closingStatus(in: lease) } + mistakes).sorted { $0.service < $1.service }
+        return (wanted + closing.map { $0.closingStatus(in: lease) } + problems).sorted { $0.service < $1.service }
     }
 }
 

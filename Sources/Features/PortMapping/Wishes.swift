@@ -65,8 +65,8 @@ extension Wishes {
     }
 
     private mutating func note(_ text: String, _ service: String) {
-        let mistake = Mistake(service: service, text: text)
-        if mistakes.count < Self.limit, !mistakes.contains(mistake) { mistakes.append(mistake) }
+        let problem = Mistake(service: service, text: text)
+        if mistakes.count < Self.limit, !mistakes.contains(problem) { mistakes.append(problem) }
     }
 
     private mutating func read(_ source: Source, _ entries: [Entry]) -> [Forward] {

@@ -28,7 +28,7 @@ struct Evictor {
     private var recordAt = Instant.zero
     /// What is still to be read about the pods that may be evicted.
     private var queue: [Step] = []
-    /// The pods that raise no objection. Each is evicted as soon as the `survey` shows no obstacle.
+    /// The pods that raise no objection. Each is evicted as soon as the `survey` shows no problem.
     private var cleared: [Candidate] = []
     private var survey = Survey()
     /// When the next request may be sent; nil while one is under way.
@@ -83,7 +83,7 @@ struct Evictor {
         return .pods(node: node)
     }
 
-    /// Reports the obstacles to the `cleared` pods, and has the others recorded for `Recovery`. Returns the eviction of
+    /// Reports the problems of the `cleared` pods, and has the others recorded for `Recovery`. Returns the eviction of
     /// the first one that is recorded.
     private mutating func nextEviction(
         _ suspects: [String: Suspect], _ situation: Situation, at now: Instant, telling directives: inout [Directive]
@@ -92,8 +92,8 @@ struct Evictor {
         evictionTimes.removeAll { $0.duration(to: now) > Self.rateWindow }
         var unrecorded: [Candidate] = []
         for (index, candidate) in cleared.enumerated() {
-            if let obstacle = survey.obstacle(to: candidate.pod, in: situation, down: down) {
-                directives += report(candidate, objection: obstacle)
+            if let problem = survey.obstacle(to: candidate.pod, in: situation, down: down) {
+                directives += report(candidate, objection: problem)
             } else if evictionTimes.count + unrecorded.count >= Self.rateLimit {
                 directives += report(candidate, objection: "lbd evicts at most \(Self.rateLimit) pods a minute")
             } else if suspects[candidate.node]?.isConfirmed(at: now) == true {
@@ -111,7 +111,7 @@ struct Evictor {
         return nil
     }
 
-    /// Takes the answer to the request under way.
+    /// Handles the response to the request under way.
     mutating func finish(
         _ step: Step, _ answer: Step.Answer, _ suspects: inout [String: Suspect], _ situation: Situation,
         at now: Instant
@@ -165,7 +165,7 @@ struct Evictor {
         }
         var (directives, names): ([Directive], Set<String?>) = ([], [])
         for pod in pods.sorted(by: { rank($0) < rank($1) }) where pod.metadata.deletionTimestamp == nil {
-            // A pod that the scheduler has put on a node that was already silent never becomes an endpoint.
+            // A pod that the scheduler has put on a node that was already unreachable never becomes an endpoint.
             let own = (pod.isPending ? Array(services.values) : present).filter { $0.selects(pod.metadata) }
             guard let service = own.map(\.metadata.key).filter({ situation.isDown($0, lost: lost) }).min() else {
                 continue

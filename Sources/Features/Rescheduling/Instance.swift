@@ -102,7 +102,7 @@ struct Instance {
         return [.tell(.store(text, inLease: Situation.resolverLease(of: situation.nodeName)))]
     }
 
-    /// Why the fault may not be that of the silent nodes.
+    /// Why the fault may not be that of the unreachable nodes.
     private func doubt(in situation: Situation) -> String? {
         guard situation.isConnected else { return "this node does not reach the network or the API server" }
         return 2 * suspects.values.count(where: \.isSilent) > situation.nodes.count

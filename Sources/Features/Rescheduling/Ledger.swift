@@ -18,7 +18,7 @@ struct Ledger: Equatable {
 
     var text: String { leaseText(entries) }
 
-    /// Notes why a pod stays, or with nil that it is evicted. Returns the sentence for that, if it is news.
+    /// Records why a pod stays, or with nil that it is evicted. Returns the sentence for that, if it is news.
     mutating func note(_ candidate: Candidate, objection: String?) -> String? {
         var entry = NodeStatus.Rescheduling(
             node: candidate.node, state: objection == nil ? .evicted : .stays, pod: candidate.name,

@@ -2,7 +2,7 @@ import KubeWatch
 import Reporting
 import Wire
 
-/// Follows the replacements of evicted pods until they have started. If one cannot get its image while the old node is
+/// Tracks the replacements of evicted pods until they have started. If one cannot get its image while the old node is
 /// back, it is evicted too: it has never run, and the scheduler may now choose the node that has the image.
 struct Recovery {
     typealias Directive = Instance.Directive
@@ -53,7 +53,7 @@ struct Recovery {
         return [.call(.evict(planned.remove(at: index).candidate))]
     }
 
-    /// Takes the answer to the request under way.
+    /// Handles the response to the request under way.
     mutating func finish(_ step: Step, _ answer: Step.Answer, _ situation: Situation, at now: Instant) -> [Directive] {
         isCalling = false
         switch (step, answer) {
@@ -99,7 +99,7 @@ struct Recovery {
         return [.tell(.store(new.text, inLease: Replacements.leaseName))] + directives
     }
 
-    /// Notes that `pod` lacks its image, and plans its eviction or gives up.
+    /// Records that `pod` lacks its image, and plans its eviction or gives up.
     private mutating func follow(_ pod: AppPod, _ record: inout Replacements.Record, _ situation: Situation)
         -> [Directive]
     {

@@ -2,7 +2,7 @@ import KubeWatch
 import Model
 import Wire
 
-/// The images and pods of the nodes, which are read only before an eviction. They show the known obstacles to a
+/// The images and pods of the nodes, which are read only before an eviction. They show the known problems for a
 /// replacement. `Recovery` deals with the others.
 struct Survey {
     /// The Services without a living endpoint, and the routes that may lead to them.

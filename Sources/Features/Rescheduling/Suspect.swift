@@ -5,7 +5,7 @@ import Wire
 struct Suspect {
     enum State {
         case unknown
-        /// Its kernel replies, so only lbd is silent there.
+        /// Its kernel replies, so only lbd has failed there.
         case replying
         /// Its kernel does not reply.
         case silent
@@ -41,7 +41,7 @@ struct Suspect {
     var isAlive: Bool { state == .replying || state == .renewing }
     private var period: Duration { state == .lost ? Self.longPeriod : Self.shortPeriod }
 
-    /// Why a silent host does not count as lost, however long that lasts.
+    /// Why an unreachable host does not count as lost, however long that lasts.
     var objection: String? {
         leaseProblem.map { "cannot read its kubelet's Lease: \($0)" }
             ?? (state == .renewing ? "its kubelet still renews its Lease" : nil)
@@ -65,7 +65,7 @@ struct Suspect {
         if state == .lost { state = .silent }
     }
 
-    /// Follows the verdict about its host.
+    /// Applies the verdict about its host.
     mutating func follow(_ host: HostState?) {
         if host?.reachability == .unreachable, host?.isCertain == true {
             if !isSilent { state = .silent }

@@ -41,7 +41,7 @@ public struct Client: Sendable {
     /// How many answers, objects and lines of watches could not be read, or were beyond a limit.
     public var droppedCount: UInt64 { outbox.droppedCount }
 
-    /// Takes one event and says what to do about it.
+    /// Handles an event and returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
         case .start: start(at: now, using: &rng)

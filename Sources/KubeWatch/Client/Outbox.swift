@@ -28,7 +28,7 @@ struct Outbox: Sendable {
         directives.append(.tell(change))
     }
 
-    /// Notes that the server does not accept the credentials. Returns the words for it.
+    /// Records that the server does not accept the credentials. Returns the words for it.
     mutating func refuseCredentials(_ problem: String, at now: Instant) -> String {
         let reason = "\(Change.unauthorized) (\(problem))"
         stranger = (reason, now)

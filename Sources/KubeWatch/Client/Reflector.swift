@@ -1,6 +1,6 @@
 import Wire
 
-/// Follows one kind: lists it page by page, then watches from the list's resourceVersion, and recovers from failures.
+/// Tracks one kind: lists it page by page, then watches from the list's resourceVersion, and recovers from failures.
 struct Reflector: Sendable {
     enum State: Sendable {
         /// Before the start.

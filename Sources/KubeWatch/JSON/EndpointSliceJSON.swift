@@ -85,7 +85,7 @@ extension EndpointSlice {
         }
     }
 
-    /// Reads core/v1 Endpoints, which bear the name of their Service.
+    /// Reads core/v1 Endpoints, which have the name of their Service.
     init(endpoints metadata: Metadata, from decoder: any Decoder) throws {
         let members = try decoder.container(keyedBy: CodingKeys.self)
         let subsets = try members.decodeIfPresent([Subset].self, forKey: .subsets) ?? []

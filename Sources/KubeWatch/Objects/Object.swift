@@ -26,7 +26,7 @@ public enum Kind: String, CaseIterable, Hashable, Comparable, Sendable {
         .ipAddressPool, .l2Advertisement, .bgpAdvertisement, .bgpPeer, .bfdProfile, .community,
     ]
 
-    /// The kinds of MetalLB's custom resources that only show which nodes answer for a Service.
+    /// The kinds of MetalLB's custom resources that only show which nodes announce a Service.
     public static let announcements: [Kind] = [.serviceL2Status, .serviceBGPStatus]
 
     /// The kinds that `WebRoutes` are made of. lbd can do without them, and a server need only have the first.

@@ -2,7 +2,7 @@
 public enum MetalLBComponent: String, Hashable, Sendable {
     /// Gives Services their addresses.
     case controller = "controller"
-    /// Answers for the addresses, one on each node.
+    /// Announces the addresses, one on each node.
     case speaker = "speaker"
 }
 

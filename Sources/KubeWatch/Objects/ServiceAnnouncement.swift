@@ -1,4 +1,4 @@
-/// A ServiceL2Status or ServiceBGPStatus of lbd's: that a node answers for a Service, or announces it to routers.
+/// A ServiceL2Status or ServiceBGPStatus of lbd's: that a node announces a Service, by layer 2 or to routers.
 public struct ServiceAnnouncement: Hashable, Sendable {
     /// One of `Kind.announcements`.
     public var kind: Kind

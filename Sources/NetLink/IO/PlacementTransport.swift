@@ -33,7 +33,7 @@ public final class PlacementTransport {
     private var unsettled: IPv6Address?
 
     /// A placement of addresses as `mode` says, once it is started; `hostAddresses` go on the interface on which the
-    /// node answers for them.
+    /// node announces them.
     ///
     /// - Throws: `Errno` if the kernel gives no socket.
     public init(_ mode: Placement.Mode, hostAddresses: Set<IPAddress> = [], loop: Loop) throws(Errno) {
@@ -62,7 +62,7 @@ public final class PlacementTransport {
     /// Sets the interfaces; replaces the previous ones.
     public func update(interfaces: [Interface]) { handle(.interfaces(interfaces)) }
 
-    /// Places `address`, which this node answers for on the interface with this index.
+    /// Places `address`, which this node announces on the interface with this index.
     public func take(_ address: IPAddress, on index: UInt32) { handle(.take(address, on: index)) }
 
     /// Waits until the kernel accepts packets to the addresses just placed, since clients send as soon as they hear of
@@ -75,7 +75,7 @@ public final class PlacementTransport {
         while !isRouted(address), loop.now < limit { usleep(Self.settlePauseMicroseconds) }
     }
 
-    /// Removes `address`, which this node no longer answers for on the interface with this index.
+    /// Removes `address`, which this node no longer announces on the interface with this index.
     public func release(_ address: IPAddress, on index: UInt32) { handle(.release(address, on: index)) }
 
     /// Removes all addresses while the node does not answer, and places them again when it does.

@@ -1,11 +1,11 @@
 public import Wire
 
 extension Placement {
-    /// Which of this node's interfaces gets the addresses that the node answers for.
+    /// Which of this node's interfaces gets the addresses that the node announces.
     public enum Mode: String, CaseIterable, Hashable, Sendable {
         /// None: the kernel does not know the addresses.
         case none = "none"
-        /// The interface on which the node answers for the address.
+        /// The interface on which the node announces the address.
         case interface = "interface"
         /// An interface that lbd makes, `Message.deviceName`.
         case dummy = "dummy"
@@ -53,9 +53,9 @@ extension Placement {
         case found(Device, held: Set<ScopedAddress>)
         /// All interfaces; replaces the previous ones.
         case interfaces([Interface])
-        /// The node answers for this address on this interface from now on.
+        /// The node announces this address on this interface from now on.
         case take(IPAddress, on: UInt32)
-        /// The node no longer answers for this address on this interface.
+        /// The node no longer announces this address on this interface.
         case release(IPAddress, on: UInt32)
         /// Whether the node answers at all, whatever it has taken.
         case answer(Bool)

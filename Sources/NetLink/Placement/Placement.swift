@@ -1,11 +1,11 @@
 public import Wire
 
-/// Puts the addresses that this node answers for on its own interfaces, so that its kernel accepts packets to them
+/// Puts the addresses that this node announces on its own interfaces, so that its kernel accepts packets to them
 /// without kube-proxy.
 ///
 /// Each address is valid for a few seconds, and is renewed while the daemon lives: the addresses of a dead daemon go
 /// away by themselves. The kernel answers ARP for every address that it has, so an address is removed once the node
-/// does not answer for it.
+/// does not reply for it.
 public struct Placement: Sendable {
     /// How long an address stays on its interface unless it is renewed, in seconds.
     public static let lifetimeSeconds: UInt32 = 6
@@ -37,7 +37,7 @@ public struct Placement: Sendable {
     }
 
     private let mode: Mode
-    /// The addresses that go on the interface on which the node answers for them, whatever the mode; those of IPv6 go
+    /// The addresses that go on the interface on which the node announces them, whatever the mode; those of IPv6 go
     /// on the loopback interface.
     private let hostAddresses: Set<IPAddress>
     /// The interfaces that each address is answered on.
@@ -59,7 +59,7 @@ public struct Placement: Sendable {
     private var isWakeNew = false
     private var reported: Problem?
 
-    /// A placement that has placed nothing. `hostAddresses` go on the interface on which the node answers for them,
+    /// A placement that has placed nothing. `hostAddresses` go on the interface on which the node announces them,
     /// whatever the mode.
     public init(_ mode: Mode, hostAddresses: Set<IPAddress> = []) {
         self.mode = mode
@@ -69,7 +69,7 @@ public struct Placement: Sendable {
     /// The addresses that are on their interfaces, ascending.
     public var held: [IPAddress] { Set(entries.filter(\.value.isHeld).keys.map(\.address)).sorted() }
 
-    /// Takes an event and returns what is to be done about it, in order.
+    /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         guard !isOver else { return [] }
         var directives: [Directive] = []

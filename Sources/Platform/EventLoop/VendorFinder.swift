@@ -3,7 +3,7 @@ public import Wire
 
 /// Looks vendors up in the `HardwareDatabase` without the loop having to wait for the disk.
 public final class VendorFinder {
-    /// The most stations that may wait. Further ones are not looked up.
+    /// The most MAC addresses that may wait. Further ones are not looked up.
     public static let limit = 64
 
     private let worker: Worker
@@ -11,8 +11,8 @@ public final class VendorFinder {
     private let onFound: (MACAddress, String?) -> Void
     private var waiting = 0
 
-    /// A finder for the database at `path`, or the machine's own. `onFound` gets each station with its vendor, from the
-    /// loop; the vendor is nil if it is not known.
+    /// A finder for the database at `path`, or the machine's own. `onFound` gets each MAC address with its vendor, from
+    /// the loop; the vendor is nil if it is not known.
     ///
     /// - Throws: `Errno` if the kernel gives no descriptor.
     public init(
@@ -23,7 +23,7 @@ public final class VendorFinder {
         self.onFound = onFound
     }
 
-    /// Looks a station up. If too many wait, there is no answer.
+    /// Looks a MAC address up. If too many wait, there is no answer.
     public func find(_ station: MACAddress) {
         guard waiting < Self.limit else { return }
         waiting += 1

@@ -16,7 +16,8 @@ public struct DelimitedBuffer: Hashable, Sendable {
     /// Whether the stream is at the end of a part.
     public var isEmpty: Bool { bytes.isEmpty }
 
-    /// Takes the next piece. Returns the parts that are whole now, without their delimiters; empty parts are left out.
+    /// Appends the next piece. Returns the parts that are whole now, without their delimiters; empty parts are left
+    /// out.
     public mutating func append(_ piece: [UInt8]) -> [[UInt8]] {
         guard !isOverflowing else { return [] }
         var parts: [[UInt8]] = []

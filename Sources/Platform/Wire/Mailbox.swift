@@ -36,7 +36,7 @@ public struct Mailbox<Event> {
         return waiting[next - 1]
     }
 
-    /// Tells that the event from `begin` has been handled.
+    /// Records that the event from `begin` has been handled.
     @inlinable public mutating func end() {
         isBegun = false
         guard next == waiting.count else { return }

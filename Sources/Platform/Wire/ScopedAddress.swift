@@ -1,4 +1,4 @@
-/// An address on the network of one interface: what is probed, asked for, answered for or put on the interface.
+/// An address on the network of one interface: what is probed, asked for, announced or put on the interface.
 public struct ScopedAddress: Hashable, Comparable, Sendable {
     /// The address.
     public var address: IPAddress

@@ -1,10 +1,10 @@
 import Wire
 
-/// A mistake in a file, or an ignored part, in a form that editors understand: `FILE:LINE:COLUMN: error: MESSAGE`.
+/// An error in a file, or an ignored part, in a form that editors understand: `FILE:LINE:COLUMN: error: MESSAGE`.
 package struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     /// The file, or another source: `ConfigMap metallb-system/config`.
     package var file: String
-    /// The location of the mistake; nil for the whole file.
+    /// The location of the error; nil for the whole file.
     package var location: YAML.Location?
     /// What is wrong and what would be right, on one line.
     package var message: String
@@ -16,26 +16,26 @@ package struct Diagnostic: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// All mistakes of a file, ascending by place.
+/// All errors of a file, ascending by place.
 package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The most mistakes that are kept, and the most warnings.
+    /// The most errors that are kept, and the most warnings.
     static let maximumDiagnostics = 100
 
-    /// The mistakes; never empty.
+    /// The errors; never empty.
     package private(set) var diagnostics: [Diagnostic]
 
-    /// The single mistake `message` of the whole `file`.
+    /// The single error `message` of the whole `file`.
     package init(file: String, message: String) {
         diagnostics = [Diagnostic(file: file, location: nil, message: message)]
     }
 
-    /// The single mistake `message` at `location` of `file`.
+    /// The single error `message` at `location` of `file`.
     package init(file: String, message: String, at location: YAML.Location) {
         diagnostics = [Diagnostic(file: file, location: location, message: message)]
     }
 
     fileprivate init(_ found: [Diagnostic], omitted: Int) {
-        // Stable, so that mistakes at one place stay in the order in which they were found.
+        // Stable, so that errors at one place stay in the order in which they were found.
         let sorted = found.enumerated().sorted {
             ($0.element.location ?? .start, $0.offset) < ($1.element.location ?? .start, $1.offset)
         }.map(\.element)
@@ -46,7 +46,7 @@ package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConver
         diagnostics = sorted + [Diagnostic(file: file, location: nil, message: "\(omitted) more errors are not shown")]
     }
 
-    /// The same mistakes, each as `place` gives it, without repetitions.
+    /// The same errors, each as `place` gives it, without repetitions.
     package func map(_ place: (Diagnostic) -> Diagnostic) -> ConfigurationError {
         var placed = self
         var seen: Set<Diagnostic> = []
@@ -54,18 +54,18 @@ package struct ConfigurationError: Error, Hashable, Sendable, CustomStringConver
         return placed
     }
 
-    /// The mistakes, one a line.
+    /// The errors, one a line.
     package var description: String {
         diagnostics.map(\.description).joined(separator: "\n")
     }
 }
 
-/// Collects the mistakes of a file while it is read.
+/// Collects the errors of a file while it is read.
 package struct Diagnostics {
     package let file: String
     /// The warnings about ignored parts, in the order in which they were found.
     package private(set) var warnings: [Diagnostic] = []
-    /// The first mistakes, in the order in which they were found.
+    /// The first errors, in the order in which they were found.
     package private(set) var found: [Diagnostic] = []
     /// How many more there are.
     private var omitted = 0
@@ -77,7 +77,7 @@ package struct Diagnostics {
         self.ignoresUnknownKeys = ignoresUnknownKeys
     }
 
-    /// Notes a key that lbd does not know; `hint` says which one may be meant.
+    /// Records a key that lbd does not know; `hint` says which one may be meant.
     package mutating func unknownKey(_ message: String, _ hint: String, at location: YAML.Location) {
         if ignoresUnknownKeys {
             warn("\(message) is ignored", at: location)
@@ -86,20 +86,20 @@ package struct Diagnostics {
         }
     }
 
-    /// Notes a mistake. One that is found twice, since several pools refer to the same text, is told once.
+    /// Records an error. One that is found twice, since several pools refer to the same text, is reported once.
     package mutating func error(_ message: String, at location: YAML.Location) {
         let new = Diagnostic(file: file, location: location, message: message)
         guard !found.contains(new) else { return }
         if isFull { omitted += 1 } else { found.append(new) }
     }
 
-    /// Whether further mistakes are only counted, so that a hint is not worth its cost.
+    /// Whether further errors are only counted, so that a hint is not worth its cost.
     package var isFull: Bool { found.count >= ConfigurationError.maximumDiagnostics }
 
-    /// How many mistakes are kept.
+    /// How many errors are kept.
     package var count: Int { found.count }
 
-    /// Renames keys in the mistakes after the first `count`: `names` has the name in the text for each key as it was
+    /// Renames keys in the errors after the first `count`: `names` has the name in the text for each key as it was
     /// read.
     package mutating func rename(_ names: [String: String], after count: Int) {
         let new = found.dropFirst(count)
@@ -107,14 +107,14 @@ package struct Diagnostics {
         for diagnostic in new { error(diagnostic.message.replacingKeys(by: names), at: diagnostic.location ?? .start) }
     }
 
-    /// Notes a part that is ignored.
+    /// Records a part that is ignored.
     package mutating func warn(_ message: String, at location: YAML.Location) {
         guard warnings.count <= ConfigurationError.maximumDiagnostics else { return }
         let message = warnings.count < ConfigurationError.maximumDiagnostics ? message : "more warnings are not shown"
         warnings.append(Diagnostic(file: file, location: location, message: message, isWarning: true))
     }
 
-    /// Throws the mistakes that were found, if any.
+    /// Throws the errors that were found, if any.
     package func check() throws(ConfigurationError) {
         guard found.isEmpty else { throw ConfigurationError(found, omitted: omitted) }
     }

@@ -1,6 +1,6 @@
 extension YAML {
     /// The tree of the first document in `bytes` that is not empty; an empty node if there are only comments. Nil if
-    /// the text is not YAML. `diagnostics` gets the reason, and other mistakes such as repeated keys.
+    /// the text is not YAML. `diagnostics` gets the reason, and other errors such as repeated keys.
     package static func compose(_ bytes: [UInt8], _ diagnostics: inout Diagnostics) -> Node? {
         var documents = Documents(bytes)
         if let root = documents.next(&diagnostics) { return root }
@@ -64,7 +64,7 @@ extension YAML {
         }
 
         /// The next document that is not empty; nil at the end, or if the text is not YAML. `diagnostics` gets the
-        /// reason, and other mistakes such as repeated keys.
+        /// reason, and other errors such as repeated keys.
         package mutating func next(_ diagnostics: inout Diagnostics) -> Node? {
             guard !isBroken else { return nil }
             do throws(SyntaxError) {

@@ -156,7 +156,7 @@ extension YAML {
             return Location(line: line, column: String(decoding: before[lineStart...], as: UTF8.self).count + 1)
         }
 
-        /// libyaml's message, with a hint for the usual mistakes.
+        /// libyaml's message, with a hint for the usual errors.
         private static func explained(_ problem: String) -> String {
             let hints = [
                 (

@@ -2,7 +2,7 @@ import Wire
 
 /// One lease, from the first question to its end: the client's part of RFC 2131 section 4.4.
 ///
-/// The node that asks is not always the one that answers for the address, and a server sends its answer to a renewal to
+/// The node that asks is not always the one that announces the address, and a server sends its answer to a renewal to
 /// the address itself (section 4.3.2). So a lease is renewed in the way of a client that has started again
 /// (INIT-REBOOT): that answer is a broadcast.
 struct Lease: Hashable, Sendable {
@@ -45,7 +45,7 @@ struct Lease: Hashable, Sendable {
     private static let declinePause = Duration.seconds(10)
     /// The shortest time between two renewals, whatever the server asks for, unless the lease is too short for that.
     private static let renewalPause = Duration.seconds(60)
-    /// A lease that is shorter than this counts as the server's mistake, and is renewed after `renewalPause`.
+    /// A lease that is shorter than this counts as the server's error, and is renewed after `renewalPause`.
     private static let shortest = Duration.seconds(10)
     /// The shortest time between two questions out of turn.
     private static let verificationPause = Duration.seconds(5)
@@ -310,7 +310,7 @@ struct Lease: Hashable, Sendable {
         return !addresses.isEmpty && !addresses.contains(offer.address)
     }
 
-    /// Takes an offer of an address that the node has already, without a change of its name there: by the question,
+    /// Handles an offer of an address that the node has already, without a change of its name there: by the question,
     /// some servers have ended the lease (odhcpd).
     private func confirmation(of grant: Grant, for offer: Message, from place: Place) -> Frame {
         var message = message(.request, requested: grant.address, server: grant.server, isNamed: false)

@@ -44,7 +44,7 @@ public struct Message: Hashable, Sendable {
     /// The bit of `flags` by which a client asks for a broadcast answer, because it has no address yet (RFC 2131
     /// section 4.1).
     public var isBroadcast = false
-    /// `ciaddr`, 4 bytes: the address that the client has and answers for; 0.0.0.0 for none.
+    /// `ciaddr`, 4 bytes: the address that the client has and replies to ARP for; 0.0.0.0 for none.
     public var clientAddress: IPv4Address = .unspecified
     /// `yiaddr`, 4 bytes: the client's address, as the server says; 0.0.0.0 for none.
     public var yourAddress: IPv4Address = .unspecified

@@ -137,7 +137,7 @@ public struct Survey: Sendable {
         }
     }
 
-    /// Notes an offer to one of the clients; anything else is dropped.
+    /// Records an offer to one of the clients; anything else is dropped.
     private mutating func hear(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) {
         guard begunAt != nil, let frame = try? Frame(bytes), frame.sourcePort == Frame.serverPort,
             frame.message.operation == .reply, frame.message.kind == .offer,

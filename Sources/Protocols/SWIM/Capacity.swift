@@ -1,4 +1,4 @@
-/// The limits of what an `Instance` holds and accepts.
+/// The limits of what a `GossipProtocol` holds and accepts.
 enum Capacity {
     /// The most members, counting this node and the dead ones that are still listed.
     static let members = 1_000

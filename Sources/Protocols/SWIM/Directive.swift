@@ -1,6 +1,6 @@
 public import Wire
 
-/// What an `Instance` asks its shell to do. Directives must be carried out in order.
+/// What a `GossipProtocol` asks its shell to do. Directives must be carried out in order.
 public enum Directive: Hashable, Sendable {
     /// Send these messages in one datagram. Together, encoded and encrypted, they fit 1,400 bytes.
     case send([Message], to: SocketAddress)

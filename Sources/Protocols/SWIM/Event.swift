@@ -1,6 +1,6 @@
 public import Wire
 
-/// What happens to an `Instance`.
+/// What happens to a `GossipProtocol`.
 public enum Event: Hashable, Sendable {
     /// Begin to take part in the group.
     case started

@@ -38,7 +38,7 @@ extension Instance {
     }
 
     /// Tells the members about this node directly once it is in the group. By gossip some may learn of a new daemon
-    /// only after half a second, and until then its beats would count as a stranger's.
+    /// only after half a second, and until then its heartbeats would count as an unknown sender's.
     private mutating func introduceItself(in turn: inout Turn) {
         guard !isIntroduced, !isLeaving else { return }
         let members = list.random(Capacity.introductions, using: &turn.rng) { $0.member.isListening }

@@ -9,8 +9,8 @@ public import Wire
 /// split. Members pass on the broadcasts that they hear. A process that was stopped suspects no member for the answers
 /// that it missed.
 ///
-/// This file ties the parts together, which are values of their own. `Instance+Probing` detects failures,
-/// `Instance+Membership` handles what is said about members, and `Instance+Exchange` exchanges the whole state.
+/// This file ties the parts together, which are values of their own. The extension `+Probing` detects failures,
+/// `+Membership` handles what is said about members, and `+Exchange` exchanges the whole state.
 public struct Instance: Sendable {
     let mutations: Mutation
     /// The times and counts that the protocol uses.
@@ -59,7 +59,7 @@ public struct Instance: Sendable {
         self.init(name: name, address: address, metadata: metadata, timing: timing, mutations: [])
     }
 
-    /// The same member with planted mistakes.
+    /// The same member with planted bugs.
     package init(name: String, address: SocketAddress, metadata: [UInt8], timing: Timing, mutations: Mutation) {
         self.timing = timing
         self.mutations = mutations

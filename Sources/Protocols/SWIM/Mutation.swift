@@ -1,4 +1,4 @@
-/// Bugs that the simulation puts into an `Instance` to see whether it finds them. The daemon has none of them.
+/// Bugs that the simulation puts into a `GossipProtocol` to see whether it finds them. The daemon has none of them.
 package struct Mutation: OptionSet, Sendable {
     /// The mutations, a bit each.
     package let rawValue: UInt8

@@ -1,6 +1,6 @@
 public import Wire
 
-/// What an `Instance` has learnt, for the application.
+/// What a `GossipProtocol` has learnt, for the application.
 public enum Report: Hashable, Sendable {
     /// A member is new, has changed what it says, or has another status.
     case changed(Member)

@@ -41,11 +41,11 @@ public struct Timing: Hashable, Sendable {
         retransmitMultiplier: 4, gossipToTheDeadTime: .seconds(30), pushPullInterval: .seconds(30),
         streamTimeout: .seconds(10), leaveTimeout: .seconds(1), maximumStretch: 1)
 
-    /// Our own profile, for groups of lbd alone. Beats find the death of a node that answers for addresses within a
+    /// Our own profile, for groups of lbd alone. Heartbeats find the death of a node that announces addresses within a
     /// fifth of a second. This profile only has to find the death of the other nodes and to spread news, so twice the
     /// pace of memberlist is enough. All members then know of a death after 2.9 s as a rule, 4.9 s at worst (5.9 s and
     /// 8.8 s with the LAN profile, seven members), for two more datagrams a second each way. Probes every 100 ms would
-    /// find it in 0.5 s and cost as much as all beats.
+    /// find it in 0.5 s and cost as much as all heartbeats.
     ///
     /// If answers are slow or get lost, the times are stretched, up to five times those of the LAN profile. On a link
     /// that loses a fifth of all packets, the LAN profile takes live members for dead, and this one does not. News is

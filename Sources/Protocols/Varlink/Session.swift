@@ -70,7 +70,7 @@ public struct Session: Sendable {
     /// Whether the owner should read from the connection now.
     public var wantsBytes: Bool { state == .listening && !hasEnded }
 
-    /// Takes one event and says what to do about it.
+    /// Handles an event and returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         guard state != .closed else { return [] }
         switch event {

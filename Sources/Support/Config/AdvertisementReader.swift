@@ -106,7 +106,7 @@ extension PoolsReader {
         }
     }
 
-    /// Takes a name for a community, which may be a large one here.
+    /// Records a name for a community, which may be a large one here.
     mutating func name(_ name: String, _ value: YAML.Node) {
         guard let text = value.text("the community \(quoted(name))", &diagnostics) else { return }
         if let large = LargeCommunity(text) {

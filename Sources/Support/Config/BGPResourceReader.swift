@@ -85,7 +85,7 @@ extension PoolsReader {
         "ipAddressPools", "ipAddressPoolSelectors", "nodeSelectors", "serviceSelectors", "peers",
     ]
 
-    /// The BGPAdvertisement `object`. Its own mistakes are told even if it is for no pool.
+    /// The BGPAdvertisement `object`. Its own errors are reported even if it is for no pool.
     mutating func bgpAdvertisement(_ object: YAML.Node) -> Chooser<Advertisement>? {
         translate(object, Self.advertisementNames, others: Self.advertisementKeys) { reader, item, spec in
             guard var advertisement = reader.advertisement(item, [:]) else { return nil }

@@ -111,16 +111,16 @@ package struct Configuration: Hashable, Sendable {
     package var interfaces = InterfacePatterns()
     /// `announcements.refreshSeconds`: how often an address is announced again; 0 for never.
     package var refreshSeconds = 60
-    /// `placement`: which of the node's interfaces gets the addresses that the node answers for.
+    /// `placement`: which of the node's interfaces gets the addresses that the node announces.
     package var placement = Placement.Mode.none
     /// `addresses.probe`: whether an address is probed for on the network before a Service gets it.
     var probes = true
-    /// `addresses.conflicts`: whether lbd stops answering for an address if defending it against another host has
+    /// `addresses.conflicts`: whether lbd stops announcing an address if defending it against another host has
     /// failed.
     var withdraws = false
     /// `addresses.strict`: whether pools are refused that contain addresses which no Service can have.
     var isStrict = false
-    /// `election`: how to choose among the nodes that can answer for an address.
+    /// `election`: how to choose among the nodes that can announce an address.
     var election = ElectionPolicy()
     /// `election.followPods`: whether nodes with a ready endpoint come first.
     var followsPods = true

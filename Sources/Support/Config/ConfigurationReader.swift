@@ -12,7 +12,7 @@ extension Configuration {
 
     /// The settings in the file at `path`. Without `path` it is the default one, which may be missing.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes.
+    /// - Throws: `ConfigurationError` with all errors.
     package static func load(_ path: String?) throws(ConfigurationError) -> Configuration {
         let file = path ?? defaultPath
         let bytes: [UInt8]
@@ -42,7 +42,7 @@ struct ConfigurationReader {
 
     /// The settings in `bytes`; `file` is their name in messages, and `hostname` the default node name.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes.
+    /// - Throws: `ConfigurationError` with all errors.
     static func read(
         _ bytes: [UInt8], file: String, hostname: String
     ) throws(ConfigurationError) -> Configuration {

@@ -1,6 +1,6 @@
 internal import Glibc
 
-/// The user that the daemon runs as. When root looks for mistakes, this shows which files the daemon cannot read.
+/// The user that the daemon runs as. When root looks for errors, this shows which files the daemon cannot read.
 package enum DaemonUser {
     /// The user of lbd.service.
     static let name = "lbd"

@@ -9,7 +9,7 @@ enum HostAddressReader {
 
     private static let example = "\"- {address: 192.168.2.10, check: kubernetes}\""
 
-    /// The entries in `node`. Mistakes go to `diagnostics`.
+    /// The entries in `node`. Errors go to `diagnostics`.
     static func read(_ node: YAML.Node, _ diagnostics: inout Diagnostics) -> [Configuration.HostAddress] {
         var known: Set<IPAddress> = []
         let entries = (node.items("hostAddresses", &diagnostics) ?? []).compactMap { item in

@@ -11,7 +11,7 @@ package struct InterfacePatterns: Hashable, Sendable {
         "^kube-ipvs.*", "^cni.*", "^nodelocaldns.*", "^lxc.*",
     ]
 
-    /// `include`: if set, only these are used, and they also answer for addresses outside their own subnets.
+    /// `include`: if set, only these are used, and they also announce addresses outside their own subnets.
     var include: [String] = []
     /// `exclude`: these are never used.
     var exclude = defaultExclude

@@ -1,7 +1,7 @@
 import Model
 import System
 
-/// The settings in force for an interface, from its own values and those for `all` (ip-sysctl in the kernel's
+/// The effective settings for an interface, from its own values and those for `all` (ip-sysctl in the kernel's
 /// documentation).
 package struct KernelSettings: Hashable {
     /// The interface to which kube-proxy in IPVS mode adds the addresses of Services.

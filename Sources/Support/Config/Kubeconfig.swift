@@ -14,7 +14,7 @@ package struct Kubeconfig {
 
     /// The credentials in the file at `path`.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes.
+    /// - Throws: `ConfigurationError` with all errors.
     package static func load(_ path: String) throws(ConfigurationError) -> Credentials {
         let bytes: [UInt8]
         do {
@@ -27,7 +27,7 @@ package struct Kubeconfig {
 
     /// The credentials that `bytes` describe; paths in it are relative to the folder of `file`.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes.
+    /// - Throws: `ConfigurationError` with all errors.
     static func read(_ bytes: [UInt8], file: String) throws(ConfigurationError) -> Credentials {
         var reader = Kubeconfig(diagnostics: Diagnostics(file: file), folder: FilePath.split(file).folder)
         let credentials = reader.credentials(bytes)

@@ -1,7 +1,7 @@
 import Model
 import YAMLParser
 
-/// Reads L2Advertisements: how nodes answer for pools by ARP and neighbour discovery.
+/// Reads L2Advertisements: how nodes announce pools by ARP and neighbour discovery.
 extension PoolsReader {
     /// The L2Advertisement `object`, and the pools that it is for.
     mutating func l2Advertisement(_ object: YAML.Node) -> Chooser<L2Advertisement>? {

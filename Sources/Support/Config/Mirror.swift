@@ -4,7 +4,7 @@ import Model
 ///
 /// Custom resources are there twice: in the form of the ConfigMap, which every release reads, and themselves, in
 /// comments. Those count as long as the other form says the same: an edit of that form is meant. The ConfigMap's pools
-/// that are in force beside them follow in comments too, which earlier releases skip.
+/// that are active beside them follow in comments too, which earlier releases skip.
 package enum Mirror {
     private static let mark = "#| "
     private static let besideMark = "#> "
@@ -27,7 +27,7 @@ package enum Mirror {
         pools.configurationWithoutLeases + "# The resources themselves:\n" + marking(manifests, with: mark)
     }
 
-    /// The `text` of custom resources with the `pools` that are in force beside them, or alone if there is no text.
+    /// The `text` of custom resources with the `pools` that are active beside them, or alone if there is no text.
     package static func text(_ text: String, beside pools: [Pool]) -> String {
         guard !pools.isEmpty else { return text }
         let configuration = Pools(pools: pools).configuration

@@ -14,7 +14,7 @@ extension PoolsReader {
     /// The most routers: each may need a socket and timers.
     private static let maximumPeers = 1_000
 
-    /// The routers. Two identical ones are a mistake, as in MetalLB.
+    /// The routers. Two identical ones are an error, as in MetalLB.
     mutating func peers(_ root: Section) -> [Peer] {
         let items = root.items("peers", &diagnostics)
         return peers(parts(items) { ("peer", $0["peer-address"]?.string) }) { $0.peer($1) }

@@ -15,7 +15,7 @@ package struct PoolsReader {
     private static let maximumNameLength = 253
     /// The most addresses that follow an interface: each is compared with all others when a network changes.
     private static let maximumHostRanges = 256
-    /// The most parts that are left out for their mistakes, and how often the text is read to find them.
+    /// The most parts that are left out for their errors, and how often the text is read to find them.
     static let (maximumMistakes, maximumRounds) = (100, 10)
 
     /// A range of a pool and its location in the text, to report overlaps.
@@ -26,7 +26,7 @@ package struct PoolsReader {
         var location: YAML.Location
     }
 
-    /// A part of the configuration that can be left out while the rest is in force: a pool, a router, an object.
+    /// A part of the configuration that can be left out while the rest is active: a pool, a router, an object.
     package struct Part: Hashable {
         var location: YAML.Location
         /// As messages name it: `pool`, `BGPPeer`.
@@ -58,7 +58,7 @@ package struct PoolsReader {
     /// The pools in `bytes`; `file` is their name in messages. Where the API server has checked and stored them,
     /// unknown keys are ignored. `warn` gets a warning for each part that is ignored.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes.
+    /// - Throws: `ConfigurationError` with all errors.
     package static func read(
         _ bytes: [UInt8], file: String, isStored: Bool = false, warn: (Diagnostic) -> Void = { _ in }
     ) throws(ConfigurationError) -> Pools {
@@ -93,10 +93,10 @@ package struct PoolsReader {
         self.leftOut = leftOut
     }
 
-    /// The same for a text that is to be in force: a mistake leaves out the part that has it, and not the rest. Returns
-    /// the first mistake of each such part, in the order in which they were found.
+    /// The same for a text that is to be active: an error leaves out the part that has it, and not the rest. Returns
+    /// the first error of each such part, in the order in which they were found.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes if one of them is in no part, if they are too many, or if they
+    /// - Throws: `ConfigurationError` with all errors if one of them is in no part, if they are too many, or if they
     ///   leave no pool.
     package static func readRight(
         _ bytes: [UInt8], file: String, warn: (Diagnostic) -> Void = { _ in }
@@ -108,7 +108,7 @@ package struct PoolsReader {
             all = error
         }
         var mistakes: [(part: Part, diagnostic: Diagnostic)] = []
-        // Each round leaves out a part more. A mistake may follow from what the last one left out.
+        // Each round leaves out a part more. An error may follow from what the last one left out.
         for _ in 0..<maximumRounds {
             let count = mistakes.count
             var reader = PoolsReader(
@@ -119,7 +119,7 @@ package struct PoolsReader {
                 if !mistakes.contains(where: { $0.part == part }) { mistakes.append((part, diagnostic)) }
             }
             guard reader.diagnostics.found.isEmpty else {
-                // A mistake of the YAML itself, such as a repeated key, remains when its part is left out.
+                // An error of the YAML itself, such as a repeated key, remains when its part is left out.
                 guard mistakes.count > count, mistakes.count <= maximumMistakes else { break }
                 continue
             }
@@ -130,7 +130,7 @@ package struct PoolsReader {
         throw all
     }
 
-    /// The part that has a mistake; nil if that is in none, or in a text whose places are not known.
+    /// The part that has an error; nil if that is in none, or in a text whose places are not known.
     private func part(with diagnostic: Diagnostic) -> Part? {
         guard let location = diagnostic.location,
             let part = parts.lazy.filter({ $0.location <= location }).max(by: { $0.location < $1.location }),
@@ -147,7 +147,7 @@ package struct PoolsReader {
         }
     }
 
-    /// Notes a part of the text. Returns whether it counts, and is not left out.
+    /// Records a part of the text. Returns whether it counts, and is not left out.
     mutating func has(_ part: Part) -> Bool {
         parts.append(part)
         return !leftOut.contains(part.location)

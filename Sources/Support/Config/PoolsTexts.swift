@@ -45,7 +45,7 @@ package struct PoolsTexts {
 
     /// The pools that all of them mean together. `warn` gets a warning for each part that is ignored.
     ///
-    /// - Throws: `ConfigurationError` with all mistakes, each at its place in its file.
+    /// - Throws: `ConfigurationError` with all errors, each at its place in its file.
     package func pools(warn: (Diagnostic) -> Void) throws(ConfigurationError) -> Pools {
         do {
             return try PoolsReader.read(whole, file: parts.first?.file ?? "") { warn(placed($0)) }

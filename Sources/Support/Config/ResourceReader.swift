@@ -54,18 +54,18 @@ extension PoolsReader {
             diagnostics.warn("ignoring \(subject) that lbd does not need: \(kinds)", at: first.location)
         }
         var resources = Dictionary(grouping: ours, by: \.objectKind)
-        func take(_ kind: String) -> [YAML.Node] { resources.removeValue(forKey: kind) ?? [] }
+        func pop(_ kind: String) -> [YAML.Node] { resources.removeValue(forKey: kind) ?? [] }
         // First the parts that others refer to by name.
-        take("Community").forEach { readCommunity($0) }
-        take("BFDProfile").forEach { readProfile(ofResource: $0) }
-        let bgpPeers = take("BGPPeer")
+        pop("Community").forEach { readCommunity($0) }
+        pop("BFDProfile").forEach { readProfile(ofResource: $0) }
+        let bgpPeers = pop("BGPPeer")
         peerNames = Set(bgpPeers.compactMap(\.objectName))
         poolNames = Set((resources["IPAddressPool"] ?? []).compactMap(\.objectName))
         let peers = peers(bgpPeers) { $0.peer(ofResource: $1) }
-        let l2Advertisements = take("L2Advertisement").compactMap { l2Advertisement($0) }
-        let bgpAdvertisements = take("BGPAdvertisement").compactMap { bgpAdvertisement($0) }
+        let l2Advertisements = pop("L2Advertisement").compactMap { l2Advertisement($0) }
+        let bgpAdvertisements = pop("BGPAdvertisement").compactMap { bgpAdvertisement($0) }
         var room = Self.maximumAdvertisedValues
-        let pools = take("IPAddressPool").compactMap { object -> Pool? in
+        let pools = pop("IPAddressPool").compactMap { object -> Pool? in
             guard room >= 0, var pool = pool(ofResource: object) else { return nil }
             let labels = object["metadata"]?["labels"].flatMap { self.labels($0, "labels") } ?? [:]
             pool.l2Advertisements = choosers(of: pool.name, labels, among: l2Advertisements, &room).map(\.advertisement)
@@ -99,7 +99,7 @@ extension PoolsReader {
                 at: chooser.object.location)
         }
         room -= chosen.reduce(0) { $0 + $1.size }
-        // Of equals the last, which is the newest: without an older one, addresses would fall silent.
+        // Of equals the last, which is the newest: without an older one, addresses would not be announced.
         if room < 0, let largest = chosen.reversed().max(by: { $0.size < $1.size }) {
             diagnostics.error(
                 "the advertisements have more than \(Self.maximumAdvertisedValues) values, counted for each pool that "
@@ -117,7 +117,7 @@ extension PoolsReader {
     // MARK: Parts of resources
 
     /// Reads `object` as an item of the ConfigMap. `names` has the item's key for each key of `spec`; `others` are the
-    /// keys that only the resource has, for `read` to take from its second argument. Mistakes name the keys of the
+    /// keys that only the resource has, for `read` to take from its second argument. Errors name the keys of the
     /// resource.
     mutating func translate<Value>(
         _ object: YAML.Node, _ names: [String: String], others: [String], isNamed: Bool = false,

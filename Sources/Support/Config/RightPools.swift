@@ -2,10 +2,10 @@ import KubeWatch
 import Model
 import YAMLParser
 
-/// What was right of the pools when they were read last. A mistake in a part of a newer text leaves that part as it
-/// was, and the rest comes into force.
+/// What was right of the pools when they were read last. An error in a part of a newer text leaves that part as it
+/// was, and the rest becomes active.
 package struct RightPools: Sendable {
-    /// What is in force of a text, and the mistakes in the rest of it.
+    /// The active part of a text, and the errors in the rest of it.
     package struct Reading {
         package var pools: Pools
         /// The text that means these pools.
@@ -24,21 +24,21 @@ package struct RightPools: Sendable {
 
     /// Reads the text of a ConfigMap or a file, as `PoolsReader` does.
     ///
-    /// - Throws: `ConfigurationError` if the mistakes are in no part, or leave no pool.
+    /// - Throws: `ConfigurationError` if the errors are in no part, or leave no pool.
     package mutating func read(
         _ bytes: [UInt8], file: String, warn: (Diagnostic) -> Void
     ) throws(ConfigurationError) -> Reading {
-        let (right, mistakes) = try PoolsReader.readRight(bytes, file: file, warn: warn)
+        let (right, problems) = try PoolsReader.readRight(bytes, file: file, warn: warn)
         if let mirrored = Mirror.manifests(in: bytes) { note(Self.manifests(in: mirrored.text)) }
         var reading = Reading(pools: right, text: String(decoding: bytes, as: UTF8.self))
-        for mistake in mistakes {
-            let isKept = keep(mistake.part, in: &reading.pools)
-            let name = mistake.part.name.map { " " + quoted($0) } ?? ""
+        for problem in problems {
+            let isKept = keep(problem.part, in: &reading.pools)
+            let name = problem.part.name.map { " " + quoted($0) } ?? ""
             reading.mistakes.append(
                 PoolsMistake(
-                    "\(mistake.diagnostic): \(Self.fate(of: "the \(mistake.part.kind)\(name)", isKept: isKept))"))
+                    "\(problem.diagnostic): \(Self.fate(of: "the \(problem.part.kind)\(name)", isKept: isKept))"))
         }
-        if !mistakes.isEmpty {
+        if !problems.isEmpty {
             reading.pools = reading.pools.markingStaying
             reading.text = reading.pools.configuration
         }
@@ -65,7 +65,7 @@ package struct RightPools: Sendable {
 
     // MARK: Custom resources
 
-    /// Reads custom resources. Each is left as it was, or out, if it has a mistake; `file` stands for all of them in
+    /// Reads custom resources. Each is left as it was, or out, if it has an error; `file` stands for all of them in
     /// messages.
     ///
     /// - Throws: `ConfigurationError` if that leaves no IPAddressPool.
@@ -75,14 +75,14 @@ package struct RightPools: Sendable {
         var taken = resources
         var wrong: [(resource: CustomResource, message: String)] = []
         for round in 1... {
-            // Where two contradict each other, the later one has the mistake: not the one that was there before.
+            // Where two contradict each other, the later one has the error: not the one that was there before.
             let known = taken.filter { manifests[$0.title] == $0.manifest }
             let ordered = known + taken.filter { manifests[$0.title] != $0.manifest }
             do {
                 _ = try PoolsReader.read(Array(ordered.text.utf8), file: file, isStored: true)
                 break
             } catch {
-                // Without a place there is only the count of further mistakes, which the next round finds.
+                // Without a place there is only the count of further errors, which the next round finds.
                 let placed = error.diagnostics.filter { $0.location != nil }
                 guard !placed.isEmpty, round < PoolsReader.maximumRounds else { throw error }
                 for diagnostic in placed {
@@ -110,11 +110,11 @@ package struct RightPools: Sendable {
             warn(warning)
         }
         note(Dictionary(taken.map { ($0.title, $0.manifest) }) { first, _ in first })
-        let mistakes = wrong.map { resource, message in
+        let problems = wrong.map { resource, message in
             let fate = Self.fate(of: "it", isKept: taken.contains { $0.title == resource.title })
             return PoolsMistake("\(resource.title): error: \(message): \(fate)", in: ResourceReference(resource))
         }
-        return Reading(pools: new, text: taken.text, mistakes: mistakes)
+        return Reading(pools: new, text: taken.text, mistakes: problems)
     }
 
     private mutating func note(_ new: [String: String]) { manifests = new }

@@ -1,7 +1,7 @@
 import Model
 import YAMLParser
 
-/// A mapping in a configuration. An unknown key is a mistake; a key with an empty value counts as absent.
+/// A mapping in a configuration. An unknown key is an error; a key with an empty value counts as absent.
 struct Section {
     /// The name of the mapping in messages, where it follows "in": `the pool`.
     let name: String
@@ -10,7 +10,7 @@ struct Section {
     /// The known keys that were probably misspelled: the unknown key is reported, and not also the missing one.
     private var misspelled: Set<String> = []
 
-    /// The mapping `node`; nil if it is something else. Keys that are not `known` are mistakes, unless `isOpen`.
+    /// The mapping `node`; nil if it is something else. Keys that are not `known` are errors, unless `isOpen`.
     /// `misplacement` gives the message for a key that belongs elsewhere.
     init?(
         _ node: YAML.Node, _ name: String, keys known: [String], isOpen: Bool = false,

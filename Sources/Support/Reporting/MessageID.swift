@@ -1,11 +1,11 @@
 /// The kinds of lines in the journal that the Shell and the features write and a user can act on. The raw value is the
 /// line's MESSAGE_ID, as in the Balancer's `Record.MessageID`, and its key in the message catalogue.
 package enum MessageID: String, CaseIterable {
-    /// lbd.yaml has a mistake.
+    /// lbd.yaml has an error.
     case settingsRefused = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c81"
     /// lbd.yaml has changed in a way that takes effect only at the next start.
     case settingsNeedRestart = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c82"
-    /// The kubeconfig is missing or has a mistake.
+    /// The kubeconfig is missing or has an error.
     case kubeconfigUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c83"
     /// pools.yaml cannot be read, watched or written.
     case poolsFileUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c84"
@@ -13,7 +13,7 @@ package enum MessageID: String, CaseIterable {
     case poolsFilePutBack = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c85"
     /// The state folder cannot be written.
     case stateNotKept = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c86"
-    /// An interface cannot be used to answer for addresses.
+    /// An interface cannot be used to announce addresses.
     case cannotAnswer = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c87"
     /// The socket for `lbd status` cannot be made.
     case statusUnavailable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c88"
@@ -33,9 +33,9 @@ package enum MessageID: String, CaseIterable {
     case bfdPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c90"
     /// The port that routers connect to cannot be opened.
     case bgpPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c91"
-    /// An address that the node answers for cannot be put on an interface.
+    /// An address that the node announces cannot be put on an interface.
     case cannotPlace = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c92"
-    /// If the daemon dies, the kernel goes on answering for the addresses that it placed.
+    /// If the daemon dies, the kernel goes on replying for the addresses that it placed.
     case placedAnswers = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c93"
     /// The port of the page and the metrics cannot be opened.
     case webPortUnusable = "5b1c1d0f0e7f4f7d9f5f2a6f0d0a4c95"

@@ -6,7 +6,7 @@ import System
 import Wire
 import YAMLParser
 
-/// `lbd check`: finds mistakes before the daemon does.
+/// `lbd check`: finds errors before the daemon does.
 enum Check {
     /// Checks the files `pools` alone, if only those are given; `-` is standard input. Otherwise checks the settings,
     /// the pools, and the kubeconfig that the settings name, if it can be read. Returns the exit status.
@@ -38,7 +38,7 @@ enum Check {
         return isRight ? ExitStatus.done : ExitStatus.failed
     }
 
-    /// Warns about valid settings that do not work with the shipped unit. They are no mistakes: the unit may have been
+    /// Warns about valid settings that do not work with the shipped unit. They are not errors: the unit may have been
     /// changed.
     private static func warn(_ file: String, _ warnings: [String]) {
         for warning in warnings { Console.error("\(file): warning: \(warning)") }

@@ -126,7 +126,7 @@ struct Enroll: Hashable {
     /// Two errors have several lines. A line break in what they quote does not make another.
     static func lines(of error: EnrollmentError) -> [String] {
         switch error {
-        case .file(let mistakes): mistakes.diagnostics.map(\.description)
+        case .file(let errors): errors.diagnostics.map(\.description)
         case .noKubeconfig(let problems):
             "\(EnrollmentError.noKubeconfig(problems.map { printable($0) }))".split(separator: "\n").map(String.init)
         default: [error.description]

@@ -24,8 +24,8 @@ enum MirrorService {
             try DelegatedFile.serve(
                 path: path, mode: PoolsFile.mode, limit: maximumLength, input: FileDescriptor(owning: STDIN_FILENO))
             return ExitStatus.done
-        } catch let mistakes as ConfigurationError {
-            Console.error(mistakes)
+        } catch let errors as ConfigurationError {
+            Console.error(errors)
             return ExitStatus.failed
         } catch {
             Console.error("\(error)")

@@ -4,7 +4,7 @@ import Model
 import Reporting
 import Wire
 
-/// The figures for Prometheus. Those that MetalLB has too bear its names and labels, so that its dashboards and alerts
+/// The figures for Prometheus. Those that MetalLB has too have its names and labels, so that its dashboards and alerts
 /// go on working; those of lbd alone begin with `lbd_`.
 extension Figures {
     private typealias Sample = (labels: [MetricsText.Label], value: Double)

@@ -14,19 +14,19 @@ package struct Figures {
     var status: NodeStatus
     /// How full the pools are; empty unless this node leads.
     package var pools: [(name: String, status: PoolStatus)] = []
-    /// Whether there are pools in force.
+    /// Whether there are active pools.
     package var isConfigured = false
     /// Whether newer pools were refused.
     package var isStale = false
     /// What was counted since the start.
     package var counts = Counts()
-    /// Frames by address, of those that this node answers for.
+    /// Frames by address, of those that this node announces.
     package var tallies: [IPAddress: Tally] = [:]
     /// Frames of other hosts that gave an address of this node's as their own.
     package var conflicts: UInt64 = 0
     /// UPDATEs sent, by router.
     package var bgpUpdates: [SocketAddress: UInt64] = [:]
-    /// How often two beats in a row of another node were missing.
+    /// How often two heartbeats in a row of another node were missing.
     package var missedBeats: UInt64 = 0
     /// Input that was dropped as not valid, by protocol.
     package var dropped: [String: UInt64] = [:]

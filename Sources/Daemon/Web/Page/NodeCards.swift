@@ -34,7 +34,7 @@ struct NodeCards {
             """
     }
 
-    /// What each node answers for: addresses and whose they are.
+    /// What each node announces: addresses and whose they are.
     private var served: [String: [(address: String, owner: String)]] {
         var served: [String: [(address: String, owner: String)]] = [:]
         func add(_ address: Overview.Address, _ owner: String) {

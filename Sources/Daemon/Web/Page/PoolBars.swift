@@ -21,15 +21,15 @@ struct PoolBars {
     /// What each address that is not free is used for.
     private var uses: [IPAddress: [String]] {
         var uses: [IPAddress: [String]] = [:]
-        func note(_ text: String, _ use: String) {
+        func add(_ text: String, _ use: String) {
             if let address = IPAddress(text) { uses[address, default: []].append(use) }
         }
         for service in status.services {
-            for address in service.addresses { note(address.address, "\(service.namespace)/\(service.name)") }
+            for address in service.addresses { add(address.address, "\(service.namespace)/\(service.name)") }
         }
         for pool in status.pools {
-            for reserved in pool.reserved ?? [] { note(reserved.address, reserved.reason) }
-            for conflict in pool.conflicts { note(conflict.address, "used by another host, \(conflict.station)") }
+            for reserved in pool.reserved ?? [] { add(reserved.address, reserved.reason) }
+            for conflict in pool.conflicts { add(conflict.address, "used by another host, \(conflict.station)") }
         }
         return uses
     }

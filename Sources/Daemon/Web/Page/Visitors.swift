@@ -17,11 +17,11 @@ struct Visitors {
 
     /// The networks that may ask; nil for all.
     var networks: [Prefix]?
-    /// This node's own addresses, and those that it answers for.
+    /// This node's own addresses, and those that it announces.
     var addresses: Set<IPAddress>
     /// This node's names, in small letters.
     var names: Set<String>
-    /// The networks in which lbd answers for names in `.local`.
+    /// The networks in which lbd publishes names in `.local`.
     var mdnsNetworks: [Prefix] = []
 
     /// What `request` gets.

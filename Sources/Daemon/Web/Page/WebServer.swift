@@ -58,7 +58,7 @@ package final class WebServer {
     private var visitors: (value: Visitors, until: Instant)?
 
     /// Listens as `settings` say, as soon as the port is free. `networks` are those whose hosts may ask, and `served`
-    /// the addresses that this node answers for. What `figures` returns is called by the `worker`.
+    /// the addresses that this node announces. What `figures` returns is called by the `worker`.
     ///
     /// - Throws: `Errno` if the loop cannot add a timer.
     package init(

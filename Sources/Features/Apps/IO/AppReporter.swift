@@ -78,7 +78,7 @@ package final class AppReporter: Feature {
         }
     }
 
-    /// Notes until when this node has watched.
+    /// Records until when this node has watched.
     package func stop(isRestart: Bool) { host.report.history?.keep(incidents: chronicle.bytes(seenAt: WallClock.now)) }
 
     private var situation: Situation {

@@ -7,7 +7,7 @@ import Reporting
 import System
 import Wire
 
-/// The feature that keeps traffic away from the pods of failed nodes: it carries out the directives of `Instance`.
+/// The feature that keeps traffic away from the pods of failed nodes. Carries out the `BypassController`'s directives.
 package final class Bypasser: Feature {
     /// After the sockets, so that a reply that has arrived is read before its deadline is judged.
     private static let timerPriority: Int64 = 10

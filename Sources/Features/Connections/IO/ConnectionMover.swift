@@ -6,7 +6,7 @@ import Reporting
 import System
 import Wire
 
-/// Hands open connections over between nodes: it carries out the directives of `Instance`.
+/// Hands open connections over between nodes: it carries out the directives of `HandoverController`.
 package final class ConnectionMover: Feature {
     private unowned let host: any FeatureHost
     private let worker: Worker

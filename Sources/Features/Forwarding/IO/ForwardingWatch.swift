@@ -6,8 +6,8 @@ import Reporting
 import System
 import Wire
 
-/// Finds out whether this node forwards its clients' traffic: it takes the readings for `Instance`, and carries out its
-/// directives.
+/// Finds out whether this node forwards its clients' traffic: it takes the readings for `DataPathChecker`, and carries
+/// out its directives.
 package final class ForwardingWatch: Feature {
     /// The name of its nftables table, which outlives the process.
     package static let tableName = Observer.tableName
@@ -52,7 +52,7 @@ package final class ForwardingWatch: Feature {
         timer?.arm(at: host.loop.now)
     }
 
-    /// Takes the questions and replies about paths.
+    /// Handles the questions and replies about paths.
     package func receive(_ bytes: [UInt8]) -> Bool {
         guard bytes.first == Message.kind else { return false }
         if let message = try? Message(bytes) { handle(.received(message)) }

@@ -6,7 +6,7 @@ import Reporting
 import System
 import Wire
 
-/// The feature that posts incidents to the user's server: it carries out the directives of `Instance`.
+/// The feature that posts incidents to the user's server: it carries out the directives of `NotificationScheduler`.
 package final class Notifier: Feature {
     /// The keys in the state file.
     private static let (ledgerKey, addressKey): (String, String) = ("notifications", "notification-server")
@@ -55,7 +55,7 @@ package final class Notifier: Feature {
         }
     }
 
-    /// Takes all incidents, in the order of their ends, and the time in seconds since 1970 began.
+    /// Sets all incidents, in the order of their ends, and the time in seconds since 1970 began.
     package func follow(_ incidents: [Incident], nowSeconds: Int) {
         handle(.incidents(incidents, nowSeconds: nowSeconds))
     }
@@ -65,7 +65,7 @@ package final class Notifier: Feature {
         if changes.contains(.networks) { lookUp() }
     }
 
-    /// Takes what another node says about its notifications.
+    /// Handles what another node says about its notifications.
     package func receive(_ bytes: [UInt8]) -> Bool {
         guard bytes.first == Message.kind, let message = try? Message(bytes) else { return false }
         handle(.received(message))

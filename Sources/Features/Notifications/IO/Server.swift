@@ -57,7 +57,7 @@ struct Server: Sendable {
         return text.map { String(cString: $0) }
     }
 
-    /// Tells the host from others, without its name.
+    /// Distinguishes the host from others, without its name.
     var key: String { "\(stableHash(Array(host.utf8)))" }
 
     /// The host's addresses according to the system's resolver; empty if it has none, or does not answer.

@@ -56,7 +56,7 @@ package final class PingResponder: Feature {
         }
     }
 
-    /// Follows the announced addresses, and this node's own.
+    /// Updates the announced addresses, and this node's own.
     package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.announced) { isOutdated = true }
         if changes.contains(.networks), case let fresh = Targets(among: host.view.networks), fresh != targets {

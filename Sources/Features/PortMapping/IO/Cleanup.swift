@@ -3,7 +3,7 @@ import Reporting
 import Wire
 
 extension PortMapper {
-    /// Removes the forwards that a stopped daemon has saved in `tables`, unless another host answers for their address.
+    /// Removes the forwards that a stopped daemon has saved in `tables`, unless another host replies for their address.
     /// It blocks, and `tell` gets each success. Returns whether none remains.
     package static func removeSaved(
         in tables: [String: [String: [String]]], on networks: LocalNetworks, tell: (String) -> Void

@@ -97,7 +97,7 @@ final class GatewayLink: Link {
     }
 
     /// Has the router learn this node's MAC address for an address that no node announces. Returns false, and does
-    /// nothing, if another host answers for it.
+    /// nothing, if another host replies for it.
     func claimAddress() -> Bool {
         guard !isClaimed, let path else { return true }
         isClaimed = true

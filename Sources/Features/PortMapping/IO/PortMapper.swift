@@ -6,7 +6,7 @@ import Reporting
 import System
 import Wire
 
-/// The feature that has the router forward ports from the Internet: it has the timer and the worker of an `Instance`.
+/// The feature that has the router forward ports from the Internet: the timer and the worker of a `ForwardScheduler`.
 package final class PortMapper: Feature {
     /// The parts of the view that can change which node asks for which forward.
     static let parts: Set<ViewPart> = [

@@ -2,8 +2,8 @@ import EventLoop
 import System
 import Wire
 
-/// Hears a PCP or NAT-PMP router announce its restart, or a new external address. Either causes a renewal, so the
-/// contents are not read.
+/// Listens for a PCP or NAT-PMP router to announce its restart, or a new external address. Either causes a renewal, so
+/// the contents are not read.
 final class RestartListener {
     /// After this many datagrams the socket rests, so a flood costs little.
     private static let (burstLimit, rest) = (32, Duration.seconds(1))

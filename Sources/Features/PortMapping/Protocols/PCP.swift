@@ -61,9 +61,9 @@ struct PCP: Client {
     /// miniupnpd replies NO_RESOURCES to a removal both if it lacks the forward and if it fails to delete it. A removal
     /// with a wrong nonce tells them apart: it is NOT_AUTHORIZED while the forward exists.
     private func isAbsent(_ forward: Forward) throws(Refusal) -> Bool {
-        var stranger: Forward = forward
-        stranger.uid = "not \(forward.uid)"
-        return [.success, .noResources].contains(Code(rawValue: try map(stranger, lifetimeSeconds: 0).code))
+        var foreign: Forward = forward
+        foreign.uid = "not \(forward.uid)"
+        return [.success, .noResources].contains(Code(rawValue: try map(foreign, lifetimeSeconds: 0).code))
     }
 
     private func map(_ forward: Forward, lifetimeSeconds: UInt32, options: [UInt8] = []) throws(Refusal) -> Reply {

@@ -6,7 +6,7 @@ import Reporting
 import System
 import Wire
 
-/// The feature that has the only pods of a lost node replaced: it carries out the directives of `Instance`.
+/// The feature that has the only pods of a lost node replaced: it carries out the directives of `LostNodeDetector`.
 package final class Rescheduler: Feature {
     private unowned let host: any FeatureHost
     private let worker: Worker
@@ -14,7 +14,7 @@ package final class Rescheduler: Feature {
     private var events = Mailbox<Instance.Event>()
     private var timer: Timer?
 
-    /// Sends nothing until a node is silent.
+    /// Sends nothing until a node is unreachable.
     package init(host: any FeatureHost) throws(Errno) {
         self.host = host
         worker = try Worker(loop: host.loop)
@@ -24,7 +24,7 @@ package final class Rescheduler: Feature {
     /// How often each action has succeeded.
     package var counts: [String: UInt64] { instance.counts }
 
-    /// Follows the nodes and the leader.
+    /// Handles changes of the nodes and the leader.
     package func update(_ changes: Set<ViewPart>) {
         if !changes.isDisjoint(with: Situation.parts) { handle(.changed) }
     }

@@ -73,7 +73,7 @@ extension BFD {
             return max(desiredInterval, remote.receiveInterval)
         }
 
-        /// Takes one event and says what to do about it.
+        /// Handles an event and returns what to do about it.
         public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
             var directives: [Directive] = []
             noticeStop(at: now)
@@ -123,7 +123,7 @@ extension BFD {
             detectAt = now.advanced(by: Self.slowInterval * 3)
         }
 
-        /// Falls silent without saying that the session ends, since some routers take AdminDown for a failure. The
+        /// Stops sending without saying that the session ends, since some routers take AdminDown for a failure. The
         /// peer's detection time depends on the interval that this side announces, so the last packets announce one
         /// that is long enough for `gap`.
         private mutating func leave(
@@ -234,7 +234,7 @@ extension BFD {
             sendAt = isSending ? instant : nil
         }
 
-        /// Follows a peer that wants packets more or less often than before.
+        /// Adapts to a peer that wants packets more or less often than before.
         private mutating func reschedule(at now: Instant, using rng: inout PRNG) {
             guard isSending, let interval = transmitInterval else {
                 sendAt = nil

@@ -45,7 +45,7 @@ public final class Transport {
         tellEnd()
     }
 
-    /// Takes a connection that the peer has made, with the key of `way`.
+    /// Accepts a connection that the peer has made, with the key of `way`.
     public func accept(_ socket: consuming TCPSocket) {
         do throws(Errno) {
             try socket.limit(by: way.options)

@@ -74,7 +74,7 @@ public struct Session: Sendable {
     /// The index of the established connection.
     var established: Int? { connections.firstIndex { $0.phase == .established } }
 
-    /// Takes one event and says what to do about it.
+    /// Handles an event and returns what to do about it.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var turn = Turn(at: now, using: rng)
         let before = state

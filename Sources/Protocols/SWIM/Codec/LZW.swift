@@ -46,7 +46,7 @@ enum LZW {
         }
     }
 
-    /// Takes codes out of bytes.
+    /// Reads codes from bytes.
     private struct BitReader {
         private let bytes: ArraySlice<UInt8>
         private var position: Int

@@ -17,6 +17,6 @@ public enum Limit {
     /// of 1,000 members take 80 KiB with short names and 850 KiB with the longest names and metadata. The rest is for
     /// the user state.
     public static let streamBytes = 2 << 20
-    /// The most members in a state: four times as many as an `Instance` holds.
+    /// The most members in a state: four times as many as a `GossipProtocol` holds.
     public static let nodesPerState = 4_096
 }

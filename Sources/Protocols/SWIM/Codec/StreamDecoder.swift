@@ -29,7 +29,7 @@ public struct StreamDecoder: Sendable {
         return bytes.isEmpty
     }
 
-    /// Takes the next piece. Returns the message once it is whole. Ignores what follows the message, as memberlist
+    /// Appends the next piece. Returns the message once it is whole. Ignores what follows the message, as memberlist
     /// does.
     ///
     /// - Throws: `SWIMError` if no message can come of these bytes any more. The connection is of no further use then.

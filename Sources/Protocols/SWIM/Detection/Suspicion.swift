@@ -28,7 +28,7 @@ struct Suspicion {
     /// Whether `accuser` suspects the member.
     func isShared(by accuser: String) -> Bool { accusers.contains(accuser) }
 
-    /// Takes a confirmation. Returns false if it is not new, or not needed.
+    /// Records a confirmation. Returns false if it is not new, or not needed.
     mutating func confirm(by accuser: String) -> Bool {
         guard accusers.count <= expected, accusers.insert(accuser).inserted else { return false }
         let share = Logarithm.natural(Double(accusers.count)) / Logarithm.natural(Double(expected + 1))

@@ -2,7 +2,7 @@ internal import EventLoop
 internal import System
 internal import Wire
 
-/// Hears what is sent to a multicast group, on the interfaces that it is given. It uses the same port number as the
+/// Receives what is sent to a multicast group, on the interfaces that it is given. It uses the same port number as the
 /// members' port, so it must be opened after that one.
 ///
 /// A steady stream of packets does not wake the process for each one. After something was read, the next packets wait
@@ -57,7 +57,7 @@ final class GroupPort {
         hear(on: wanted)
     }
 
-    /// Hears the group on exactly these interfaces from now on. An interface that fails is left out, and tried again at
+    /// Joins the group on exactly these interfaces from now on. An interface that fails is left out, and tried again at
     /// the next call.
     func hear(on wanted: Set<UInt32>) {
         self.wanted = wanted

@@ -100,7 +100,7 @@ struct Keys {
         }
     }
 
-    /// Notes which key the member at `source` has used.
+    /// Records which key the member at `source` has used.
     mutating func note(_ choice: Choice, by source: SocketAddress, at now: Instant) {
         switch choice {
         case .long:

@@ -84,7 +84,7 @@ final class Port {
     /// - Throws: `Errno` if the kernel does not take it.
     func send(_ bytes: [UInt8], to group: SocketAddress, by interfaceIndex: UInt32) throws(Errno) {
         guard let sockets else { throw Errno(ENOTCONN, "send a datagram to \(group)") }
-        // Set only when it changes, not for each of the beats that go the same way.
+        // Set only when it changes, not for each of the heartbeats that go the same way.
         if sockets.groupInterface != interfaceIndex {
             try sockets.datagrams.setMulticastInterface(interfaceIndex)
             sockets.groupInterface = interfaceIndex

@@ -20,7 +20,7 @@ struct StreamReader {
         decoder = StreamDecoder(keys.long)
     }
 
-    /// Takes the next piece. Returns the message once it is whole.
+    /// Appends the next piece. Returns the message once it is whole.
     ///
     /// - Throws: `SWIMError` if no message can come of these bytes any more.
     mutating func append(_ piece: ArraySlice<UInt8>) throws(SWIMError) -> Reading? {

@@ -2,10 +2,10 @@ public import EventLoop
 public import System
 public import Wire
 
-/// Carries out the directives of an `Instance`. Has the port, the connections, the timer, and the keys and nonces for
-/// encryption.
+/// Carries out the directives of a `GossipProtocol`. Has the port, the connections, the timer, and the keys and nonces
+/// for encryption.
 public final class Transport {
-    /// Gets what the Instance has learnt.
+    /// Gets what the `GossipProtocol` has learnt.
     public var onReport: (Report) -> Void = { _ in }
     /// Gets the reason why the port cannot be opened, and nil once it can.
     public var onTrouble: (Errno?) -> Void = { _ in }
@@ -42,7 +42,7 @@ public final class Transport {
     private var events = Mailbox<Event>()
     /// The connections that others have begun, by number.
     private var accepted: [Int: Stream] = [:]
-    /// The connections that this node has begun, by the Instance's `id`.
+    /// The connections that this node has begun, by the `GossipProtocol`'s `id`.
     private var begun: [Int: Begun] = [:]
     private var lastAccepted = 0
 
@@ -57,7 +57,8 @@ public final class Transport {
     /// The member `name` before it begins. The others reach it at `address`; it listens at `local`. `secret` and
     /// `others` are those of `use`; without a secret the group encrypts nothing. For `networkRest` after a packet of
     /// `sendToNetwork` was read, no other one wakes the process: a caller that calls `receiveAll` more often reads them
-    /// while it is awake anyway. The Instance's timer may fire up to `timerSlack` late, together with something else.
+    /// while it is awake anyway. The `GossipProtocol`'s timer may fire up to `timerSlack` late, together with something
+    /// else.
     ///
     /// - Throws: `Errno` if the kernel has no random numbers, or the loop takes no timer.
     public init(
@@ -110,7 +111,7 @@ public final class Transport {
         keys.replace(secret, accepting: others, alongside: alongside)
     }
 
-    /// Hands an event to the Instance.
+    /// Hands an event to the `GossipProtocol`.
     public func handle(_ event: Event) {
         events.append(event)
         while let event = events.begin() {
@@ -146,7 +147,7 @@ public final class Transport {
     /// Reads only what was sent to the network, which does not wake the process during `networkRest`.
     public func receiveMulticast() { groupPort?.receive() }
 
-    /// Hears what others send to the network on these interfaces.
+    /// Receives what others send to the network on these interfaces.
     public func hear(on interfaces: Set<UInt32>) {
         groupPort?.hear(on: interfaces)
     }
@@ -318,7 +319,7 @@ public final class Transport {
         }
     }
 
-    /// Tells the Instance how its request has ended.
+    /// Tells the `GossipProtocol` how its request has ended.
     private func tell(_ request: StreamMessage, _ answer: StreamMessage?, id: Int) {
         switch (request, answer) {
         case (.pushPull, .pushPull(let state)?): handle(.pulled(state, id: id))

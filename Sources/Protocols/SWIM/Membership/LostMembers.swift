@@ -64,14 +64,14 @@ struct LostMembers {
         }
     }
 
-    /// Takes the answer to a ping. Returns false if no ping had this number.
+    /// Handles the reply to a ping. Returns false if no ping had this number.
     mutating func answered(_ sequence: UInt32) -> Bool {
         guard let name = byName.first(where: { $0.value.sequence == sequence })?.key else { return false }
         byName[name]?.hasShownLife = true
         return true
     }
 
-    /// Takes a datagram from `address` as a sign of life.
+    /// Counts a datagram from `address` as a sign of life.
     mutating func heard(from address: SocketAddress) {
         guard !byName.isEmpty else { return }
         for (name, lost) in byName where lost.address == address { byName[name]?.hasShownLife = true }

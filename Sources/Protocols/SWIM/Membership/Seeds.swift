@@ -28,7 +28,7 @@ struct Seeds {
         }
     }
 
-    /// Takes a datagram from `address`, where no member listens, as a sign of life.
+    /// Counts a datagram from `address`, where no member listens, as a sign of life.
     mutating func heard(from address: SocketAddress, at now: Instant) {
         guard let seed = byAddress[address], !seed.isUnderWay else { return }
         let earliest = seed.endedAt?.advanced(by: Self.shortestPause) ?? now

@@ -1,6 +1,6 @@
 public import Wire
 
-/// Tells that a member is alive, where it listens and what it says about itself.
+/// Says that a member is alive, where it listens and what it says about itself.
 public struct Alive: Hashable, Sendable {
     /// Incarnation: grows each time the member refutes or changes what it says.
     public var incarnation: UInt32

@@ -1,4 +1,4 @@
-/// Tells that a member is dead, or that it has left if `from` is the member itself.
+/// Says that a member is dead, or that it has left if `from` is the member itself.
 public struct Dead: Hashable, Sendable {
     /// Incarnation: that of the member, as the sender knows it.
     public var incarnation: UInt32

@@ -1,4 +1,4 @@
-/// Tells that a member does not answer.
+/// Says that a member does not reply.
 public struct Suspect: Hashable, Sendable {
     /// Incarnation: that of the member, as the sender knows it.
     public var incarnation: UInt32

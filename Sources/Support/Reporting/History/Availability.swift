@@ -38,7 +38,7 @@ package struct Availability: Codable, Hashable, Sendable {
     /// The key of a node's track.
     package static func key(node name: String) -> String { "node/\(name)" }
 
-    /// Notes the present states. Of the tracks that are not among them, nothing is known from `now` on.
+    /// Records the present states. Of the tracks that are not among them, nothing is known from `now` on.
     package mutating func record(_ states: [(key: String, change: Change)], at now: Int) {
         var gone: [String] = Set<String>(tracks.keys).subtracting(states.map(\.key)).sorted()
         for key in gone { append(Change(time: now, state: .unknown), to: key) }

@@ -47,13 +47,13 @@ package final class HistoryKeeper {
         timer = try? loop.timer(slack: delay / 5) { [unowned self] in save() }
     }
 
-    /// Notes that addresses got another owner.
+    /// Records that addresses got another owner.
     package func note(_ move: Move) {
         let age = move.at.duration(to: loop.now).components.seconds
         append(HistoryEntry(move, time: WallClock.now - Int(age)))
     }
 
-    /// Notes a line of the journal, if it belongs here. `id` is nil for a line of the Shell's.
+    /// Records a line of the journal, if it belongs here. `id` is nil for a line of the Shell's.
     func note(_ priority: Record.Priority, _ text: String, _ id: Record.MessageID?) {
         // The incident says it once. A stall is no incident.
         if let id, id != .nodeStalled, Record.nodeWarnings.contains(id) { return }

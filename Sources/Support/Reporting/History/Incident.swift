@@ -45,7 +45,7 @@ package struct Incident: Codable, Hashable, Sendable {
     /// Whether it was over within `notableSeconds`.
     package var isBrief: Bool { end.map { $0 - start < Self.notableSeconds } ?? false }
 
-    /// Tells this occurrence from all others.
+    /// Distinguishes this occurrence from all others.
     package var anchor: String { "incident-\(String(stableHash(Array(id.utf8)), radix: 36))-\(start)" }
 
     /// The first sentence as text and times: "raspberry was unreachable from ", 12:28, " to ", 12:40, ".".

@@ -21,7 +21,7 @@ extension NodeStatus {
         package var service: String
         /// A `State`. Stored as text, so that an older client can read the states of a newer daemon.
         package var state: String
-        /// The external port, such as `443/tcp`; nil for a mistake in the annotation.
+        /// The external port, such as `443/tcp`; nil for an error in the annotation.
         package var port: String?
         /// The Service's address and port; nil likewise.
         package var target: String?

@@ -39,7 +39,7 @@ package struct NodeStatus: Codable, Hashable {
         var malformed: UInt64
         /// The hosts outside this cluster whose gossip cannot be read; nil from an older daemon.
         package var strangers: [String]?
-        /// The members that get beats by unicast, as this node's multicast does not reach them; nil from an older
+        /// The members that get heartbeats by unicast, as this node's multicast does not reach them; nil from an older
         /// daemon.
         package var unreached: [String]?
 

@@ -36,7 +36,7 @@ struct K3sSettings {
         }
     }
 
-    /// The entries of `key` that are in force: the last one that replaces, and those after it.
+    /// The entries of `key` that are active: the last one that replaces, and those after it.
     func inForce(_ key: String) -> [Entry] {
         let all = entries.filter { $0.key == key }
         return Array(all[(all.lastIndex { !$0.isAppended } ?? 0)...])

@@ -10,7 +10,7 @@ struct ServiceUnit: Hashable {
         "/lib/systemd/system",
     ]
 
-    /// The file that has the `ExecStart=` in force.
+    /// The file that has the active `ExecStart=`.
     var path = ""
     /// The program and its arguments.
     var command: [String] = []

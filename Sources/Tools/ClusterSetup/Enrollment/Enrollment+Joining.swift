@@ -14,8 +14,8 @@ extension Enrollment {
         return try role("lbd-join", in: secret.namespace, reading: [secret.name], for: nodes)
     }
 
-    /// Notes at the Secret where MetalLB is, for the nodes that fetch their kubeconfig. An earlier `lbd enroll`, which
-    /// does not know the note, leaves it in place.
+    /// Records in the Secret where MetalLB is, for the nodes that fetch their kubeconfig. An earlier `lbd enroll`,
+    /// which does not know the note, leaves it in place.
     package func note(_ place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
         let secret = try send(.get, AccountSecret.path, to: "read the Secret \(AccountSecret.key)")
         guard AccountSecret(secret.body)?.metalLB != place else { return }

@@ -14,7 +14,7 @@ extension Enrollment {
 
         """
 
-    /// Makes the pool, unless the cluster has pools. If the mirror at `path` shows that a DHCP pool is in force beside
+    /// Makes the pool, unless the cluster has pools. If the mirror at `path` shows that a DHCP pool is active beside
     /// IPAddressPools, its ConfigMap is brought back.
     package func createPool(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
         let (lacksConfigMap, lacksResources) = (try lacksConfigMap(settings), try lacksResources(settings))

@@ -58,7 +58,7 @@ extension Enrollment {
         try awaitDefinitions(settings)
         // One that the server refuses keeps none of the others away.
         var refusal: EnrollmentError?
-        // A pool comes last: without its advertisement no node would answer for its addresses.
+        // A pool comes last: without its advertisement no node would announce its addresses.
         let documents = try Self.documents(in: text)
         let isPool = { (document: Manifest.Document) in document.name.hasPrefix("IPAddressPool ") }
         for document in documents.filter({ !isPool($0) }) + documents.filter(isPool) {

@@ -8,7 +8,7 @@ extension Enrollment {
     /// How long to wait for the nodes: each asks for its kubeconfig again and again.
     private static let joiningLimit = RootServices.joinPeriod + .seconds(10)
 
-    /// Tells what was done, which nodes have joined, which pools there are, and what comes next. If the nodes do not
+    /// Prints what was done, which nodes have joined, which pools there are, and what comes next. If the nodes do not
     /// join by themselves, says how they do. `programs` are those of MetalLB that run. Unless it `waits`, it tells
     /// the present state.
     package func summarize(

@@ -121,7 +121,7 @@ package struct Enrollment {
         }
     }
 
-    /// Whether the definition in an answer is lbd's: it bears the label that all of lbd's have. Where MetalLB's
+    /// Whether the definition in an answer is lbd's: it has the label that all of lbd's have. Where MetalLB's
     /// manifest was applied over it, the label stays, and an annotation shows whose it is now.
     private static func isOurs(_ definition: [UInt8]) -> Bool {
         let metadata = JSONValue(parsing: definition)?["metadata"]

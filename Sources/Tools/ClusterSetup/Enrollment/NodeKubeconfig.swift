@@ -24,7 +24,7 @@ package struct NodeKubeconfig {
         # owned by root:lbd, with mode 0640: anyone who can read it has lbd's permissions.
         """
 
-    /// Takes the TLS settings for the server from the credentials of an admin or of a kubelet.
+    /// Copies the TLS settings for the server from the credentials of an admin or of a kubelet.
     ///
     /// - Throws: `Errno` if the file of the certificate authority cannot be read.
     package init(_ known: Credentials, server: String, token: String) throws(Errno) {

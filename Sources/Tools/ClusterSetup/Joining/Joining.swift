@@ -31,7 +31,7 @@ package enum Joining {
         switch fetched {
         case .success(let text) where isOurs(present): return Array(text.utf8) == present ? .rest : .write(text)
         case .success:
-            // Somebody has put it there, and it stays in force.
+            // Somebody has put it there, and it stays active.
             guard !isAccepted() else { return .rest }
             return .tell("\(path) does not work, and lbd did not create it: delete it, and lbd fetches a new one")
         // Else the cluster is away or accepts the kubeconfig, and it tells so itself.

@@ -1,18 +1,18 @@
 import Wire
 
-/// Whether each address is answered for by its owner, and by nobody else.
+/// Whether each address is announced by its owner, and by nobody else.
 enum AnswersCheck {
     /// The answers to the question who has an address.
     struct Answer: Hashable {
         /// The address.
         var address: IPAddress
-        /// The node that answers for it, according to the daemon.
+        /// The node that announces it, according to the daemon.
         var owner: String
-        /// The stations that answered; nil if the question could not be asked.
+        /// The MAC addresses that replied; nil if the question could not be asked.
         var stations: [MACAddress]?
     }
 
-    /// The answers, and which station is which node.
+    /// The replies, and which MAC address is which node's.
     struct Evidence {
         /// This node's name.
         var node: String

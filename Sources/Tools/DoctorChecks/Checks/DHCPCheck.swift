@@ -4,7 +4,7 @@ import Wire
 
 /// Whether DHCP servers would hand out addresses of the pools.
 enum DHCPCheck {
-    /// Describes the station that has an Ethernet address.
+    /// Describes the device that has an Ethernet address.
     typealias Naming = (MACAddress) -> String
 
     /// A pool whose addresses come from a DHCP server.
@@ -20,7 +20,7 @@ enum DHCPCheck {
     }
 
     /// `names` are the names of the interfaces on which servers were asked, by index. `pooled` are the interfaces on
-    /// which this node answers for addresses of the pools. `leasing` is the pool that needs a DHCP server.
+    /// which this node announces addresses of the pools. `leasing` is the pool that needs a DHCP server.
     static func findings(
         _ result: SurveyTransport.Result, names: [UInt32: String], pooled: Set<UInt32>, pools: [Pool],
         leasing: Leasing? = nil, naming: Naming

@@ -18,7 +18,7 @@ enum KernelCheck {
         var dropsForwarded = false
         /// Whether a pool has addresses of IPv6.
         var needsIPv6 = false
-        /// Whether the node answers for addresses outside the interfaces' own networks.
+        /// Whether the node announces addresses outside the interfaces' own networks.
         var answersAnywhere = false
         /// Whether this node has k3s, whose API server is down or not ready.
         var isK3sWaiting = false
@@ -43,7 +43,7 @@ enum KernelCheck {
             + unread
     }
 
-    /// kube-proxy in IPVS mode gives all addresses of Services to the node, and the kernel answers for every address
+    /// kube-proxy in IPVS mode gives all addresses of Services to the node, and the kernel replies for every address
     /// that it has.
     private static func ipvs(_ evidence: Evidence) -> [Finding] {
         let loud = evidence.interfaces.filter { !$0.isStrict }.map(\.name)

@@ -1,10 +1,10 @@
 /// What WiFi means for the interfaces in use.
 enum WirelessCheck {
-    /// A wireless interface on which this node can answer for addresses.
+    /// A wireless interface on which this node can announce addresses.
     struct Radio: Hashable {
         /// The interface.
         var name: String
-        /// How many addresses this node answers for there; nil without a daemon.
+        /// How many addresses this node announces there; nil without a daemon.
         var addressCount: Int?
         /// Whether it saves power; nil if its driver does not say.
         var savesPower: Bool?

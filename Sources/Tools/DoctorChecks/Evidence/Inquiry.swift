@@ -3,8 +3,8 @@ import EventLoop
 import System
 import Wire
 
-/// Asks by ARP and neighbour discovery who has which address: first those of the nodes, to learn their stations, then
-/// those of Services.
+/// Asks by ARP and neighbour discovery who has which address: first those of the nodes, to learn their MAC addresses,
+/// then those of Services.
 final class Inquiry {
     /// How many questions are open at once; a `Resolver` allows more.
     private static let batch = 32
@@ -14,8 +14,8 @@ final class Inquiry {
     private var resolver: ResolverTransport?
     private var waiting: [ScopedAddress] = []
     private var open: Set<ScopedAddress> = []
-    /// The stations that answered each question, in the order of their answers. Questions that could not be asked are
-    /// missing.
+    /// The MAC addresses that replied to each question, in the order of their replies. Questions that could not be
+    /// asked are missing.
     private(set) var answers: [ScopedAddress: [MACAddress]] = [:]
 
     init(loop: Loop) throws(Errno) {

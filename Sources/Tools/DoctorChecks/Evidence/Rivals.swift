@@ -1,7 +1,7 @@
 import System
 import Wire
 
-/// Finds the files on this node by which keepalived or kube-vip answers for an address.
+/// Finds the files on this node by which keepalived or kube-vip announces an address.
 enum Rivals {
     /// Where such files are: files, and folders of manifests.
     struct Places {

@@ -10,7 +10,7 @@ struct Surroundings: Sendable {
         var address: IPAddress
         /// What it is, in words that complete "it is …".
         var reason: String
-        /// Whether it is a mistake to correct. That a pool runs to the end of a subnet is common, and does no harm.
+        /// Whether the user should correct it. That a pool runs to the end of a subnet is common, and does no harm.
         var isMistake: Bool
         /// Whether the address should be removed from a node, rather than from the pool.
         var isLeftover: Bool
@@ -26,16 +26,16 @@ struct Surroundings: Sendable {
     init(node name: String, links: [Link], others: [String: [Prefix]], gateways: [IPAddress]) {
         self.links = links.sorted { $0.interface.index < $1.interface.index }
         localNetworks = LocalNetworks(links)
-        var presences = others.filter { $0.key != name }.mapValues { Presence(prefixes: $0, hasNamedInterface: false) }
-        self.others = presences.values.map { $0 }
-        presences[name] = localNetworks.presence
-        obstacles = Obstacles(presences: presences, nodes: [:], gateways: gateways)
+        var attributes = others.filter { $0.key != name }.mapValues { Presence(prefixes: $0, hasNamedInterface: false) }
+        self.others = attributes.values.map { $0 }
+        attributes[name] = localNetworks.presence
+        obstacles = Obstacles(presences: attributes, nodes: [:], gateways: gateways)
     }
 
     /// The interfaces that addresses can be answered on, ascending by index.
     var usable: [Link] { links.filter(\.isUsable) }
 
-    /// The usable interfaces that answer for addresses of `range`, ascending by index.
+    /// The usable interfaces that announce addresses of `range`, ascending by index.
     func interfaces(for range: AddressRange) -> [Link] {
         // One address for each network that the range is part of.
         let near = usable.flatMap(\.interface.addresses).filter { $0.touches(range) }.map {
