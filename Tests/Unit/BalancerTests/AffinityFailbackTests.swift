@@ -10,7 +10,7 @@ import Wire
 
     private func at(_ seconds: Int) -> Instant { Instant.zero.advanced(by: .seconds(seconds)) }
 
-    /// The seconds at which the address is offered, if its old owner is away at these.
+    /// The seconds at which the address is offered back, given the seconds at which its previous owner is down.
     private func offers(awayAt away: Set<Int>, _ failback: AffinityFailback = AffinityFailback()) -> [Int] {
         var failback = failback
         failback.note(Self.address, takenFrom: "old", at: at(0))
@@ -22,7 +22,7 @@ import Wire
         #expect(offers(awayAt: [0, 1, 2, 5, 6, 10]) == [16, 17, 18, 19])
     }
 
-    @Test func aLongOutageOrLongFlappingIsFinal() {
+    @Test func noFailbackFollowsALongOutageOrLongFlapping() {
         #expect(offers(awayAt: Set(0...5)) == [])
         #expect(offers(awayAt: Set(stride(from: 0, to: 70, by: 3))) == [])
     }
@@ -34,7 +34,7 @@ import Wire
         #expect(offers(awayAt: [0], failback).isEmpty == !isOffered)
     }
 
-    @Test func anOfferCountsOnceAndOnlyForItsNode() {
+    @Test func anOfferIsAcceptedOnceAndOnlyByItsNode() {
         var failback = AffinityFailback()
         failback.hearOffer(of: Self.address, to: "old", at: at(0))
         let answers = [("other", 0), ("old", 2), ("old", 1), ("old", 1)].map {
@@ -43,7 +43,7 @@ import Wire
         #expect(answers == [false, false, true, false])
     }
 
-    @Test func anOfferIsWrittenAndReadAsItIs() throws {
+    @Test func anOfferRoundTripsThroughItsWireFormat() throws {
         let message = DirectMessage(sender: "pi2", .offer(Self.address, to: "pi1"))
         let bytes: [UInt8] = [13, 1, 3, 0x70, 0x69, 0x32, 4, 192, 168, 1, 100, 3, 0x70, 0x69, 0x31]
         #expect(message.bytes == bytes)

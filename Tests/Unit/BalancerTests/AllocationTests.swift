@@ -29,7 +29,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    @Test func anAddressStaysWhenTheDaemonStartsAnew() {
+    @Test func aServiceKeepsItsAddressAcrossADaemonRestart() {
         var rig = Rig.leader(services: [.named("a", ingress: ["192.168.1.245"]), .named("b")])
         #expect(rig.address(of: "a") == "192.168.1.245")
         #expect(rig.address(of: "b") == "192.168.1.240")
@@ -65,7 +65,7 @@ import Wire
         #expect(rig.address(of: "d") == "192.168.1.241")
     }
 
-    @Test func poolsCountInTheirOrderAndBuggyAddressesAreLeftOut() throws {
+    @Test func poolsAreUsedInOrderAndBuggyAddressesAreSkipped() throws {
         let ranges = ["10.0.1.254-10.0.2.1", "10.0.0.1-10.0.0.9", "10.0.9.0-10.0.9.9"].compactMap(
             AddressRange.init(text:))
         try #require(ranges.count == 3)
@@ -94,14 +94,14 @@ import Wire
         ),
         ("fd00::1", "\"fd00::1\" contains no IPv4 address: check the Service's spec.ipFamilies"),
     ])
-    func anAddressThatCannotBeHadIsRefused(wish: String, reason: String) {
+    func aRequestForAnUnavailableAddressIsRefused(wish: String, reason: String) {
         var rig = Rig.leader(services: [.named("a")])
         rig.put(.named("b", address: wish))
         #expect(rig.address(of: "b") == nil)
         #expect(rig.messages.last == "Failed to allocate IP for \"default/b\": \(reason)")
     }
 
-    @Test func anAddressInUseIsGivenOnceItIsFree() {
+    @Test func aRequestedAddressInUseIsAssignedOnceItIsFree() {
         var rig = Rig.leader(services: [.named("a")])
         rig.put(.named("b", address: "192.168.1.240"))
         #expect(rig.address(of: "a") == "192.168.1.240" && rig.address(of: "b") == nil)
@@ -109,7 +109,7 @@ import Wire
         #expect(rig.address(of: "b") == "192.168.1.240")
     }
 
-    @Test func aServiceMovesWhenItsOwnWishChangesAndKeepsWhatItHasUntilItCan() {
+    @Test func aServiceKeepsItsAddressUntilItsNewRequestCanBeMet() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.change("a") { $0.loadBalancerIP = "192.168.1.241" }
         #expect(rig.address(of: "a") == "192.168.1.240")
@@ -122,7 +122,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.244")
     }
 
-    @Test func otherTypesAndClassesAreNotOursAndAnAddressLeftBehindIsCleared() {
+    @Test func otherTypesAndClassesAreIgnoredAndALeftoverAddressIsCleared() {
         var rig = Rig.leader(services: [.named("a")])
         rig.change("a") { $0.isLoadBalancer = false }
         #expect(rig.services[.named("a")]?.ingress == [])
@@ -154,8 +154,8 @@ import Wire
 
     // MARK: Networks
 
-    /// The first pool is from another house.
-    @Test func aPoolInNobodysNetworkIsPassedOver() throws {
+    /// The first pool is left over from another network.
+    @Test func aPoolOutsideEveryNodesSubnetIsSkipped() throws {
         let ranges = ["10.0.0.240-10.0.0.250", "192.168.1.240-192.168.1.250"].compactMap(AddressRange.init(text:))
         try #require(ranges.count == 2)
         let old = Pool(name: "old", ranges: [ranges[0]])
@@ -169,7 +169,7 @@ import Wire
         #expect(routed.address(of: "a") == "10.0.0.240", "routers need no network in common")
     }
 
-    @Test(arguments: [nil, "10.0.0.245"]) func whereNoPoolCanBeReachedTheServiceIsToldAndWaits(wish: String?) {
+    @Test(arguments: [nil, "10.0.0.245"]) func aServiceWaitsWithAnEventIfNoPoolIsReachable(wish: String?) {
         var rig = Rig.leader(pools: Rig.pools("10.0.0.240-10.0.0.250"))
         rig.put(.named("a", address: wish))
         #expect(rig.address(of: "a") == nil)
@@ -215,7 +215,7 @@ import Wire
 
     // MARK: Duplicates and foreign statuses
 
-    @Test func ofTwoWithOneAddressTheOlderRecordKeepsIt() {
+    @Test func theFirstAssigneeKeepsADuplicateAddress() {
         var rig = Rig.leader(services: [.named("old"), .named("young", address: "192.168.1.245")])
         rig.clear()
         rig.change("young") {
@@ -227,7 +227,7 @@ import Wire
         #expect(rig.events.filter { $0.level == .warning }.map(\.reason) == ["DuplicateAddress"])
     }
 
-    @Test func aDuplicateThatCannotMoveGoesWithout() {
+    @Test func aDuplicateLosesItsAddressIfNoOtherIsFree() {
         var rig = Rig.leader(
             pools: Rig.pools("192.168.1.240-192.168.1.240"),
             services: [.named("a", ingress: ["192.168.1.240"]), .named("b", ingress: ["192.168.1.240"])])

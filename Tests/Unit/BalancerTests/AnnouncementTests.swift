@@ -6,7 +6,7 @@ import Wire
 @testable import Balancer
 
 @Suite struct AnnouncementTests {
-    /// Nil, which equals no claim, for a text that is no address.
+    /// Parses `text` as a claim. Returns nil, which equals no claim, if it is not an address.
     private func claim(_ text: String, on index: UInt32 = 2) -> ScopedAddress? {
         IPAddress(text).map { ScopedAddress($0, on: index) }
     }
@@ -19,7 +19,7 @@ import Wire
         return rig
     }
 
-    @Test func anAddressIsAnsweredForOnceItHasAnEndpoint() throws {
+    @Test func anAddressIsAnnouncedOnceItHasAnEndpoint() throws {
         var rig = Rig.leader()
         rig.put(.named("a"))
         #expect(rig.claims.isEmpty)
@@ -58,7 +58,7 @@ import Wire
         #expect(rig.messages == ["announcing from node \"pi1\""])
     }
 
-    @Test func aLinkThatGoesDownSilencesAtOnceAndIsPublished() throws {
+    @Test func aLinkDownReleasesAddressesAtOnceAndIsPublished() throws {
         var rig = announcing()
         rig.clear()
         rig.send(.links([Rig.link(isUp: false)]))
@@ -69,7 +69,7 @@ import Wire
         #expect(rig.claims == [claim("192.168.1.240")])
     }
 
-    @Test func anAddressIsAnsweredOnTheInterfaceInItsSubnetElseOnNamedOnes() throws {
+    @Test func anAddressIsAnnouncedOnTheInterfaceInItsSubnetElseOnNamedOnes() throws {
         var rig = announcing()
         var named = Rig.link(4, "vlan7", "10.0.0.1/24")
         named.isNamed = true
@@ -81,8 +81,8 @@ import Wire
         #expect(rig.lease("lbd-node-pi1")?.addresses == "10.0.0.1/24,named,edition:0.6")
     }
 
-    /// Two would be two hosts to the clients, which would find now one, now the other.
-    @Test func ofTwoInterfacesInOneNetworkTheCableAnswersAndTheRadioIsTheReserve() throws {
+    /// If both announced, clients would see two hosts and alternate between them.
+    @Test func inOneSubnetTheWiredInterfaceAnnouncesAndWiFiIsTheFallback() throws {
         var rig = announcing()
         rig.send(Group.member("pi2"))
         var radio = Rig.link(1, "wlan0", "192.168.1.61/24")
@@ -94,7 +94,7 @@ import Wire
         #expect(rig.claims == [claim("192.168.1.240", on: 1)])
         #expect(rig.releases == [claim("192.168.1.240")])
         rig.clear()
-        // Its address comes a little later.
+        // The wired interface gets its address a little later.
         rig.send(.links([radio, Rig.link(2, "eth0", "fe80::1/64")]))
         rig.send(.links([radio, Rig.link()]))
         #expect(rig.claims == [claim("192.168.1.240")])
@@ -102,8 +102,8 @@ import Wire
         #expect(!rig.networkDirectives.contains(.answer(false)), "it was there all the time")
     }
 
-    /// A VLAN that is named without an address is there for the addresses of that VLAN.
-    @Test func whatIsInNobodysNetworkIsAnsweredForOnNamedInterfacesWithoutAnAddress() throws {
+    /// A named VLAN interface without an address is meant for the addresses of that VLAN.
+    @Test func anAddressOutsideAllSubnetsIsAnnouncedOnNamedUnnumberedInterfaces() throws {
         let address = try #require(IPAddress("192.168.30.240"))
         var (lan, vlan) = (Rig.link(), Rig.link(3, "eth0.30", "fe80::1/64"))
         lan.isNamed = true
@@ -114,12 +114,12 @@ import Wire
         #expect(LocalNetworks([lan, vlan]).interfaces(for: try #require(IPAddress("192.168.1.240"))) == [2])
     }
 
-    /// Those of Calico, Cilium, kube-router and Docker.
+    /// The interfaces of Calico, Cilium, kube-router and Docker.
     @Test(arguments: [
         ("vxlan.calico", "10.42.1.0/32"), ("cilium_host", "10.0.1.5/32"), ("cilium_vxlan", "fe80::2/64"),
         ("kube-bridge", "10.244.1.1/24"), ("br-0123456789ab", "172.18.0.1/16"),
     ])
-    func whatContainersHaveMakesNoCable(name: String, addresses: String) {
+    func containerInterfacesDoNotCountAsWired(name: String, addresses: String) {
         var radio = Rig.link(3, "wlan0")
         radio.isWireless = true
         let ranges = Rig.pool.pools.flatMap(\.ranges)
@@ -128,7 +128,7 @@ import Wire
         #expect(!LocalNetworks([Rig.link()]).isWireless(for: ranges))
     }
 
-    /// What keeps an interface from answering.
+    /// A reason why an interface cannot announce addresses.
     enum Obstacle: CaseIterable {
         case excluded, loopback, noARP, noBroadcast, port, noMACAddress, down
 
@@ -146,7 +146,7 @@ import Wire
     }
 
     @Test(arguments: Obstacle.allCases)
-    func interfacesThatCannotAnswerAreLeftAlone(obstacle: Obstacle) throws {
+    func interfacesThatCannotAnnounceAreSkipped(obstacle: Obstacle) throws {
         let address = try #require(IPAddress("192.168.1.240"))
         var link = Rig.link()
         #expect(LocalNetworks([link]).interfaces(for: address) == [2])
@@ -154,7 +154,7 @@ import Wire
         #expect(LocalNetworks([link]).interfaces(for: address) == [])
     }
 
-    @Test func aBGPPoolIsAllocatedFromButNotAnswered() throws {
+    @Test func aBGPPoolIsAllocatedFromButNotAnnouncedOnLayer2() throws {
         let range = try #require(AddressRange(text: "192.168.1.240-192.168.1.250"))
         var rig = Rig.leader(pools: Pools(pools: [Pool(name: "far", announcementProtocol: .bgp, ranges: [range])]))
         rig.put(.named("a"))
@@ -163,7 +163,7 @@ import Wire
         #expect(rig.claims.isEmpty)
     }
 
-    @Test func aPoolWithoutAnAdvertisementIsAllocatedFromAndNotAnswered() {
+    @Test func aPoolWithoutAnAdvertisementIsAllocatedFromButNotAnnounced() {
         var pools = Rig.pool
         pools.pools[0].l2Advertisements = []
         var rig = Rig.leader(pools: pools)
@@ -197,7 +197,7 @@ import Wire
         #expect(next.events.isEmpty)
     }
 
-    @Test func aNodeThatNobodyKnowsSaysSoAndIsNoCandidate() {
+    @Test func aNodeWithoutANodeObjectReportsItAndIsNoCandidate() {
         var rig = Rig()
         rig.send(.pools(Rig.pool, from: .file))
         rig.put(.named("a"))
@@ -209,7 +209,7 @@ import Wire
         #expect(rig.status?.contains("no Node is named \"pi1\"") == true)
     }
 
-    @Test func theStatusLineReadsAsPromised() {
+    @Test func theStatusLineCountsServicesAddressesAndNodes() {
         var rig = announcing()
         rig.put(.named("b"))
         rig.putEndpoints("b", on: ["pi1"])
@@ -222,7 +222,7 @@ import Wire
         #expect(rig.status == "announcing 3 of 3 services on eth0; " + rest)
     }
 
-    @Test func theStatusLineTellsOfARadio() {
+    @Test func theStatusLineMarksAWiFiInterface() {
         var rig = announcing()
         var link = Rig.link()
         link.isWireless = true

@@ -7,13 +7,13 @@ import Wire
 @testable import Allocation
 @testable import Balancer
 
-/// Addresses that come back to their Services.
+/// Services get their previous addresses back.
 @Suite struct BindingsTests {
     private func address(_ last: Int) -> IPAddress { .v4(IPv4Address(rawValue: 0xC0A8_0100 + UInt32(last))) }
 
-    // MARK: Who gets what
+    // MARK: Allocation
 
-    @Test func aServiceThatIsMadeAnewHasItsAddressAgain() {
+    @Test func aRecreatedServiceGetsItsPreviousAddress() {
         var rig = Rig.leader(services: [.named("a"), .named("b"), .named("c")])
         rig.delete("b")
         rig.put(.named("d"))
@@ -22,7 +22,7 @@ import Wire
         #expect(rig.address(of: "b") == "192.168.1.241")
     }
 
-    @Test func aServiceThatWasNoLoadBalancerForAWhileHasItsAddressAgain() {
+    @Test func aServiceThatBecomesALoadBalancerAgainGetsItsPreviousAddress() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.change("a") { $0.isLoadBalancer = false }
         #expect(rig.services[.named("a")]?.ingress == [])
@@ -31,7 +31,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240" && rig.address(of: "c") == "192.168.1.242")
     }
 
-    @Test func sharersThatAreMadeAnewShareAgain() {
+    @Test func recreatedServicesShareTheirPreviousAddressAgain() {
         let key = ["metallb.io/allow-shared-ip": "dns"]
         var rig = Rig.leader(services: [.named("first"), .named("tcp", annotations: key)])
         rig.put(.named("udp", port: 53, annotations: key))
@@ -43,8 +43,8 @@ import Wire
         #expect(rig.address(of: "udp") == "192.168.1.241" && rig.address(of: "tcp") == "192.168.1.241")
     }
 
-    /// Whoever needs one gets it, and of several the one that nobody has had for longest.
-    @Test func whatIsRememberedIsGivenLast() {
+    /// If no other address is free, a Service gets the previous address that was released longest ago.
+    @Test func previousAddressesOfOtherServicesAreAssignedLast() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.240-192.168.1.242"))
         for name in ["a", "b", "c"] { rig.put(.named(name)) }
         rig.delete("b")
@@ -55,8 +55,8 @@ import Wire
         #expect(rig.address(of: "b") == "192.168.1.240", "its own is somebody else's now")
     }
 
-    /// The others are probed one after the other, which takes long for many.
-    @Test(arguments: [16, 17]) func manyAtOnceDoNotWaitForNewAddresses(count: Int) {
+    /// Unused addresses are probed one after another, which takes long for many Services.
+    @Test(arguments: [16, 17]) func aLargeBurstReusesPreviousAddressesWithoutWaiting(count: Int) {
         var rig = Rig()
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.199"), from: .file))
@@ -70,7 +70,7 @@ import Wire
         #expect(given.count == (count == 17 ? 17 : 0))
     }
 
-    @Test func whatAServiceAsksForComesBeforeWhatItHad() {
+    @Test func aRequestedAddressTakesPrecedenceOverTheHistory() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.delete("a")
         rig.put(.named("a", address: "192.168.1.250"))
@@ -79,9 +79,9 @@ import Wire
         #expect(rig.address(of: "c") == "192.168.1.240", "memory keeps nothing from a Service that asks for it")
     }
 
-    // MARK: Where it is kept
+    // MARK: Storage
 
-    @Test(.slow) func theLeaderWritesDownWhatServicesLost() {
+    @Test(.slow) func theLeaderRecordsReleasedAddressesInALease() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.pass(.seconds(20))
         #expect(rig.lease("lbd-bindings") == nil, "there is nothing to remember")
@@ -98,7 +98,7 @@ import Wire
         #expect(rig.lease("lbd-bindings")?.addresses == "192.168.1.241 default/b 0" && rig.writes(isOurs).count == 1)
     }
 
-    @Test func whoeverDeletesTheLeaseHasAllForgotten() {
+    @Test func deletingTheLeaseClearsTheHistory() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.delete("a")
         rig.pass(.seconds(20))
@@ -107,7 +107,7 @@ import Wire
         #expect(rig.address(of: "new") == "192.168.1.240")
     }
 
-    @Test func whoeverLeadsLaterKnowsIt() {
+    @Test func aLaterLeaderLoadsTheHistoryFromTheLease() {
         var rig = Rig()
         rig.send(.pools(Rig.pool, from: .file))
         rig.putLease("lbd-bindings") {
@@ -120,8 +120,8 @@ import Wire
             ["new", "web", "api"].map { rig.address(of: $0) } == ["192.168.1.241", "192.168.1.245", "192.168.1.240"])
     }
 
-    /// The whole cluster was off, and k3s's ServiceLB came back before any daemon looked.
-    @Test func whatThisNodeKnewLastCountsToo() {
+    /// The whole cluster was off, and k3s's ServiceLB overwrote the statuses before any daemon saw them.
+    @Test func theNodesSavedStateIsAddedToTheHistory() {
         let saved = Saved(remembered: [address(245): [.named("web")], address(246): [.named("api")]])
         let services = [Service.named("web", ingress: ["192.168.1.11"]), .named("api", ingress: ["192.168.1.247"])]
         var rig = Rig.leader(services: services, saved: saved)
@@ -131,7 +131,7 @@ import Wire
         #expect(rig.lease("lbd-bindings") == nil)
     }
 
-    @Test func theTextFormHoldsAllAndWhatCannotBeReadIsLeftOut() {
+    @Test func theTextFormRoundTripsAndSkipsInvalidEntries() {
         var bindings = Bindings()
         bindings.release(address(1), by: .named("a"))
         bindings.age(by: 6)
@@ -144,7 +144,7 @@ import Wire
             Bindings.bindings(in: "192.168.1.3 default/c 1 more").map(\.service) == [.named("c")], "a newer daemon's")
     }
 
-    @Test func itIsForgottenAfterAMonthAndNeverTooMuch() {
+    @Test func entriesExpireAfterAMonthAndTheHistoryIsBounded() {
         var bindings = Bindings()
         bindings.release(address(1), by: .named("a"))
         for _ in 0..<120 { bindings.age(by: 6) }

@@ -61,7 +61,7 @@ extension ClusterViewTests {
         #expect(announced(rig) == ["192.168.1.240"])
     }
 
-    @Test func aRememberedAddressIsAnnouncedInAnOfflineStart() {
+    @Test func aSavedAddressIsAnnouncedInAnOfflineStart() {
         var rig = Rig(saved: Saved(announced: [:], remembered: [Self.address: [.named("web")]]))
         rig.send(.pools(Rig.pool, from: .file))
         #expect(announced(rig).isEmpty)

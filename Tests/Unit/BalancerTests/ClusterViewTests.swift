@@ -41,8 +41,8 @@ import Wire
         #expect(daemon() == .silent)
     }
 
-    /// Its heartbeats may come before the gossip tells of it.
-    @Test func aNewDaemonIsNotTakenForTheOldOne() {
+    /// The new daemon's heartbeats may arrive before the gossip reports it.
+    @Test func aNewDaemonIsNotMistakenForTheOldOne() {
         var rig = Rig.leader()
         rig.send(Group.member("pi2"))
         #expect(rig.node.view.hosts["pi2"]?.process == 7)
@@ -79,7 +79,7 @@ import Wire
         #expect(rig.changes.isEmpty)
     }
 
-    @Test func itHasTheServedServicesWithTheirAddresses() {
+    @Test func theViewListsTheServedServicesWithTheirAddresses() {
         var foreign = Service.named("foreign")
         foreign.loadBalancerClass = "example.com/other"
         foreign.ingress = [.ip("10.9.9.9")]
@@ -88,7 +88,7 @@ import Wire
         #expect(view.services.map { "\($0.metadata.key.name) \($0.ingressAddresses)" } == ["web [192.168.1.240]"])
     }
 
-    @Test func itHasTheNetworksAndGateways() throws {
+    @Test func theViewListsTheNetworksAndGateways() throws {
         var rig = Rig.leader()
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.changes = []

@@ -23,14 +23,14 @@ import Wire
         }.last
     }
 
-    @Test func theFileServesBeforeTheServerIsHeardFrom() {
+    @Test func thePoolsFileAppliesBeforeTheAPIServerResponds() {
         var rig = Rig()
         rig.send(.pools(Self.small, from: .file))
         #expect(listened(rig) == ["192.168.1.240-192.168.1.241"])
         #expect(rig.status?.contains("waiting for the API server") == true)
     }
 
-    @Test func theConfigMapRulesAndIsMirroredOnce() {
+    @Test func theConfigMapOverridesTheFileAndIsMirroredOnce() {
         var rig = Rig.leader()
         rig.clear()
         rig.send(.pools(Self.other, from: configMap("one")))
@@ -43,7 +43,7 @@ import Wire
         #expect(mirrored(rig) == ["one", "two, but the same"])
     }
 
-    /// The Shell must know that the file is a mirror now, to put edits of it back.
+    /// The Shell must know that the file is now a mirror, so that it reverts edits to it.
     @Test func aConfigMapIsMirroredAlsoWhereTheFileGaveTheSamePools() {
         var rig = Rig.leader()
         rig.send(.pools(Rig.pool, from: configMap("the same")))
@@ -71,7 +71,7 @@ import Wire
         #expect(rig.records.contains(.poolsRefused))
     }
 
-    @Test func whatWouldTakeAnAddressAwayIsRefusedUntilItsServiceGivesItUp() {
+    @Test func poolsThatDropAnAssignedAddressAreRefusedUntilItIsReleased() {
         var rig = Rig.leader(services: [.named("a"), .named("b")])
         rig.clear()
         rig.send(.pools(Self.other, from: configMap("other")))
@@ -90,7 +90,7 @@ import Wire
         #expect(mirrored(rig) == ["other"])
     }
 
-    @Test func aBrokenConfigMapChangesNothingAndIsToldOncePerVersion() {
+    @Test func aBrokenConfigMapChangesNothingAndIsReportedOncePerVersion() {
         var rig = Rig.leader()
         rig.clear()
         for _ in 0..<2 { rig.send(.poolsRefused(problem: "config:3:1: error: …", from: configMap("bad"))) }
@@ -104,7 +104,7 @@ import Wire
         #expect(rig.status?.hasPrefix("announcing") == true)
     }
 
-    @Test func aDeletedConfigMapLeavesThePoolsAndTheFileCountsAgain() {
+    @Test func aDeletedConfigMapKeepsThePoolsAndTheFileAppliesAgain() {
         var rig = Rig.leader()
         rig.send(.pools(Self.small, from: configMap("small")))
         rig.send(.change(.deleted(.configMap, ObjectKey(namespace: "metallb-system", name: "config"))))
@@ -113,7 +113,7 @@ import Wire
         #expect(rig.pools == Self.other)
     }
 
-    @Test func aBrokenFileIsNoProblemWhileTheConfigMapRules() {
+    @Test func aBrokenFileIsIgnoredWhileTheConfigMapIsActive() {
         var rig = Rig.leader()
         rig.send(.pools(Self.small, from: configMap("small")))
         rig.clear()
@@ -123,7 +123,7 @@ import Wire
 
     // MARK: Custom resources
 
-    @Test func customResourcesComeBeforeTheConfigMapAndTheFile() {
+    @Test func customResourcesOverrideTheConfigMapAndTheFile() {
         var rig = Rig.leader()
         rig.send(.pools(Self.small, from: configMap("old")))
         rig.clear()
@@ -135,7 +135,7 @@ import Wire
         #expect(rig.pools == Self.other && !rig.records.contains(.poolsRefused))
     }
 
-    @Test func theConfigMapCountsAgainWhenTheyAreGone() {
+    @Test func theConfigMapAppliesAgainWhenTheCustomResourcesAreDeleted() {
         var rig = Rig.leader()
         rig.send(.pools(Self.other, from: .resources(text: "new")))
         rig.send(.pools(Self.small, from: configMap("old")))
@@ -150,8 +150,8 @@ import Wire
         #expect(rig.pools == Self.small)
     }
 
-    /// `helm uninstall metallb` deletes the definitions, and with them the L2Advertisements, perhaps before the pools.
-    @Test func whenTheirDefinitionsGoTheAddressesAreAnsweredForStill() {
+    /// `helm uninstall metallb` deletes the CRDs, and with them the L2Advertisements, perhaps before the pools.
+    @Test func addressesStayAnnouncedWhenTheCRDsAreDeleted() {
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi1"])
         rig.send(.pools(Rig.pool, from: .resources(text: "both")))
@@ -170,7 +170,7 @@ import Wire
         #expect(rig.directives.contains(.mirror(.resources(text: "", beside: Rig.pool.pools))), "also after a restart")
     }
 
-    /// The nodes are in another network behind a new router, and the pool is corrected before or after they are.
+    /// The nodes move to another network behind a new router, and the pool is corrected before or after the move.
     @Test(arguments: [true, false]) func addressesThatNoNodeCanAnnounceAreNotProtected(isCorrectedFirst: Bool) {
         let corrected = Rig.pools("192.168.178.240-192.168.178.250")
         var rig = Rig.leader(services: [.named("a")])
@@ -187,7 +187,7 @@ import Wire
         #expect(rig.pools == corrected && rig.address(of: "a") == "192.168.178.240" && rig.answered.count == 1)
     }
 
-    @Test func neitherAreThoseOfABGPPoolWithoutPeers() {
+    @Test func addressesOfABGPPoolWithoutPeersAreNotProtected() {
         var routed = Rig.pools("10.9.0.1-10.9.0.9")
         routed.pools = [Pool(name: "routed", announcementProtocol: .bgp, ranges: routed.pools[0].ranges)]
         var rig = Rig.leader(pools: routed, services: [.named("a")])
@@ -197,8 +197,8 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.100")
     }
 
-    /// A ConfigMap beside them stays in force.
-    @Test func thoseThatCannotBeReadReplaceNothing() {
+    /// An existing ConfigMap stays active.
+    @Test func invalidCustomResourcesDoNotReplaceTheConfigMap() {
         var rig = Rig.leader()
         rig.send(.poolsRefused(problem: "IPAddressPool lb/home: error: …", from: .resources(text: "bad")))
         #expect(rig.status?.hasPrefix("new pools refused: IPAddressPool lb/home: error: …; ") == true)
@@ -208,7 +208,7 @@ import Wire
         #expect(rig.pools == Self.small && rig.status?.hasPrefix("announcing") == true)
     }
 
-    @Test func aMistakeInThemLeavesThoseInForce() {
+    @Test func anErrorInTheCustomResourcesKeepsTheActivePools() {
         var rig = Rig.leader()
         rig.send(.pools(Self.other, from: .resources(text: "good")))
         rig.send(.poolsRefused(problem: "bad", from: .resources(text: "bad")))
@@ -218,7 +218,7 @@ import Wire
         #expect(rig.pools == Self.small && rig.status?.hasPrefix("announcing") == true)
     }
 
-    @Test func theyTakeNoAddressFromAService() {
+    @Test func customResourcesThatDropAnAssignedAddressAreRefused() {
         var rig = Rig.leader(services: [.named("a")])
         rig.send(.pools(Self.other, from: .resources(text: "other")))
         #expect(rig.pools == Rig.pool && rig.records.contains(.poolsRefused))
@@ -226,8 +226,8 @@ import Wire
         #expect(rig.pools == Self.other)
     }
 
-    /// `kubectl replace` and Helm delete objects and create them anew. After a minute the change was meant.
-    @Test func aPoolThatGoesLeavesItsAddressesForAMinute() {
+    /// `kubectl replace` and Helm delete and recreate objects. A change that lasts a minute counts as intended.
+    @Test func servicesKeepTheAddressesOfADeletedPoolForAMinute() {
         let moved = Rig.pools("192.168.1.200-192.168.1.210")
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi1"])

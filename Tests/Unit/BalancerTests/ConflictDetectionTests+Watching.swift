@@ -8,7 +8,7 @@ import Wire
 @testable import Balancer
 @testable import Layer2
 
-/// Hosts that take an address later: the leader hears them, and the owner of the address defends it.
+/// Hosts that start using an address later: the leader sees their claims, and the address's owner defends it.
 extension ConflictDetectionTests {
     private func watching(_ rig: Rig) -> [UInt32]? {
         rig.networkDirectives.compactMap { if case .watch(on: let interfaces) = $0 { interfaces } else { nil } }.last
@@ -19,7 +19,7 @@ extension ConflictDetectionTests {
     }
 
     /// A host that takes a free address is noticed at once, though the next probe is half an hour away.
-    @Test func theLeaderHearsWhoTakesAFreeAddress() {
+    @Test func theLeaderNoticesAHostThatTakesAFreeAddress() {
         var rig = leader()
         #expect(watching(rig) == [2])
         for last in 240...250 { rig.send(.probed([.free(probe(last))])) }
@@ -29,7 +29,7 @@ extension ConflictDetectionTests {
         #expect(rig.address(of: "web") == "192.168.1.241")
     }
 
-    /// This node answers for .240 of the Service web.
+    /// A node that announces .240 for the Service web.
     private func owner() -> Rig {
         var rig = Rig.leader(services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
@@ -39,7 +39,7 @@ extension ConflictDetectionTests {
     }
 
     /// The other nodes announce their addresses once a minute each.
-    @Test func aClaimToAnotherNodesAddressCostsNoTurn() {
+    @Test func aClaimToAnotherNodesAddressIsFilteredOut() {
         var rig = owner()
         rig.put(.named("remote"))
         rig.pass(.seconds(1))
@@ -52,7 +52,7 @@ extension ConflictDetectionTests {
         #expect(rig.node.isRelevant(.probed([.free(probe(241))])))
     }
 
-    @Test func anOwnerDefendsItsAddressAndTells() {
+    @Test func anOwnerDefendsItsAddressAndReportsTheConflict() {
         var rig = owner()
         rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
         #expect(defended(rig) == 1)
@@ -61,7 +61,7 @@ extension ConflictDetectionTests {
         #expect(rig.events.map(\.reason) == ["AddressConflict"] && rig.messages == [text])
         #expect(rig.records.contains(.contested))
         #expect(rig.node.overview(at: rig.now).problems.contains { $0.contains("b8:27:eb:12:34:56") })
-        // Once in ten seconds (RFC 5227 section 2.4), and it is no news any more.
+        // At most one defence in ten seconds (RFC 5227 section 2.4), and no second event.
         rig.pass(.milliseconds(9_900))
         rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
         #expect(defended(rig) == 1)
@@ -72,7 +72,7 @@ extension ConflictDetectionTests {
     }
 
     /// A router with proxy ARP.
-    @Test(.slow) func aHostThatAnswersForEverythingIsToldOnce() throws {
+    @Test(.slow) func aHostThatRepliesForEveryAddressIsReportedOnce() throws {
         var rig = Rig.leader()
         for last in 240...250 { rig.stations[try #require(IPAddress("192.168.1.\(last)"))] = Self.foreigner }
         rig.pass(.seconds(3_700))
@@ -85,8 +85,8 @@ extension ConflictDetectionTests {
         #expect(rig.events.count <= 2)
     }
 
-    /// What was defended in vain is answered for by nobody, where the settings want that, until the other host is gone.
-    @Test func anAddressIsWithdrawnWhereDefendingItIsInVain() {
+    /// If the settings say so, no node announces an address after a failed defence, until the other host is gone.
+    @Test func anAddressIsWithdrawnIfDefendingItFails() {
         let settings = Settings(nodeName: "pi1", installationID: "a", withdraws: true)
         var rig = Rig.leader(settings, services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
@@ -115,8 +115,8 @@ extension ConflictDetectionTests {
         #expect(rig.answered.count == 1)
     }
 
-    /// Nobody takes over what another node has withdrawn; the first in the order looks for the other host.
-    @Test func whatAnotherHasWithdrawnIsNotTakenOver() {
+    /// No node takes over a withdrawn address; the first node in the order probes for the other host.
+    @Test func anAddressWithdrawnByAnotherNodeIsNotTakenOver() {
         var rig = owner()
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([address(240)], by: "?", epoch: 9))
@@ -130,28 +130,28 @@ extension ConflictDetectionTests {
         #expect(rig.answered.count == 1, "another Service begins anew")
     }
 
-    @Test func whoTakesAnAddressOverIsNoForeigner() {
+    @Test func aNodeThatTakesAnAddressOverIsNoConflict() {
         var rig = owner()
         rig.renew("pi2")
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
         rig.send(.asked(.answered(Self.question, by: Self.peer)))
         rig.send(.asked(.ended(Self.question, answers: [Self.peer])))
         #expect(defended(rig) == 0 && rig.events.isEmpty)
-        // It is known by now, and not asked for again.
+        // The node's MAC address is known by now and is not resolved again.
         rig.clear()
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
         #expect(asked(rig).isEmpty && defended(rig) == 0)
     }
 
-    /// Its owner announces it, wherever that is.
-    @Test func whoAnswersForTheAddressOfAServiceIsNotTheLeadersBusiness() {
+    /// The address's owner announces it, and that may be any node.
+    @Test func theLeaderIgnoresClaimsToAnAddressThatItDoesNotAnnounce() {
         var rig = Rig.leader(services: [.named("web")])
         rig.clear()
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
         #expect(asked(rig).isEmpty && warnings(rig).isEmpty && defended(rig) == 0)
     }
 
-    @Test func whoNeitherLeadsNorAnswersDoesNotWatch() {
+    @Test func aNodeThatNeitherLeadsNorAnnouncesDoesNotWatchForClaims() {
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", allocation: .never))
         rig.send(.pools(Rig.pool, from: .file))
         rig.put(.named("web", ingress: ["192.168.1.240"]))
@@ -165,7 +165,7 @@ extension ConflictDetectionTests {
         #expect(watching(rig) == [])
     }
 
-    @Test func theLeaderWatchesWhereThePoolsAre() {
+    @Test func theLeaderWatchesTheInterfacesInThePoolsSubnets() {
         let links = [Rig.link(), Rig.link(3, "eth1", "10.9.0.1/24"), Rig.link(4, "eth2", "192.168.1.12/25")]
         var rig = Rig(links: links)
         rig.send(.pools(Rig.pool, from: .file))

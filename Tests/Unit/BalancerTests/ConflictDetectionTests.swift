@@ -7,7 +7,7 @@ import Wire
 
 @testable import Balancer
 
-/// Addresses that other hosts use, or of which that is not known yet.
+/// Addresses that other hosts use, or that have not been probed yet.
 @Suite struct ConflictDetectionTests {
     static let foreigner = MACAddress(rawValue: 0xB827_EB12_3456)
     static let peer = MACAddress(rawValue: 0x0242_0000_0012)
@@ -16,7 +16,7 @@ import Wire
 
     func probe(_ last: Int) -> ScopedAddress { ScopedAddress(address(last), on: 2) }
 
-    /// A leader with the pool .240 to .250 that gets no answers by itself.
+    /// A leader with the pool .240 to .250, whose probes get no automatic results.
     func leader(pools: Pools = Rig.pool, settings: Settings = Settings(nodeName: "pi1", installationID: "a")) -> Rig {
         var rig = Rig(settings)
         rig.answersProbes = false
@@ -43,15 +43,15 @@ import Wire
 
     // MARK: What is probed
 
-    @Test func theLeaderHasThePoolProbedAhead() {
+    @Test func theLeaderProbesThePoolInAdvance() {
         let rig = leader()
         #expect(probed(rig) == (240...250).map { probe($0) })
         let many = leader(pools: Rig.pools("192.168.1.240-192.168.1.241", "10.0.0.0/8"))
         #expect(probed(many) == [probe(240), probe(241)], "this node is not in the other network")
     }
 
-    /// The next ones begin as the first end.
-    @Test(.slow) func noMoreThanTheLimit() {
+    /// Further probes start as earlier ones finish.
+    @Test(.slow) func probesInFlightAndInAdvanceAreLimited() {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16"), from: .file))
@@ -66,7 +66,7 @@ import Wire
         #expect(known == 1_024 && Set(probed(rig)).count == 1_024)
     }
 
-    @Test(.slow) func moreAtOnceWhileServicesWait() {
+    @Test(.slow) func moreProbesRunAtOnceWhileServicesWait() {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16"), from: .file))
@@ -81,8 +81,8 @@ import Wire
         #expect(probed(rig).count <= 160, "nobody waits any more")
     }
 
-    /// Whoever waits for an IPv6 address does not wait until a thousand IPv4 ones are known.
-    @Test func ofEachFamilySomeAreProbedFirst() throws {
+    /// A Service that needs an IPv6 address must not wait for a thousand IPv4 probes.
+    @Test func probesAlternateBetweenAddressFamilies() throws {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8,fd00::1/64")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16", "fd00::1000-fd00::1fff"), from: .file))
@@ -100,7 +100,7 @@ import Wire
         #expect(rig.services[.named("web")]?.ingress.count == 2)
     }
 
-    @Test func whoDoesNotLeadProbesNothing() {
+    @Test func aFollowerProbesNothing() {
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", allocation: .never))
         rig.send(.pools(Rig.pool, from: .file))
         rig.sync()
@@ -108,7 +108,7 @@ import Wire
         #expect(probed(rig).isEmpty)
     }
 
-    @Test func whatServicesHaveAndWhatIsBarredIsNotProbed() {
+    @Test func assignedAndReservedAddressesAreNotProbed() {
         var rig = Rig(links: [Rig.link(2, "eth0", "192.168.1.241/24")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("192.168.1.240-192.168.1.243"), from: .file))
@@ -119,14 +119,14 @@ import Wire
         #expect(rig.address(of: "old") == "192.168.1.240")
     }
 
-    @Test func whereThatIsSwitchedOffNothingIs() {
+    @Test func nothingIsProbedIfProbingIsDisabled() {
         var rig = leader(settings: Settings(nodeName: "pi1", installationID: "a", probes: false))
         rig.put(.named("web"))
         #expect(probed(rig).isEmpty && rig.address(of: "web") == "192.168.1.240")
     }
 
-    /// No host of this network has what routers are told of.
-    @Test func addressesThatRoutersAreToldOfAreNot() {
+    /// No host on this network has an address that is advertised over BGP.
+    @Test func addressesOfABGPPoolAreNotProbed() {
         let range = AddressRange(text: "192.168.1.240-192.168.1.250").map { [$0] } ?? []
         let pools = Pools(pools: [Pool(name: "far", announcementProtocol: .bgp, ranges: range)])
         var rig = leader(pools: pools)
@@ -134,7 +134,7 @@ import Wire
         #expect(probed(rig).isEmpty && rig.address(of: "web") == "192.168.1.240")
     }
 
-    @Test(.slow) func whatIsKnownIsLookedAtAgainAfterAWhile() {
+    @Test(.slow) func probedAddressesAreProbedAgainAfterAWhile() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.send(.probed([.free(probe(240))]))
         rig.send(.probed([.used(probe(241), by: Self.foreigner)]))
@@ -148,8 +148,8 @@ import Wire
         #expect(probed(rig) == [probe(240)])
     }
 
-    /// A Service had got it meanwhile, from a leader before: that is no reason to forget it for ever.
-    @Test(.slow) func whatIsGivenWhileItIsProbedIsProbedAgainOnceItIsFree() {
+    /// An earlier leader assigned the address during the probe. That must not exclude it from probing for good.
+    @Test(.slow) func anAddressAssignedDuringItsProbeIsProbedAgainOnceFree() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.put(.named("web", ingress: ["192.168.1.240"]))
         rig.send(.probed([.used(probe(240), by: Self.peer)]))
@@ -159,8 +159,8 @@ import Wire
         #expect(probed(rig) == [probe(240)])
     }
 
-    /// Nobody has looked at it for an hour, though that was tried: it is not known any more.
-    @Test(.slow) func whatIsKnownAges() {
+    /// Every probe has failed for an hour, so the last result no longer counts.
+    @Test(.slow) func aProbeResultExpires() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.send(.probed([.free(probe(240))]))
         for _ in 0..<130 {
@@ -172,8 +172,8 @@ import Wire
         #expect(rig.address(of: "web") == nil)
     }
 
-    /// Where it is known who has made the host, people are told.
-    @Test func makersAreNamed() {
+    /// The warning names the host's vendor if that is known.
+    @Test func aConflictWarningNamesTheVendor() {
         var rig = leader()
         rig.send(.vendor(Self.foreigner, "Raspberry Pi Foundation"))
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
@@ -183,9 +183,9 @@ import Wire
         #expect(warnings(rig) == [text])
     }
 
-    // MARK: What is given
+    // MARK: What is assigned
 
-    @Test func aServiceWaitsUntilItIsKnown() {
+    @Test func aServiceWaitsUntilItsAddressIsProbed() {
         var rig = leader()
         rig.put(.named("web"))
         #expect(rig.address(of: "web") == nil && rig.messages.isEmpty, "that is no failure")
@@ -195,7 +195,7 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.240")
     }
 
-    @Test func aBurstIsServedAsItBecomesKnown() {
+    @Test func aBurstOfServicesIsServedAsProbesFinish() {
         var rig = leader()
         for number in 0..<5 { rig.put(.named("web-\(number)")) }
         for last in 240...242 { rig.send(.probed([.free(probe(last))])) }
@@ -205,7 +205,7 @@ import Wire
         #expect(rig.address(of: "web-4") == "192.168.1.244")
     }
 
-    @Test func whatAnotherHostUsesIsSkippedAndTold() {
+    @Test func anAddressUsedByAnotherHostIsSkippedAndReported() {
         var rig = leader()
         rig.put(.named("web"))
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
@@ -215,7 +215,7 @@ import Wire
         #expect(warnings(rig) == [text])
         let event = rig.events.first { $0.reason == "AddressInUse" }
         #expect(event?.level == .warning && event?.message == text && event?.kind == .node)
-        // The same again is no news; that it is gone is.
+        // The same result is not reported again, but the end of the conflict is.
         rig.clear()
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
         #expect(warnings(rig).isEmpty)
@@ -225,7 +225,7 @@ import Wire
         #expect(rig.address(of: "next") == "192.168.1.240")
     }
 
-    @Test func whoAsksForItIsToldWhoHasIt() {
+    @Test func aRequestForAUsedAddressFailsAndNamesTheHost() {
         var rig = leader()
         rig.put(.named("web", address: "192.168.1.250"))
         #expect(rig.address(of: "web") == nil && rig.messages.isEmpty)
@@ -238,8 +238,8 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.250")
     }
 
-    /// It is far from those that are given next.
-    @Test func whatAServiceAsksForIsProbedFirst() {
+    /// The requested address is far from those that would be assigned next.
+    @Test func aRequestedAddressIsProbedFirst() {
         var rig = Rig(links: [Rig.link(2, "eth0", "10.0.0.1/8")])
         rig.answersProbes = false
         rig.send(.pools(Rig.pools("10.1.0.0/16"), from: .file))
@@ -253,8 +253,8 @@ import Wire
         #expect(rig.address(of: "web") == "10.1.200.1")
     }
 
-    /// Nobody else can have had it meanwhile.
-    @Test func whatAServiceGaveUpIsGivenAtOnce() {
+    /// No other host can have used the address in the meantime.
+    @Test func aReleasedAddressIsReassignedWithoutAProbe() {
         var rig = leader()
         rig.send(.probed([.free(probe(240))]))
         rig.put(.named("web"))
@@ -263,14 +263,14 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.240")
     }
 
-    @Test func whenOthersUseAllThatIsTold() {
+    @Test func aPoolFullyUsedByOtherHostsIsReported() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.put(.named("web"))
         for last in 240...241 { rig.send(.probed([.used(probe(last), by: Self.foreigner)])) }
         #expect(rig.messages.contains { $0.contains("can be used (192.168.1.240 is used by another host") })
     }
 
-    @Test func whatCannotBeProbedIsTriedAgain() {
+    @Test func aFailedProbeIsRetried() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.put(.named("web"))
         rig.send(.probed([.failed(probe(240))]))
@@ -293,8 +293,8 @@ import Wire
 
     static let question = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_010C)), on: 2)
 
-    /// It still answers for what it had: it is asked again soon, and nobody is told.
-    @Test func aNodeOfTheClusterIsNoForeigner() {
+    /// The node still announces an address that it had: the probe is repeated soon, without a warning.
+    @Test func aReplyFromAClusterNodeIsNoConflict() {
         var rig = leaderInCompany()
         rig.put(.named("web"))
         rig.send(.probed([.used(probe(240), by: Self.peer)]))
@@ -309,8 +309,8 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.240")
     }
 
-    /// In a network of IPv6 alone there is nothing else to know it by.
-    @Test func aNodeIsAskedForItsIPv6AddressToo() throws {
+    /// In an IPv6-only network there is no other way to learn the node's MAC address.
+    @Test func aNodeIsAlsoIdentifiedByItsIPv6Address() throws {
         var rig = leaderInCompany()
         rig.send(.links([Rig.link(2, "eth0", "fd00:1::11/64")]))
         rig.renew("pi2", addresses: "fd00:1::12/64")
@@ -323,7 +323,7 @@ import Wire
         #expect(warnings(rig).isEmpty)
     }
 
-    @Test func whoeverIsNoNodeIsAForeigner() {
+    @Test func aReplyFromAHostThatIsNoNodeIsAConflict() {
         var rig = leaderInCompany()
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
         #expect(warnings(rig).isEmpty)
@@ -332,7 +332,7 @@ import Wire
         #expect(warnings(rig).count == 1)
     }
 
-    @Test func aNodeThatDoesNotAnswerForItselfIsNotWaitedFor() {
+    @Test func aNodeThatCannotBeResolvedDoesNotDelayTheWarning() {
         var rig = leaderInCompany()
         rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
         rig.send(.asked(.failed(Self.question)))

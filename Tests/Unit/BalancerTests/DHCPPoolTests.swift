@@ -8,7 +8,7 @@ import Wire
 @testable import Balancer
 @testable import ClusterState
 
-/// Pools whose addresses the network's DHCP server gives.
+/// Pools whose addresses are leased from the network's DHCP server.
 @Suite struct DHCPPoolTests {
     private static func pools(beside others: String...) -> Pools {
         let ranges = others.compactMap(AddressRange.init(text:))
@@ -19,7 +19,7 @@ import Wire
 
     private static func address(_ last: UInt32) -> IPv4Address { IPv4Address(rawValue: 0xC0A8_0100 | last) }
 
-    /// What was asked of the DHCP client since the last call.
+    /// The events sent to the DHCP client since the last call.
     private static func takeAsked(_ rig: inout Rig) -> [DHCP.Client.Event] {
         defer { rig.clear() }
         return rig.directives.compactMap { if case .dhcp(let event) = $0 { event } else { nil } }
@@ -29,7 +29,7 @@ import Wire
         asked.compactMap { if case .lease(let identity, let wish) = $0 { (identity, wish) } else { nil } }
     }
 
-    /// The server gives an address, and the probe of it ends.
+    /// The server grants an address, and its probe finishes.
     private static func grant(_ identity: DHCP.Identity, _ last: UInt32, to rig: inout Rig) {
         let until = rig.now.advanced(by: .seconds(3_600))
         rig.send(.dhcp(.granted(identity, address(last), until: until, isInOwnName: true)))
@@ -68,7 +68,7 @@ import Wire
         #expect(rig.writes { if case .serviceStatus = $0 { true } else { false } }.isEmpty)
     }
 
-    @Test func anotherLeaderAsksInTheSameName() throws {
+    @Test func anotherLeaderRequestsTheLeaseWithTheSameIdentity() throws {
         let (old, identity) = try Self.served()
         let service = try #require(old.services[.named("web")])
         var rig = Rig.leader(pools: Self.pools(), services: [service])
@@ -89,7 +89,7 @@ import Wire
         #expect(Self.takeAsked(&rig).contains(.release(identity)))
     }
 
-    @Test func withoutAServerAndAnotherPoolItIsSaid() throws {
+    @Test func aMissingServerIsReportedIfThereIsNoOtherPool() throws {
         var rig = Rig.leader(pools: Self.pools(), services: [.named("web")])
         let identity = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
         #expect(rig.messages.isEmpty)
@@ -100,14 +100,14 @@ import Wire
         #expect(ingress("web", in: rig) == ["192.168.1.61"])
     }
 
-    /// Both are answered for while the old lease lasts.
-    @Test(.slow) func anotherAddressMovesTheService() throws {
+    /// Both addresses are announced while the old lease lasts.
+    @Test(.slow) func aNewLeasedAddressMovesTheService() throws {
         var (rig, identity) = try Self.served()
         rig.clear()
         Self.grant(identity, 70, to: &rig)
         #expect(ingress("web", in: rig) == ["192.168.1.70", "192.168.1.60"])
         #expect(rig.claims.map(\.address.description) == ["192.168.1.70"] && rig.releases.isEmpty)
-        // A leader that knows nothing of the move leaves it so.
+        // A new leader that did not see the move keeps both addresses.
         let service = try #require(rig.services[.named("web")])
         let next = Rig.leader(pools: Self.pools(), services: [service])
         #expect(ingress("web", in: next) == ["192.168.1.70", "192.168.1.60"])
@@ -116,8 +116,8 @@ import Wire
         #expect(rig.releases.map(\.address.description) == ["192.168.1.60"])
     }
 
-    /// Off for days: what is in use stays.
-    @Test(.long) func aRouterThatIsOffTakesNothingAway() throws {
+    /// The router is off for days, and the address in use stays.
+    @Test(.long) func aServiceKeepsItsAddressWhileTheRouterIsOff() throws {
         var (rig, identity) = try Self.served()
         rig.clear()
         rig.send(.dhcp(.unanswered(identity)))
@@ -130,7 +130,7 @@ import Wire
         var (rig, identity) = try Self.served()
         rig.delete("web")
         rig.pass(.seconds(5))
-        // A chart may create it anew.
+        // A chart may recreate the Service.
         #expect(!Self.takeAsked(&rig).contains(.release(identity)))
         rig.pass(.seconds(10))
         #expect(Self.takeAsked(&rig).contains(.release(identity)))
@@ -148,8 +148,8 @@ import Wire
         #expect(ingress("web", in: rig) == ["192.168.1.61"])
     }
 
-    /// As the Services of a DNS server for TCP and UDP do.
-    @Test func whoSharesHasOneLease() throws {
+    /// For example, the TCP and UDP Services of a DNS server.
+    @Test func servicesThatShareAnAddressHaveOneLease() throws {
         let sharing = ["metallb.io/allow-shared-ip": "dns"]
         var rig = Rig.leader(
             pools: Self.pools(),
@@ -165,8 +165,8 @@ import Wire
         #expect(ingress("udp", in: rig) == ["192.168.1.60"])
     }
 
-    /// Routers resolve the name of the device that asked for it last.
-    @Test func twoServicesOfOneNameHaveTwoNames() throws {
+    /// Routers resolve a host name to the device that requested it last.
+    @Test func twoServicesWithOneNameGetDifferentHostNames() throws {
         var second = Service.named("web", port: 81)
         second.metadata = ObjectMeta(key: ObjectKey(namespace: "shop", name: "web"))
         var rig = Rig.leader(pools: Self.pools(), services: [second])
@@ -179,13 +179,13 @@ import Wire
         #expect(other.hostName == "web-default")
         Self.grant(other, 61, to: &rig)
         #expect(ingress("web", in: rig) == ["192.168.1.61"])
-        // The next leader gives them the same.
+        // The next leader uses the same identities.
         var next = Rig.leader(pools: Self.pools(), services: Array(rig.services.values))
         #expect(Set(Self.leases(Self.takeAsked(&next)).map(\.identity)) == [first, other])
     }
 
     /// The nodes are connected by a network of their own, without a router.
-    @Test func theNetworkWithAGatewayIsAsked() throws {
+    @Test func leasesAreRequestedOnTheNetworkWithAGateway() throws {
         let links = [Rig.link(2, "eth0", "10.0.0.11/24"), Rig.link(3, "wlan0", "192.168.1.11/24")]
         var rig = Rig.leader(pools: Self.pools(), links: links)
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 3)]
@@ -201,8 +201,8 @@ import Wire
             rig.messages.contains { $0.contains("no DHCP server offers an address for the pool \"home\" on wlan0") })
     }
 
-    /// Without the API server there is no leader, and a router gives an address whose lease has run out to others.
-    @Test func whoAnswersRenewsWhileTheAPIServerIsAway() throws {
+    /// Without the API server there is no leader, and a router reassigns an address whose lease has expired.
+    @Test func theOwnerRenewsTheLeaseWhileTheAPIServerIsUnreachable() throws {
         var (rig, identity) = try Self.served()
         rig.clear()
         rig.answersLeases = false
@@ -211,13 +211,13 @@ import Wire
         #expect(!rig.isLeader && ingress("web", in: rig) == ["192.168.1.60"])
         let last = try #require(Self.takeAsked(&rig).last)
         #expect(last == .lease(identity, of: Self.address(60)))
-        // A leader goes on with it once there can be one.
+        // A leader takes over the renewals once one can be elected.
         for kind in Cluster.neededKinds.sorted() { rig.send(.change(.synced(kind))) }
         #expect(Self.takeAsked(&rig).first == .forgetAll)
     }
 
-    /// Another node than the leader.
-    @Test func anotherNodeRenewsToo() throws {
+    /// The owner need not be the leader.
+    @Test func aFollowerAlsoRenewsWhileTheAPIServerIsUnreachable() throws {
         let (leader, identity) = try Self.served()
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", allocation: .never))
         rig.send(.pools(Self.pools(), from: .file))
@@ -242,8 +242,8 @@ import Wire
         #expect(ingress("other", in: rig) == ["192.168.1.240"])
     }
 
-    /// A node that does not lead knows the addresses by the Services alone.
-    @Test func anotherNodeAnswersToo() throws {
+    /// A follower knows the leased addresses only from the Services.
+    @Test func aFollowerAnnouncesLeasedAddresses() throws {
         let (leader, _) = try Self.served()
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", allocation: .never))
         rig.send(.pools(Self.pools(), from: .file))
@@ -254,8 +254,8 @@ import Wire
         #expect(rig.claims.map(\.address.description) == ["192.168.1.60"])
     }
 
-    /// The API server is away after a power cut: what this node remembers is answered for.
-    @Test func aNodeThatStartsAloneAnswers() throws {
+    /// The API server is unreachable after a power cut, so the node announces its saved addresses.
+    @Test func aSavedLeasedAddressIsAnnouncedInAnOfflineStart() throws {
         var saved = Saved()
         saved.remembered = [.v4(Self.address(60)): [.named("web")]]
         var rig = Rig(saved: saved)

@@ -6,12 +6,12 @@ import Wire
 @testable import Balancer
 @testable import Membership
 
-/// A node answers only while it carries on what it attracts, where another does.
+/// A node that cannot forward traffic stops announcing, provided that another node can forward it.
 @Suite struct DataPathTests {
     private static let names = (0..<8).map { "s\($0)" }
     private static let healthy = "192.168.1.12/24,kube-proxy"
 
-    /// pi1 leads and answers for eight Services, its kube-proxy is healthy, and pi2 is there by its `presence`.
+    /// pi1 leads, announces eight Services and has a healthy kube-proxy. pi2 is a member with the given attributes.
     private func pair(_ presence: String = healthy) -> Rig {
         var rig = Rig.leader()
         rig.send(.kubeProxy(isHealthy: true))
@@ -28,12 +28,12 @@ import Wire
         rig.pass(.seconds(3))
     }
 
-    /// What the group was told of this node last.
+    /// The node attributes that this node last published to the group.
     private func told(_ rig: Rig) -> String? { rig.node.nodes.gossip.told?.presence.groupText }
 
     // MARK: The owner
 
-    @Test func anOwnerWithoutKubeProxyAnswersUntilAnotherNodeHasTakenOver() throws {
+    @Test func anOwnerWithoutKubeProxyAnnouncesUntilAnotherNodeHasTakenOver() throws {
         var rig = pair()
         let all = rig.answered
         #expect(all.count == 8 && told(rig) == "192.168.1.11/24,kube-proxy,current" + Rig.grace)
@@ -63,8 +63,8 @@ import Wire
         #expect(rig.answered == all && rig.releases.isEmpty && !rig.records.contains(.proxySilent))
     }
 
-    /// systemctl restart of both at a time.
-    @Test func aRestartedDaemonIsAsPatient() {
+    /// `systemctl restart` of the daemon and kube-proxy at the same time.
+    @Test func aRestartedDaemonAlsoToleratesAKubeProxyRestart() {
         let address: IPAddress = .v4(IPv4Address(rawValue: 0xC0A8_01F0))
         let handover = RestartHandover(claims: [ScopedAddress(address, on: 2)], leftAt: .zero)
         var rig = Rig(handover: handover)
@@ -78,14 +78,14 @@ import Wire
 
     // MARK: Another node's addresses, and new ones
 
-    @Test func aNodeThatBootsWithoutKubeProxyTakesNothingThatAnotherCould() {
+    @Test func aNodeThatBootsWithoutKubeProxyLeavesAddressesToHealthyNodes() {
         var rig = Rig.leader()
         rig.send(Group.member("pi2", presence: Self.healthy))
         rig.send(.kubeProxy(isHealthy: false))
         fill(&rig)
         #expect(rig.answered.isEmpty)
         #expect(rig.status?.hasPrefix("kube-proxy is unhealthy or not responding on this node, so lbd") == true)
-        // Another dies, whose addresses pi2 could take.
+        // A third node dies, and pi2 could take its addresses.
         rig.send(Group.member("pi3", presence: "192.168.1.13/24,kube-proxy"))
         rig.send(Group.claims(rig.occupied.sorted(), by: "pi3"))
         rig.send(.heartbeat(.silent("pi3", for: .milliseconds(214))))
@@ -109,7 +109,7 @@ import Wire
     }
 
     /// Cilium, for instance.
-    @Test func whereNoNodeHasAKubeProxyItsSilenceMeansNothing() {
+    @Test func aMissingKubeProxyIsIgnoredIfNoNodeHasOne() {
         var rig = Rig.leader()
         rig.send(.kubeProxy(isHealthy: false))
         rig.send(Group.member("pi2"))
@@ -118,7 +118,7 @@ import Wire
         #expect(!rig.records.contains(.proxySilent) && rig.status?.hasPrefix("announcing") == true)
     }
 
-    @Test func routersAreNotToldOfANodeThatCarriesNothingOn() throws {
+    @Test func aNodeThatCannotForwardAdvertisesNoBGPRoutes() throws {
         let range = try #require(AddressRange(text: "192.168.1.240-192.168.1.250"))
         let peer = try #require(IPAddress("192.168.1.1"))
         let pool = Pool(name: "home", announcementProtocol: .bgp, ranges: [range], advertisements: [Advertisement()])
@@ -136,9 +136,9 @@ import Wire
         #expect(rig.node.bgp.table.shares.count == 8)
     }
 
-    // MARK: What is told
+    // MARK: Reporting
 
-    @Test func itIsShownForEachNode() {
+    @Test func theOverviewShowsEachNodesKubeProxyState() {
         var rig = pair()
         rig.renew("pi2")
         rig.change("s0") { $0.isTrafficLocal = true }
@@ -153,7 +153,7 @@ import Wire
                 + "check that k3s or kube-proxy runs there")
     }
 
-    /// While people upgrade one by one: a daemon of the first release reads words that are prefixes, and those below.
+    /// During a rolling upgrade: a daemon of the first release parses only prefixes and the words below.
     @Test func daemonsOfTheFirstReleaseTakeOverFromANodeWithoutKubeProxy() {
         let known = ["named", "preferred", "wireless", "returning"]
         func read(_ text: String) -> [String] {
@@ -171,8 +171,8 @@ import Wire
         #expect(Presence(nowhere.groupText) == nowhere)
         #expect(presence.text == "192.168.1.11/24,fd00::11/64,named,wireless,!kube-proxy")
         #expect(Presence(presence.text) == presence)
-        // One of the first release says nothing of its kube-proxy: it is a candidate for both, and the node is for
-        // neither.
+        // A daemon of the first release publishes no kube-proxy state: both releases treat its node as a candidate,
+        // and neither treats pi1 as one.
         let election = Election(nodes: nil, LiveNodes(byName: ["pi1": presence, "pi2": Presence("192.168.1.12/24")]))
         let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))
         #expect(election.candidates(for: address, servedBy: .everywhere).voters.map(\.name) == ["pi2"])

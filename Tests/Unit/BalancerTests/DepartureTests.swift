@@ -14,7 +14,7 @@ import Wire
         return rig
     }
 
-    @Test func aStoppedDaemonGivesItsLeasesBackAnswersAMomentLongerAndEnds() {
+    @Test func aStoppedDaemonReleasesItsLeasesAnnouncesBrieflyAndExits() {
         var rig = announcing()
         rig.send(.stop)
         #expect(rig.lease("lbd-node-pi1") == nil)
@@ -47,8 +47,8 @@ import Wire
         #expect(rig.node.nodes.gossip.told?.presence.isShuttingDown == false)
     }
 
-    /// They take over when they hear the farewell, and need a moment for it.
-    @Test func speakersOfMetalLBHearOfItBeforeItFallsSilent() {
+    /// The speakers take over when they get the leave message, and need a moment for that.
+    @Test func metalLBSpeakersGetTheLeaveMessageBeforeAddressesAreReleased() {
         var rig = Rig.leader()
         // In MetalLB's order this node comes first for this address.
         rig.put(.named("a", address: "192.168.1.241"))
@@ -64,7 +64,7 @@ import Wire
         #expect(rig.releases.count == 1)
     }
 
-    @Test func whatWasAskedBeforeIsAnsweredBeforeItFallsSilent() throws {
+    @Test func pendingRequestsGetRepliesBeforeAddressesAreReleased() throws {
         var rig = announcing()
         rig.send(.stop)
         rig.pass(.milliseconds(60))
@@ -72,14 +72,14 @@ import Wire
         #expect(released > 0 && rig.networkDirectives[released - 1] == .answerWaiting)
     }
 
-    @Test func whatWaitsIsNotAnsweredWhereAServiceGoes() {
+    @Test func pendingRequestsGetNoReplyWhenAServiceIsDeleted() {
         var rig = announcing()
         rig.delete("a")
         #expect(rig.releases.count == 1)
         #expect(!rig.networkDirectives.contains(.answerWaiting))
     }
 
-    @Test func theLeaderWaitsForItsWritesBeforeItLetsTheNextOneBegin() {
+    @Test func theLeaderWaitsForItsWritesBeforeItReleasesTheLease() {
         var rig = announcing()
         rig.answersStatus = false
         rig.put(.named("b"))
@@ -93,7 +93,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func aWriteWhoseEndIsUnknownKeepsTheLeaseFromBeingReleased() {
+    @Test func aWriteWithAnUnknownOutcomeKeepsTheLeaseFromBeingReleased() {
         var rig = announcing()
         rig.answersStatus = false
         rig.put(.named("b"))
@@ -103,7 +103,7 @@ import Wire
         #expect(rig.lease("lbd-controller")?.holderIdentity == "pi1_a")
     }
 
-    @Test func withoutAnAnswerItEndsAfterTwoAndAHalfSeconds() {
+    @Test func theDaemonExitsAfterTwoAndAHalfSecondsWithoutAResponse() {
         var rig = announcing()
         rig.answersLeases = false
         rig.send(.stop)
@@ -114,7 +114,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func withoutAServerItEndsAtOnce() {
+    @Test func theDaemonExitsAtOnceIfTheAPIServerIsUnreachable() {
         var rig = announcing()
         rig.send(.change(.interrupted(.lease, reason: "connection refused")))
         rig.clear()
@@ -127,7 +127,7 @@ import Wire
         #expect(rig.directives.isEmpty)
     }
 
-    @Test func theServerAwayIsToldAfterTwoSecondsAndNothingElseChanges() {
+    @Test func anUnreachableServerIsReportedAfterTwoSecondsAndNothingElseChanges() {
         var rig = announcing()
         rig.send(.change(.interrupted(.service, reason: "connection refused")))
         rig.pass(.milliseconds(1_500))
@@ -145,7 +145,7 @@ import Wire
         #expect(rig.records.contains(.serverReachable))
     }
 
-    @Test func aDaemonThatNeverSawTheServerEndsAtOnce() {
+    @Test func aDaemonThatNeverReachedTheServerExitsAtOnce() {
         var rig = Rig()
         rig.send(.stop)
         rig.pass(.milliseconds(50))

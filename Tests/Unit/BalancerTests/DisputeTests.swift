@@ -5,13 +5,13 @@ import Wire
 
 @testable import Balancer
 
-/// Another controller writes the status of Services, as k3s's ServiceLB does: for a while.
+/// Another controller, such as k3s's ServiceLB, writes the status of Services for a while.
 @Suite struct DisputeTests {
     private static let names = ["a", "b", "c"]
     private static let nodes = ["192.168.1.11", "192.168.1.12"]
 
     /// Lets `seconds` pass while another controller writes the nodes' addresses into each status within a second.
-    /// Returns how often it had to.
+    /// Returns the number of its writes.
     private func contest(_ rig: inout Rig, seconds: Int) -> Int {
         var count = 0
         for _ in 0..<seconds {
@@ -41,8 +41,8 @@ import Wire
         #expect(rig.status?.contains("another controller") == false)
     }
 
-    /// ServiceLB ends with k3s, and the API server with it.
-    @Test(.slow) func thatIsTriedSoonWhereTheAPIServerWasAway() {
+    /// ServiceLB stops with k3s, and so does the API server.
+    @Test(.slow) func disputedStatusesAreRetriedSoonAfterAnAPIServerOutage() {
         var rig = Rig.leader(services: Self.names.map { .named($0) })
         _ = contest(&rig, seconds: 3_600)
         rig.send(.change(.interrupted(.service, reason: "gone")))
@@ -53,7 +53,7 @@ import Wire
     }
 
     /// Some other program empties the status each time.
-    @Test(.slow) func aStatusThatIsEmptiedAgainAndAgainIsNoWar() {
+    @Test(.slow) func aStatusThatIsClearedRepeatedlyCausesNoWriteLoop() {
         var rig = Rig.leader(services: [.named("a")])
         rig.clear()
         var count = 0
@@ -72,7 +72,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    @Test func whoeverAsksForSomethingElseIsServedAtOnce() {
+    @Test func aDisputedServiceThatChangesItsRequestIsServedAtOnce() {
         var rig = Rig.leader(services: Self.names.map { .named($0) })
         _ = contest(&rig, seconds: 5)
         rig.change("a") { $0.loadBalancerIP = "192.168.1.250" }

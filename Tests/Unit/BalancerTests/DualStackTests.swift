@@ -7,7 +7,7 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// Services with an address of each family, and with one of IPv6 alone.
+/// Dual-stack and IPv6-only Services.
 @Suite struct DualStackTests {
     private static let both = ["IPv4", "IPv6"]
 
@@ -37,8 +37,8 @@ import Wire
         (rig.services[.named(name)]?.ingress ?? []).compactMap { if case .ip(let text) = $0 { text } else { nil } }
     }
 
-    /// It chooses once for a Service, by the first address in its status.
-    @Test func besideASpeakerOfMetalLBBothAddressesAreTheSameNodes() throws {
+    /// MetalLB chooses one node per Service, by the first address in its status.
+    @Test func besideAMetalLBSpeakerBothAddressesHaveOneOwner() throws {
         var rig = Rig.leader(pools: Self.dual)
         rig.send(.links([Rig.link(2, "eth0", "192.168.1.11/24,fd00::1/64")]))
         rig.send(Group.member("pi2", takesPart: nil))
@@ -54,7 +54,7 @@ import Wire
         }
     }
 
-    /// lbd begins while the last speakers still answer: so it goes on choosing as they did, for a while.
+    /// lbd starts while the last speakers still announce, so it keeps using their rule for a while.
     @Test func afterTheSpeakersOfMetalLBBothAddressesStayTogether() throws {
         var rig = Rig.leader(pools: Self.dual, links: [Rig.link(2, "eth0", "192.168.1.11/24,fd00::1/64")])
         let key = ObjectKey(namespace: "metallb-system", name: "speaker-1")
@@ -83,7 +83,7 @@ import Wire
             (["IPv4", "IPv6"], .requireDual, ["192.168.1.240", "fd00::10"]),
             (["IPv6", "IPv4"], .requireDual, ["fd00::10", "192.168.1.240"]),
             (["IPv6", "IPv4"], .preferDual, ["fd00::10", "192.168.1.240"]), (["IPv4"], .preferDual, ["192.168.1.240"]),
-            // Of servers before 1.20, and of newer ones than this.
+            // From API servers before 1.20, and from ones newer than this code.
             ([], nil, ["192.168.1.240"]), (["IPv4", "IPv4"], nil, ["192.168.1.240"]),
             (["IPv9"], nil, ["192.168.1.240"]),
         ] as [([String], Service.FamilyPolicy?, [String])])
@@ -97,7 +97,7 @@ import Wire
         #expect(rig.messages.filter { $0.hasPrefix("Assigned") } == ["Assigned IP \(words)"])
     }
 
-    @Test func bothAreOfOnePool() {
+    @Test func bothAddressesComeFromOnePool() {
         let pools = Pools(pools: [
             Self.pool("four", "192.168.1.240/30"), Self.pool("six", "fd00::10-fd00::19"),
             Self.pool("both", "10.0.0.1-10.0.0.2", "fd00:1::1-fd00:1::9"),
@@ -112,7 +112,7 @@ import Wire
                 + "add addresses, or delete a Service that you no longer need")
     }
 
-    @Test func whatIsWantedTogetherIsNotGivenInPart() {
+    @Test func requireDualStackGetsBothAddressesOrNone() {
         var rig = Self.leader(
             pools: Pools(pools: [Self.pool("home", "192.168.1.240-192.168.1.249", "fd00::10-fd00::10")]))
         rig.put(Self.service("a", Self.both, .requireDual))
@@ -128,9 +128,9 @@ import Wire
         #expect(addresses(of: "b", in: rig) == ["192.168.1.241", "fd00::10"])
     }
 
-    // MARK: One will do
+    // MARK: PreferDualStack
 
-    @Test func theSecondIsGainedWhenItCanBe() {
+    @Test func theSecondAddressIsAddedOnceOneIsFree() {
         var rig = Self.leader(
             pools: Pools(pools: [Self.pool("home", "192.168.1.240-192.168.1.249", "fd00::10-fd00::10")]))
         rig.put(Self.service("a", ["IPv6"]))
@@ -145,27 +145,27 @@ import Wire
         #expect(rig.messages.filter { $0.hasPrefix("Assigned") } == ["Assigned IP \"192.168.1.240\", \"fd00::10\""])
     }
 
-    @Test func thePoolThatHasBothComesFirst() {
+    @Test func thePoolWithBothFamiliesIsPreferred() {
         let four = Self.pool("four", "192.168.1.240-192.168.1.241")
         var rig = Self.leader(pools: Pools(pools: [four]))
         rig.put(Self.service("a", Self.both, .preferDual))
         #expect(addresses(of: "a", in: rig) == ["192.168.1.240"])
-        // What it has stays, and decides the pool.
+        // The Service keeps its address, which determines the pool.
         rig.send(.pools(Pools(pools: [four, Self.pool("both", "10.0.0.1/32", "fd00::10/127")]), from: .file))
         #expect(addresses(of: "a", in: rig) == ["192.168.1.240"])
         rig.put(Self.service("b", Self.both, .preferDual))
         #expect(addresses(of: "b", in: rig) == ["10.0.0.1", "fd00::10"])
     }
 
-    @Test func theOtherFamilyWillDoWhereThePrimaryOneIsUsedUp() {
+    @Test func theOtherFamilyIsUsedIfThePrimaryOneHasNoFreeAddress() {
         var rig = Self.leader(pools: Pools(pools: [Self.pool("home", "fd00::10-fd00::19")]))
         rig.put(Self.service("a", Self.both, .preferDual))
         #expect(addresses(of: "a", in: rig) == ["fd00::10"])
     }
 
-    // MARK: Changes of mind
+    // MARK: Changing families
 
-    @Test func aServiceThatWantsMoreKeepsWhatItHas() {
+    @Test func aServiceThatAddsAFamilyKeepsItsAddress() {
         var rig = Self.leader(pools: Self.dual)
         rig.put(Self.service("x", ["IPv4"]))
         rig.put(Self.service("a", ["IPv4"]))
@@ -180,7 +180,7 @@ import Wire
         #expect(addresses(of: "a", in: rig) == ["192.168.1.241", "fd00::10"], "what it gave up comes back")
     }
 
-    @Test func aServiceThatCannotHaveMoreKeepsWhatItHas() {
+    @Test func aServiceKeepsItsAddressIfTheSecondFamilyIsUnavailable() {
         var rig = Self.leader(pools: Rig.pool, services: [.named("a")])
         rig.change("a") { ($0.ipFamilies, $0.ipFamilyPolicy) = (Self.both, .requireDual) }
         #expect(addresses(of: "a", in: rig) == ["192.168.1.240"])
@@ -189,8 +189,8 @@ import Wire
                 + "add addresses, or delete a Service that you no longer need")
     }
 
-    /// What it asks for matters more than its old address.
-    @Test func aServiceThatNeedsMoreMovesToThePoolThatHasIt() {
+    /// The request takes precedence over the old address.
+    @Test func aServiceThatRequiresBothFamiliesMovesToAPoolWithBoth() {
         let pools = [Self.pool("four", "192.168.1.240/30"), Self.pool("both", "10.0.0.1/32", "fd00::10/127")]
         var rig = Self.leader(pools: Pools(pools: pools))
         rig.put(Self.service("a", ["IPv4"]))
@@ -212,21 +212,21 @@ import Wire
         #expect(addresses(of: "a", in: rig) == expected)
     }
 
-    // MARK: Addresses that are asked for
+    // MARK: Requested addresses
 
     @Test(arguments: [
         ("192.168.1.245,fd00::15", ["192.168.1.245", "fd00::15"]),
         ("fd00::15, 192.168.1.245", ["192.168.1.245", "fd00::15"]),
-        // The other one is of the same pool.
+        // The other address comes from the same pool.
         ("fd00::15", ["192.168.1.240", "fd00::15"]), ("192.168.1.245", ["192.168.1.245", "fd00::10"]),
     ])
-    func theAnnotationNamesOneOrBoth(text: String, expected: [String]) {
+    func theAnnotationRequestsOneOrBothAddresses(text: String, expected: [String]) {
         var rig = Self.leader(pools: Self.dual)
         rig.put(Self.service("a", Self.both, .requireDual, annotations: ["metallb.io/loadBalancerIPs": text]))
         #expect(addresses(of: "a", in: rig) == expected)
     }
 
-    @Test func theFieldNamesOneOfTwo() {
+    @Test func loadBalancerIPRequestsOneOfTheTwoAddresses() {
         var rig = Self.leader(pools: Self.dual)
         rig.put(Self.service("a", Self.both, .preferDual, address: "fd00::19"))
         #expect(addresses(of: "a", in: rig) == ["192.168.1.240", "fd00::19"])
@@ -243,9 +243,9 @@ import Wire
                 + "request only addresses of that pool, or another pool")
     }
 
-    // MARK: Answering
+    // MARK: Announcing
 
-    @Test func eachAddressIsAnsweredFor() throws {
+    @Test func bothAddressesAreAnnounced() throws {
         let links = [Rig.link(2, "eth0", "192.168.1.11/24"), Rig.link(3, "eth1", "fd00::1/64")]
         var rig = Rig(links: links)
         rig.send(.pools(Self.dual, from: .file))
@@ -268,7 +268,7 @@ import Wire
         #expect(overview?.problem == "fd00::10: no live node is in the address's subnet")
     }
 
-    @Test func whatIsKeptOverARestartHasBoth() {
+    @Test func theSavedStateHasBothAddresses() {
         var store = SavedStateStore()
         let six = IPv6Address(high: 0xFD00_0000_0000_0000, low: 1)
         for address in [IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0)), .v6(six)] {

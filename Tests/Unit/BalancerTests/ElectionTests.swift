@@ -9,7 +9,7 @@ import Wire
 @Suite struct ElectionTests {
     private static let three = ["pi1", "pi2", "pi3"]
 
-    /// Orders computed with MetalLB's own rule: by address as its newest version, by Service as version 0.9 has it.
+    /// Orders computed with MetalLB's own rule: by address as in its newest version, by Service as in version 0.9.
     @Test(arguments: [
         ("192.168.1.240", ["pi2", "pi3", "pi1"]), ("192.168.1.241", ["pi1", "pi3", "pi2"]),
         ("192.168.1.242", ["pi1", "pi2", "pi3"]), ("fd00::240", ["pi2", "pi1", "pi3"]),
@@ -50,13 +50,13 @@ import Wire
         #expect(try winner(nodes, serving: .only(["pi1"])) == nil)
     }
 
-    @Test func theExcludingLabelIsIgnoredWhereAllNodesBearIt() throws {
+    @Test func theExcludingLabelIsIgnoredIfAllNodesHaveIt() throws {
         #expect(try winner([node("pi1", isExcluded: true)]) == "pi1")
     }
 
-    /// The only worker has died, or carries nothing on: those of the control plane are left.
+    /// The only worker has died or cannot forward traffic, which leaves the control plane nodes.
     @Test(arguments: ["", "!192.168.1.1/24"])
-    func theExcludingLabelIsIgnoredWhereNobodyIsLeftWithoutIt(worker: String) throws {
+    func theExcludingLabelIsIgnoredIfNoUsableNodeLacksIt(worker: String) throws {
         let nodes = [node("pi1", isExcluded: true), node("pi2"), node("pi3", isExcluded: true)]
         #expect(try winner(nodes) == "pi2")
         #expect(try winner(nodes, presences: ["pi2": worker]) == "pi3")
@@ -76,7 +76,7 @@ import Wire
         #expect(try winner(nodes, presences: ["pi1": "", "pi2": "", "pi3": ""]) == nil)
     }
 
-    @Test func ofNodesWithNamedInterfacesThoseWithOneWithoutAnAddressComeFirst() throws {
+    @Test func aNodeWithANamedUnnumberedInterfaceIsPreferred() throws {
         let address = try #require(IPAddress("192.168.30.240"))
         let alive = ["pi1": "192.168.1.11/24,named", "pi2": "192.168.1.12/24,named,unnumbered"].mapValues {
             Presence($0)
@@ -91,7 +91,7 @@ import Wire
         #expect(names(alive.filter { $0.key == "pi1" }) == ["pi1"])
     }
 
-    @Test func aPresenceReadsBackAndSkipsWordsItDoesNotKnow() {
+    @Test func nodeAttributesRoundTripAndSkipUnknownWords() {
         let text = "192.168.2.11/24,fd00::11/64,named"
         #expect(Presence(text).text == text)
         #expect(Presence("future,192.168.2.11/24,1.2.3.4").text == "192.168.2.11/24")
@@ -99,7 +99,7 @@ import Wire
 
     // MARK: Sharing an address
 
-    @Test func sharersAreAnsweredForWhereAllCanBeServedElseWhereAnyCan() {
+    @Test func aSharedAddressUsesNodesThatServeAllItsServicesElseAny() {
         #expect(TrafficNodes.shared(by: []) == nil)
         #expect(TrafficNodes.shared(by: [.everywhere, .only(["a"])]) == .only(["a"]))
         #expect(TrafficNodes.shared(by: [.only(["a", "b"]), .only(["b"])]) == .only(["b"]))

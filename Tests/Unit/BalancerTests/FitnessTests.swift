@@ -7,10 +7,10 @@ import Wire
 @testable import Membership
 
 extension Rig {
-    /// What a daemon of this release tells while all is well.
+    /// The node attributes that a healthy daemon of this release publishes.
     static let modern = "192.168.1.12/24,kube-proxy,current,pods,handover"
 
-    /// pi1 announces the Service `web`, whose only pod is there, and pi2 is there by its `presence`.
+    /// pi1 announces the Service `web` and runs its only pod. pi2 is a member with the given attributes.
     static func owner(
         beside presence: String = modern, isLocal: Bool = false, _ edit: (inout Settings) -> Void = { _ in }
     ) -> Rig {
@@ -71,7 +71,7 @@ extension Rig {
         #expect(rig.toldPresence?.defect == nil && rig.records.contains(.deliversAgain))
     }
 
-    @Test func silentWatchesAreStaleToo() {
+    @Test func watchesWithoutEventsAlsoMakeTheViewStale() {
         var rig = Rig.owner()
         rig.answersLeases = false
         rig.pass(Freshness.silenceLimit)
@@ -89,7 +89,7 @@ extension Rig {
         #expect(rig.answered.count == 1 && rig.toldPresence?.defect == nil)
     }
 
-    @Test func anAddressIsNotTakenBackUntilTheAPIServerHasBeenHeardAgain() {
+    @Test func anAddressIsNotTakenBackUntilTheAPIServerRespondsAgain() {
         var rig = Rig.owner(beside: "192.168.1.12/24,kube-proxy", isLocal: true)
         rig.answersLeases = false
         rig.lose()
@@ -100,7 +100,7 @@ extension Rig {
         #expect(rig.answered.count == 1, "the pod is still here, so pi2 was wrong")
     }
 
-    @Test func aNodeWhoseKubeletIsSilentGivesWay() {
+    @Test func aNodeWhoseKubeletIsUnreachableGivesWay() {
         var rig = Rig.owner()
         rig.putPods(["pi1", "pi2"])
         rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi1"), isUnreachable: true)))))
@@ -116,7 +116,7 @@ extension Rig {
         #expect(rig.answered.count == (isKept ? 1 : 0))
     }
 
-    @Test func withoutKubeProxyItKeepsTheAddressUntilAPodNeedsANewRule() {
+    @Test func anOwnerWithoutKubeProxyKeepsTheAddressUntilAPodNeedsANewRule() {
         var rig = Rig.owner()
         rig.send(.kubeProxy(isHealthy: false))
         rig.pass(.seconds(60))
@@ -128,8 +128,8 @@ extension Rig {
         #expect(rig.answered.isEmpty)
     }
 
-    /// A daemon of 0.4 does not say `local`, and lets the address go.
-    @Test(arguments: [(",local", 0), ("", 1)]) func othersLeaveTheAddressToSuchANode(word: String, takenCount: Int) {
+    /// A daemon of 0.4 does not publish `local`, and releases the address.
+    @Test(arguments: [(",local", 0), ("", 1)]) func aNodeServingItsPodKeepsTheAddress(word: String, takenCount: Int) {
         var rig = Rig.owner()
         rig.lose()
         rig.putPods(["pi2"])
@@ -148,12 +148,12 @@ extension Rig {
         #expect(overview.services.first?.problem?.hasSuffix("is better off: IP forwarding is off") == true)
     }
 
-    @Test func anUnknownDefectIsStillOne() {
+    @Test func anUnknownDefectStillCountsAsADefect() {
         let presence = Presence("!192.168.1.12/24,defect:fire")
         #expect(presence.defect == .other && !presence.canDeliver && presence.prefixes.count == 1)
     }
 
-    @Test func aDefectLooksLikeASilentKubeProxyOnlyInTheText() {
+    @Test func aDefectLooksLikeAnUnhealthyKubeProxyOnlyInTheText() {
         var presence = Presence("192.168.1.12/24")
         presence.defect = .noRoute
         #expect(presence.text == "192.168.1.12/24,!kube-proxy,defect:route")

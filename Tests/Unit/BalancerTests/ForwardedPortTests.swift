@@ -62,7 +62,7 @@ import Wire
         #expect(addresses(of: "new", in: rig) == [])
     }
 
-    @Test(arguments: [false, true]) func aRecreatedServiceWaitsForItsAddressUnlessTheForward(isStuck: Bool) throws {
+    @Test(arguments: [false, true]) func aRecreatedServiceWaitsUnlessTheForwardIsStuck(isStuck: Bool) throws {
         let (first, own) = try leader()
         var rig = first
         var port = ForwardedPort(service: own.service, uid: "former", address: own.address, port: own.port)
@@ -77,7 +77,7 @@ import Wire
         #expect(addresses(of: "old", in: rig) == [isStuck ? Self.second : Self.first])
     }
 
-    @Test func aSharerThatAddsThePortLosesTheAddressOnceAGrantedForwardIsStuck() throws {
+    @Test func aSharingServiceThatAddsThePortMovesOnceAGrantedForwardIsStuck() throws {
         var (rig, port) = try leader(shares: true)
         rig.put(service("new", port: 81, shares: true))
         rig.delete("old")
@@ -92,7 +92,7 @@ import Wire
         #expect(addresses(of: "new", in: rig) == [Self.second])
     }
 
-    @Test func aSharerThatAddsAPortWhichIsStillWantedLosesTheAddressAtOnce() throws {
+    @Test func aSharingServiceThatAddsAPortStillInUseMovesAtOnce() throws {
         var (rig, _) = try leader(shares: true)
         rig.put(service("new", port: 81, shares: true))
         rig.change("new") { $0.ports.append(Service.Port(.tcp, 80)) }

@@ -34,7 +34,7 @@ import Wire
         #expect(spared() == [])
     }
 
-    @Test func eachChangeOfAnotherMemberHasOneLine() {
+    @Test func eachChangeOfAnotherMemberIsLoggedOnce() {
         var rig = Rig.leader()
         rig.clear()
         rig.send(changed("pi1", .alive, at: "192.168.1.11:7946"))
@@ -62,13 +62,13 @@ import Wire
             ])
     }
 
-    @Test func theGroupIsShownWithItsTimes() {
+    @Test func theOverviewShowsEachMembersStatusAndItsAge() {
         var rig = Rig.leader()
         let began = rig.now
         rig.send(changed("pi2", .alive))
         rig.send(changed("pi1", .alive, at: "192.168.1.11:7946"))
         rig.pass(.seconds(7))
-        // What a member says of itself does not make it stand otherwise.
+        // An update with the same status does not reset the time.
         rig.send(changed("pi2", .alive))
         rig.send(changed("pi3", .suspect, at: "[fd00::13]:7946"))
         rig.pass(.milliseconds(2_900))
@@ -82,7 +82,7 @@ import Wire
         #expect(rig.node.overview(at: rig.now).gossip.map(\.name) == ["pi1", "pi2"])
     }
 
-    @Test func aMemberThatIsGivenMoreTimeIsTold() {
+    @Test func aMembersLongerTimeoutIsLoggedAndShown() {
         var rig = Rig.leader()
         rig.send(changed("pi2", .alive))
         rig.clear()
@@ -98,7 +98,7 @@ import Wire
             ])
     }
 
-    @Test func anotherMemberOfThisNodesNameIsToldOnceAnAddress() {
+    @Test func aDuplicateNodeNameIsLoggedOncePerAddress() {
         var rig = Rig.leader()
         rig.clear()
         let address = SocketAddress(.v4(IPv4Address(rawValue: 0xC0A8_0163)), port: 7946)
@@ -109,7 +109,7 @@ import Wire
         #expect(rig.records == [.nameTaken, .nameTaken])
     }
 
-    @Test func beingStarvedIsToldOnceAMinute() {
+    @Test func cpuStarvationIsLoggedOnceAMinute() {
         var rig = Rig.leader()
         rig.clear()
         rig.send(.gossip(.late(by: .milliseconds(2_345))))
@@ -121,8 +121,8 @@ import Wire
         #expect(rig.records.count { $0 == .starved } == 2)
     }
 
-    /// The gossip has room for a few networks only: the one of the pool is among them.
-    @Test func aNodeWithManyBridgesTellsOfTheNetworkThatMatters() throws {
+    /// Gossip metadata has room for only a few networks, and the pool's network must be among them.
+    @Test func aNodeWithManyBridgesStillPublishesThePoolsNetwork() throws {
         let bridges = (0..<40).map { Rig.link(UInt32(3 + $0), "br-\($0)", "172.\(17 + $0).0.1/16") }
         var rig = Rig.leader()
         rig.send(.links([Rig.link()] + bridges))
@@ -137,9 +137,9 @@ import Wire
         #expect(rig.node.nodes.gossip.told?.presence == presence, "no more is believed to be told")
     }
 
-    // MARK: The end
+    // MARK: Leaving
 
-    @Test func aStoppedDaemonSaysFarewellBeforeItEnds() {
+    @Test func aStoppedDaemonLeavesTheGroupBeforeItExits() {
         var rig = Rig.leader()
         rig.send(changed("pi2", .alive))
         rig.clear()
@@ -152,7 +152,7 @@ import Wire
         #expect(rig.now < Instant.zero.advanced(by: .seconds(2)))
     }
 
-    @Test func aFarewellThatIsNotToldHoldsItUpForTwoAndAHalfSecondsAtMost() {
+    @Test func anUnconfirmedLeaveDelaysTheExitByTwoAndAHalfSecondsAtMost() {
         var rig = Rig.leader()
         rig.send(changed("pi2", .alive))
         rig.clear()
@@ -163,7 +163,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func withoutTheServerTheFarewellIsToldToo() {
+    @Test func theDaemonAlsoLeavesTheGroupWithoutTheAPIServer() {
         var rig = Rig.leader()
         rig.send(changed("pi2", .alive))
         rig.send(.change(.interrupted(.lease, reason: "gone")))
@@ -176,7 +176,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func whereNobodyListensThereIsNoFarewell() {
+    @Test func noLeaveMessageIsSentWithoutLivePeers() {
         var rig = Rig.leader()
         rig.send(changed("pi1", .alive))
         rig.send(changed("pi2", .dead))
@@ -187,7 +187,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func aRestartIsNoFarewell() {
+    @Test func aRestartDoesNotLeaveTheGroup() {
         var rig = Rig.leader()
         rig.send(changed("pi2", .alive))
         rig.clear()
@@ -213,7 +213,7 @@ import Wire
         rig.directives.compactMap { if case .createSecret(let id, Self.secret) = $0 { id } else { nil } }
     }
 
-    @Test func theLeaderMakesTheSecretThatIsMissing() {
+    @Test func theLeaderCreatesAMissingSecret() {
         var rig = keeper()
         rig.pass(.seconds(60))
         #expect(made(rig).isEmpty, "it is not known to be missing")
@@ -223,7 +223,7 @@ import Wire
         #expect(made(rig).count == 1, "one write at a time")
     }
 
-    @Test func aSecretThatIsThereIsLeftAlone() {
+    @Test func anExistingSecretIsLeftAlone() {
         var rig = keeper()
         let metadata = rig.meta("metallb-system", "memberlist")
         rig.send(.change(.upserted(.secret(Secret(metadata: metadata, secretKey: nil)))))
@@ -232,7 +232,7 @@ import Wire
         #expect(made(rig).isEmpty)
     }
 
-    @Test func aFollowerMakesNone() {
+    @Test func aFollowerCreatesNoSecret() {
         var rig = Rig(
             Settings(nodeName: "pi1", installationID: "a", allocation: .never, gossipSecret: Self.secret))
         rig.sync()
@@ -241,7 +241,7 @@ import Wire
         #expect(made(rig).isEmpty)
     }
 
-    @Test func aSecretThatIsDeletedIsMadeAfterAWhile() {
+    @Test func aDeletedSecretIsRecreatedAfterADelay() {
         var rig = keeper()
         let metadata = rig.meta("metallb-system", "memberlist")
         rig.send(.change(.upserted(.secret(Secret(metadata: metadata, secretKey: [1])))))
@@ -253,7 +253,7 @@ import Wire
         #expect(made(rig).count == 1)
     }
 
-    @Test func aRefusedWriteIsToldAndTriedAgain() throws {
+    @Test func aRefusedWriteIsReportedAndRetried() throws {
         var rig = keeper()
         rig.send(.change(.synced(.secret)))
         let message = "secrets is forbidden"

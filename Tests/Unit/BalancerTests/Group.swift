@@ -6,9 +6,9 @@ import Wire
 @testable import Membership
 @testable import SWIM
 
-/// What a group of daemons tells the one under test.
+/// Events that the daemon under test receives from the other daemons.
 enum Group {
-    /// The gossip's news of a member. `takesPart` is nil for a speaker of MetalLB's, which says nothing about itself.
+    /// A gossip update about a member. Pass nil as the participation flag for a MetalLB speaker, which has no metadata.
     static func member(
         _ name: String, _ status: SWIM.Member.Status = .alive, takesPart: Bool? = true, instance: UInt64 = 7,
         incarnation: UInt32 = 1, presence: String = "192.168.1.12/24"
@@ -23,7 +23,7 @@ enum Group {
                     name: name, address: address, metadata: metadata ?? [], incarnation: incarnation, status: status)))
     }
 
-    /// The node `owner` tells that it has taken these addresses; where it was asked, by the question of this number.
+    /// The node `owner` claims these addresses, in reply to the sync request with the given ID if there is one.
     static func claims(
         _ addresses: [IPAddress], by owner: String, epoch: UInt64 = 1, answering question: UInt32? = nil
     ) -> Balancer.Event {
@@ -34,26 +34,26 @@ enum Group {
             DirectMessage(sender: owner, question.map { .answer(bytes, to: $0) } ?? .registers(bytes)).bytes)
     }
 
-    /// The daemon of the node `name` tells directly that its network is back.
+    /// A direct message from the node `name`: its network is back.
     static func returned(_ name: String, instance: UInt64 = 7, sequence: UInt32) -> Balancer.Event {
         var metadata = Metadata(instance: instance, takesPart: true, presence: Presence("192.168.1.12/24"))
         metadata.sequence = sequence
         return .posted(DirectMessage(sender: name, .metadata(metadata.bytes)).bytes)
     }
 
-    /// The node `sender` tells that no Service has this address any more.
+    /// A direct message from the node `sender`: no Service has this address any more.
     static func freed(_ address: IPAddress, by sender: String, epoch: UInt64) -> Balancer.Event {
         let register = Register(epoch: epoch, owner: Register.nobody)
         let parts = Registers.encode([(address: address, register: register)], maximumBytes: .max)
         return .posted(DirectMessage(sender: sender, .registers(parts.first ?? [])).bytes)
     }
 
-    /// The daemon of the node `sender` asks for all registers.
+    /// The daemon of the node `sender` requests all owner records.
     static func wanted(by sender: String, question: UInt32 = 5) -> Balancer.Event {
         .posted(DirectMessage(sender: sender, .wanted(question: question)).bytes)
     }
 
-    /// The daemon of the node `name` tells directly that it leaves.
+    /// A direct message from the node `name`: its daemon is leaving.
     static func leaving(_ name: String, instance: UInt64 = 7) -> Balancer.Event {
         var metadata = Metadata(instance: instance, takesPart: false, presence: Presence("192.168.1.12/24"))
         metadata.sequence = 9
@@ -72,7 +72,7 @@ extension Rig {
         }
     }
 
-    /// What was told to `audience` of who has what.
+    /// The owner records that were sent to `audience`.
     func registersTold(to audience: Audience) -> [IPAddress: Register] {
         let entries = posted.flatMap { message, to -> Registers.Entries in
             guard to == audience else { return [] }
@@ -86,10 +86,10 @@ extension Rig {
         return Dictionary(entries.map { ($0.address, $0.register) }) { $1 }
     }
 
-    /// The number of its newest question, which an answer has to repeat.
+    /// The ID of the node's latest sync request, which a reply has to repeat.
     var question: UInt32 { node.layer2.ownership.synchronization.question }
 
-    /// How often it asked `audience` for registers.
+    /// The number of sync requests that were sent to `audience`.
     func questions(to audience: Audience) -> Int {
         posted.count { message, to in
             guard to == audience, case .wanted = message.body else { return false }
@@ -97,6 +97,6 @@ extension Rig {
         }
     }
 
-    /// What it answers for.
+    /// The addresses that the node announces.
     var answered: Set<IPAddress> { Set(node.layer2.announcer.current.keys) }
 }

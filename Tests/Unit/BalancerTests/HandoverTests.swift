@@ -50,7 +50,7 @@ import Wire
         #expect(rig.answered.count == 1 && moves.last?.reason == .pod)
     }
 
-    @Test func aRolloutThatPassesByMovesNothing() {
+    @Test func aPodThatIsOnlyBrieflyOnAnotherNodeMovesNothing() {
         var rig = standby()
         for _ in 0..<5 {
             rig.putPods(["pi1"], terminating: ["pi2"])

@@ -9,12 +9,12 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// Nodes that live and are not heard by the gossip, or do not hear this one.
+/// Live nodes that this node's gossip does not receive, or that do not receive this node.
 @Suite struct HearingTests {
     private static let names = (0..<40).map { "service-\($0)" }
     private static let station = MACAddress(rawValue: 0x0200_0000_0002)
 
-    /// pi1, which leads, beside pi2; of forty Services each has its share, as the order of each address says.
+    /// The leader pi1 and pi2, with forty Services that are split between them by each address's order.
     private func pair() -> Rig {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.149"))
         rig.renew("pi2")
@@ -35,8 +35,8 @@ import Wire
         rig.networkDirectives.compactMap { if case .ask(let question) = $0 { question } else { nil } }
     }
 
-    /// The gossip does not get through, but the owner's answers do: its addresses are not free.
-    @Test func aSilentOwnerThatStillAnswersKeepsItsAddresses() throws {
+    /// The gossip does not get through, but the owner's ARP replies do, so its addresses are not free.
+    @Test func anUnreachableOwnerThatStillRepliesToARPKeepsItsAddresses() throws {
         var rig = pair()
         let share = rig.answered
         rig.send(.heartbeat(.alone(true)))
@@ -48,7 +48,7 @@ import Wire
         #expect(rig.answered == share)
         #expect(rig.status?.contains("UDP port 7946, although \"pi2\" is alive: check this node's firewall") == true)
         #expect(rig.node.ownAttributes.text.contains(",-"), "the others are told that this node hears nobody")
-        // It is asked on, and dies.
+        // The probes continue, and pi2 dies.
         rig.clear()
         rig.pass(.seconds(1))
         #expect(asked(rig).contains(question))
@@ -57,7 +57,7 @@ import Wire
         #expect(rig.answered == Set(addresses))
     }
 
-    /// pi1 has stopped receiving pi2 and pi3. Returns its questions for pi2's host and for an address of pi2.
+    /// pi1 has stopped receiving pi2 and pi3. Returns its probes for pi2's host and for an address of pi2.
     private func deafened() throws -> (Rig, host: ScopedAddress, address: ScopedAddress) {
         var rig = pair()
         rig.send(Group.member("pi3"))
@@ -92,7 +92,7 @@ import Wire
         #expect(rig.answered == (isAlive ? share : Set(addresses)))
     }
 
-    @Test func aSilentOwnerThatAnswersByTCPIsAlive() {
+    @Test func anOwnerThatMissesHeartbeatsButRepliesByTCPIsAlive() {
         var rig = pair()
         let share = rig.answered
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
@@ -114,8 +114,8 @@ import Wire
         #expect(rig.answered == Set(addresses) && rig.node.ownAttributes.unheard.isEmpty)
     }
 
-    /// It goes by the order alone with this node, since it hears of no registers. So does this node with it.
-    @Test func withANodeThatDoesNotHearThisOneTheOrderAloneDecides() {
+    /// pi2 gets no owner records from this node, so both decide between them by the order alone.
+    @Test func theOrderAloneDecidesWithANodeThatDoesNotReceiveThisOne() {
         var rig = pair()
         let share = rig.answered
         rig.send(Group.claims(addresses, by: "pi2", epoch: 5))
@@ -128,8 +128,8 @@ import Wire
         #expect(rig.status?.contains("\"pi2\" on UDP port 7946: check that node's firewall") == true)
     }
 
-    /// On its node lbd runs already, and waits for the port of the gossip.
-    @Test func theFarewellOfASpeakerOfMetalLBSaysNothingOfTheDaemonThatFollows() {
+    /// lbd already runs on the speaker's node and waits for the gossip port.
+    @Test func aMetalLBSpeakersLeaveDoesNotMarkTheNextDaemonAsGone() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.149"))
         for name in Self.names {
             rig.put(.named(name))
@@ -148,8 +148,8 @@ import Wire
         #expect(rig.answered == share)
     }
 
-    /// Beside speakers of MetalLB's the first address of a Service decides about all of them.
-    @Test func ofTwoThatAnswerTheOrderOfTheGivenAddressDecides() throws {
+    /// While MetalLB speakers run, a Service's first address determines the order for all its addresses.
+    @Test func theGivenAddressesOrderDecidesBetweenTwoAnnouncers() throws {
         let question = ScopedAddress(try #require(IPAddress("fd00::10")), on: 2)
         let now = Instant.zero.advanced(by: .seconds(1))
         var nodes = SilentNodes()
@@ -164,7 +164,7 @@ import Wire
         #expect(left.count == 2)
     }
 
-    /// pi2 is dead to the gossip, and its network card claims `address`; pi3 is heard.
+    /// The gossip reports pi2 dead, but its network card claims `address`. pi3 is reachable.
     private func contested(_ address: (Set<IPAddress>) throws -> IPAddress) throws -> (Rig, ScopedAddress) {
         var rig = pair()
         let contested = try address(rig.answered)
@@ -179,7 +179,7 @@ import Wire
         return (rig, try #require(asked(rig).last { $0.address == contested }))
     }
 
-    /// The network card of pi2 answers for `address`.
+    /// The network card of pi2 claims `address`.
     private func claim(_ address: IPAddress, in rig: inout Rig) {
         rig.send(.probed([.seen(ScopedAddress(address, on: 2), by: Self.station)]))
         for question in asked(rig) {
@@ -190,7 +190,7 @@ import Wire
         rig.pass(.milliseconds(300))
     }
 
-    @Test func theLastAnswersOfASpeakerTakeNoAddressFromItsHeir() throws {
+    @Test func aSpeakersLastRepliesTakeNoAddressFromItsSuccessor() throws {
         var rig = pair()
         let address = try #require(addresses.first { !rig.answered.contains($0) })
         rig.send(Group.member("pi3", presence: "192.168.1.13/24"))
@@ -206,12 +206,12 @@ import Wire
         #expect(asked(rig).contains(question), "it may go on answering all the same")
     }
 
-    /// Two groups that hear nothing of each other but ARP would both answer for ever.
-    @Test func ofTwoThatAnswerForAnAddressTheFirstInItsOrderKeepsIt() throws {
+    /// Otherwise two groups that reach each other only by ARP would both announce forever.
+    @Test func ofTwoAnnouncersTheFirstInTheOrderKeepsTheAddress() throws {
         var (rig, question) = try contested { share in try #require(addresses.first { !share.contains($0) }) }
         rig.send(.asked(.answered(question, by: Self.station)))
         #expect(!rig.answered.contains(question.address) && rig.answered.count > 20)
-        // It is asked on, and gives the address up.
+        // The probes continue, and pi2 gives the address up.
         rig.clear()
         rig.pass(.seconds(1))
         #expect(asked(rig).contains(question))
@@ -220,8 +220,8 @@ import Wire
         #expect(rig.answered == Set(addresses))
     }
 
-    /// It comes later in the order and goes on: it hears nothing of this node, not even by ARP.
-    @Test func whoeverCannotBeToldKeepsTheAddress() throws {
+    /// pi2 comes later in the order but keeps announcing: it receives nothing from this node, not even ARP.
+    @Test func aConflictingAnnouncerThatNeverYieldsKeepsTheAddress() throws {
         var (rig, question) = try contested { share in try #require(share.min()) }
         for second in 0...8 {
             #expect(rig.answered.contains(question.address), "after \(second) s")
@@ -232,7 +232,7 @@ import Wire
         #expect(!rig.answered.contains(question.address))
     }
 
-    /// Its Lease lasts longer than the gossip remembers it, for ever while the API server is away.
+    /// The node's Lease outlasts its gossip entry, and never expires while the API server is unreachable.
     @Test func aDeadNodeStaysDeadWhenTheGossipForgetsIt() {
         var rig = pair()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
@@ -242,7 +242,7 @@ import Wire
     }
 
     @Test(arguments: [Set([""]), ["pi2"], ["pi2", "pi3"]])
-    func whomANodeDoesNotHearIsTold(unheard: Set<String>) {
+    func unreachablePeersRoundTripInTheNodeAttributes(unheard: Set<String>) {
         var presence = Presence("192.168.1.12/24,named")
         presence.unheard = unheard
         #expect(Presence(presence.text) == presence)

@@ -34,7 +34,7 @@ import Wire
         return rig
     }
 
-    /// What pi2 tells of itself, `mark` being the state of its check.
+    /// pi2's gossip update, with `mark` as the state of its check.
     private func other(_ mark: String) -> Balancer.Event {
         Group.member("pi2", takesPart: false, presence: "192.168.1.12/24,\(mark)192.168.1.200")
     }
@@ -54,9 +54,9 @@ import Wire
         #expect(rig.networkDirectives.first == range.map { .listen(for: [$0]) }, "the kernel's filters let it through")
     }
 
-    /// All Raspberry Pis are called raspberrypi at first. The one with the lower address has the name.
+    /// All Raspberry Pis are called raspberrypi at first. The one with the lower address keeps the name.
     @Test(arguments: [("192.168.1.10", false), ("192.168.1.12", true)])
-    func ofTwoHostsOfOneNameOneAnswers(other: String, answers: Bool) throws {
+    func onlyOneOfTwoHostsWithTheSameNameAnnounces(other: String, answers: Bool) throws {
         var rig = owner(Self.settings(hasCluster: false))
         let address = SocketAddress(try #require(IPAddress(other)), port: 7946)
         for _ in 0..<4 {
@@ -70,7 +70,7 @@ import Wire
         #expect(rig.answered == [Self.address], "the other one is gone")
     }
 
-    @Test func aNodeThatBeginsBesideTheOwnerLeavesItTheAddress() {
+    @Test func aStartingNodeLeavesTheAddressToItsOwner() {
         var rig = Rig(Self.settings())
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.send(other("="))
@@ -99,7 +99,7 @@ import Wire
         #expect(rig.node.overview(at: rig.now).problems == [])
     }
 
-    @Test func aNodeThatHearsNeitherOthersNorTheGatewayTakesNothing() {
+    @Test func aNodeThatReachesNeitherPeersNorTheGatewayTakesNothing() {
         var rig = Rig(Self.settings())
         let gateway = Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)
         rig.gateways = [gateway]
@@ -114,7 +114,7 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    /// The cable was pulled a moment ago, and the kernel has not told yet.
+    /// The cable was pulled a moment ago, and the kernel has not reported it yet.
     @Test func aProbeThatCannotBeSentIsRepeatedLater() {
         var rig = Rig(Self.settings())
         rig.answersProbes = false
@@ -127,7 +127,7 @@ import Wire
         #expect(rig.networkDirectives.count { $0 == .probe(probe) } == 1)
     }
 
-    @Test func aProbeThatACutOffNodeSentShowsNothing() {
+    @Test func aProbeResultIsIgnoredWhileTheNodeIsCutOff() {
         var rig = Rig(Self.settings())
         rig.answersProbes = false
         rig.pass(.seconds(2))
@@ -140,7 +140,7 @@ import Wire
     }
 
     /// With `addresses.conflicts: withdraw`.
-    @Test func aWithdrawnAddressIsAnsweredForAgainOnceTheOtherHostIsGone() {
+    @Test func aWithdrawnAddressIsAnnouncedAgainOnceTheOtherHostIsGone() {
         var rig = owner()
         rig.send(Group.claims([Self.address], by: Register.contested, epoch: 5))
         #expect(rig.answered.isEmpty)
@@ -150,7 +150,7 @@ import Wire
 
     // MARK: The checks
 
-    @Test func aNodeWhoseCheckFailsAnswersUntilAnotherHasTakenOver() {
+    @Test func aNodeWhoseCheckFailsAnnouncesUntilAnotherHasTakenOver() {
         var rig = owner()
         rig.send(other("="))
         #expect(rig.answered == [Self.address], "both are well, and it stays where it is")
@@ -212,8 +212,8 @@ import Wire
         #expect(rig.answered == [Self.address], "its own check fails too, but there is no better node")
     }
 
-    /// Of two hosts without a cluster: the survivor asks the gateway whether it is cut off itself.
-    @Test func ofTwoHostsTheOneThatHearsTheGatewayServesOn() {
+    /// Two hosts without a cluster: the survivor probes the gateway to learn whether it is cut off itself.
+    @Test func ofTwoHostsTheOneThatReachesTheGatewayTakesOver() {
         var rig = Rig(Self.settings(hasCluster: false))
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.send(.checked(CheckResult(.passes), entry: 0))
@@ -227,7 +227,7 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    @Test func aNodeThatLeavesAnswersUntilTheHeirHasTakenOver() {
+    @Test func aLeavingNodeAnnouncesUntilItsSuccessorHasTakenOver() {
         var rig = owner()
         rig.send(other("="))
         rig.clear()
@@ -262,7 +262,7 @@ import Wire
         #expect(messages.contains { $0.contains("contains 192.168.1.200, which is listed under hostAddresses") })
     }
 
-    /// A leader without the entry knows it from the gossip, and from the Leases of nodes that are switched off.
+    /// A leader without the entry learns it from the gossip, and from the Leases of nodes that are switched off.
     @Test func theLeaderKnowsTheHostAddressesOfOthers() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.200-192.168.1.201"))
         rig.renew("pi2", addresses: "192.168.1.12/24,=192.168.1.200")
@@ -270,7 +270,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.201")
     }
 
-    @Test func theLeaseTellsTheAddressAndNotItsCheck() {
+    @Test func theLeaseListsTheAddressButNotItsCheckResult() {
         var rig = Rig.leader(Self.settings())
         let told = rig.lease("lbd-node-pi1")?.addresses
         #expect(told?.contains("=192.168.1.200") == true)
@@ -279,9 +279,9 @@ import Wire
         #expect(rig.lease("lbd-node-pi1")?.addresses == told, "no write for each change")
     }
 
-    // MARK: For people
+    // MARK: Status and overview
 
-    @Test func withoutAClusterNothingComplainsAboutOne() {
+    @Test func withoutAClusterTheStatusReportsNoClusterProblem() {
         var rig = owner(Self.settings(hasCluster: false))
         rig.pass(.seconds(300))
         rig.send(other("="))
@@ -301,17 +301,17 @@ import Wire
             ])
     }
 
-    // MARK: What the nodes tell each other
+    // MARK: Node attributes
 
-    @Test func aPresenceTellsTheChecks() {
+    @Test func nodeAttributesCarryTheCheckResults() {
         let text = "192.168.1.12/24,named,kube-proxy,=192.168.1.200,^192.168.1.201,~fd00::10"
         let presence = Presence(text)
         #expect(presence.hostAddresses.values.sorted { $0.rawValue < $1.rawValue } == [.fails, .passes, .starting])
         #expect(presence.text == text)
     }
 
-    /// The gossip has 512 bytes for them, and no set of words is to end the daemon.
-    @Test func metadataAlwaysFit() {
+    /// Gossip metadata is limited to 512 bytes, and no set of attributes may crash the daemon.
+    @Test func metadataAlwaysFitsItsSizeLimit() {
         var presence = Presence("192.168.1.12/24")
         presence.chosenInterfaces = Set((0..<60).map { "enp0s31f6.\(100 + $0)" })
         let bytes = Metadata(instance: 1, takesPart: true, presence: presence).bytes

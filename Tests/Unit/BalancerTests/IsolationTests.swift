@@ -10,7 +10,7 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// What a node does that hears nobody any more.
+/// What a node does when it no longer reaches any peer.
 @Suite struct IsolationTests {
     private static let gateway = Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)
     private static let question = ScopedAddress(.v4(gateway.address), on: 2)
@@ -56,7 +56,7 @@ import Wire
         for name in ["pi2", "pi3"] { rig.send(.heartbeat(.silent(name, for: .milliseconds(250)))) }
     }
 
-    /// It was cut off for five seconds, and hears the gateway again.
+    /// A node that was cut off for five seconds and reaches the gateway again.
     private func reconnected() -> Rig {
         var rig = group()
         loseAll(&rig)
@@ -67,7 +67,7 @@ import Wire
         return rig
     }
 
-    /// Its cable was pulled, and is back.
+    /// A node whose cable was pulled and plugged in again.
     private func replugged() -> Rig {
         var rig = group()
         rig.send(.links([Rig.link(isUp: false)]))
@@ -77,7 +77,7 @@ import Wire
         return rig
     }
 
-    @Test func whoHearsNeitherTheOthersNorTheGatewayFallsSilent() {
+    @Test func aNodeThatReachesNeitherPeersNorTheGatewayStopsAnnouncing() {
         var rig = group()
         loseAll(&rig)
         #expect(rig.answered == addresses(100...100))
@@ -93,8 +93,8 @@ import Wire
         #expect(questions(rig) == 61, "the gateway is asked on, each second")
     }
 
-    /// Nobody can be told by its Lease either; once the gossip has given all up, that is no news about its own network.
-    @Test func whoIsCutOffTakesNothingUp() {
+    /// The node cannot renew its Lease either. That the gossip declares all peers dead says nothing about its network.
+    @Test func aCutOffNodeTakesNoAddresses() {
         var rig = group()
         rig.answersLeases = false
         rig.send(.heartbeat(.alone(true)))
@@ -107,8 +107,8 @@ import Wire
         #expect(!rig.records.contains(.addressTaken))
     }
 
-    /// It takes over at once what the others had, since it is they who are gone.
-    @Test func whoHearsTheGatewayTakesOver() {
+    /// The peers are the ones that are gone, so the node takes over their addresses at once.
+    @Test func aNodeThatReachesTheGatewayTakesOver() {
         var rig = group()
         loseAll(&rig)
         rig.send(.asked(.answered(Self.question, by: Self.mac)))
@@ -117,8 +117,8 @@ import Wire
         #expect(isAnswering(rig) == nil)
     }
 
-    /// The gateway has answered before the other is given up: nothing is waited for.
-    @Test func theSurvivorOfTwoLosesNoTime() {
+    /// The gateway replies before the peer is declared unreachable, so there is nothing to wait for.
+    @Test func theSurvivorOfTwoTakesOverWithoutDelay() {
         var rig = group(of: ["pi2"])
         rig.send(.heartbeat(.alone(true)))
         rig.send(.asked(.answered(Self.question, by: Self.mac)))
@@ -127,7 +127,7 @@ import Wire
         #expect(rig.answered == addresses(100...101))
     }
 
-    @Test func whereNoGatewayIsKnownItServesOn() {
+    @Test func aNodeWithoutAKnownGatewayKeepsServing() {
         var rig = group(gateways: [])
         loseAll(&rig)
         rig.pass(.milliseconds(600))
@@ -172,7 +172,7 @@ import Wire
         #expect(rig.node.view.isCutOff == !isReplied && rig.records.contains(.cutOff) == !isReplied)
     }
 
-    @Test func theOnlyOwnerDoubtsItselfWhenAllHeartbeatsStop() {
+    @Test func theOnlyOwnerChecksForIsolationWhenAllHeartbeatsStop() {
         var rig = group()
         rig.send(.heartbeat(.lost("pi2")))
         #expect(questions(rig) == 0 && !rig.node.view.isCutOff)
@@ -191,7 +191,7 @@ import Wire
         #expect(!rig.node.nodes.isolation.takesNothingOver)
     }
 
-    @Test func whoIsAloneFromTheBeginningAsksNobody() {
+    @Test func aNodeThatWasAlwaysAloneDoesNotProbeTheGateway() {
         var rig = Rig.leader(services: [.named("web")])
         rig.gateways = [Self.gateway]
         rig.putEndpoints("web", on: ["pi1"])
@@ -199,8 +199,8 @@ import Wire
         #expect(questions(rig) == 0 && rig.answered.count == 1)
     }
 
-    /// The gossip finds out by itself where nobody beats.
-    @Test func theGossipAloneIsReasonToAsk() {
+    /// Where no node sends heartbeats, the gossip detects the failures itself.
+    @Test func losingAllPeersInTheGossipStartsAGatewayProbe() {
         var rig = group()
         rig.send(Group.member("pi2", .dead))
         #expect(questions(rig) == 0)
@@ -208,8 +208,8 @@ import Wire
         #expect(questions(rig) == 1)
     }
 
-    /// Whoever leaves is not missed.
-    @Test func whenAllOthersLeaveNobodyIsAsked() {
+    /// A node that leaves does not count as lost.
+    @Test func theGatewayIsNotProbedWhenAllPeersLeave() {
         var rig = group()
         for name in ["pi2", "pi3"] { rig.send(Group.member(name, .left)) }
         rig.pass(.seconds(1))
@@ -217,9 +217,9 @@ import Wire
         #expect(rig.answered == addresses(100...102))
     }
 
-    /// It answers nothing before it has heard who has what by now, or for so long; and what is not heard yet is not
-    /// free.
-    @Test func whoComesBackAsksTheGroupFirst() {
+    /// The node announces nothing until it has the current owner records or the resync times out. An address whose
+    /// owner it has not reached yet is not free.
+    @Test func aReconnectedNodeResyncsBeforeItAnnounces() {
         var rig = reconnected()
         #expect(rig.records.contains(.reconnected))
         #expect(rig.questions(to: .group) > 0)
@@ -231,8 +231,8 @@ import Wire
         #expect(rig.answered.isEmpty)
     }
 
-    /// Others are heard at once, and who has what it let go of is not known yet: it may be its own still.
-    @Test func whoComesBackTakesNothingBeforeItIsTold() {
+    /// The peers are reachable at once, but the owner of the released address is unknown: it may still be this node.
+    @Test func aReconnectedNodeTakesNothingBeforeTheSyncReply() {
         var rig = reconnected()
         for name in ["pi2", "pi3"] { rig.send(.heartbeat(.heard(name))) }
         rig.pass(.milliseconds(200))
@@ -242,9 +242,9 @@ import Wire
         #expect(isAnswering(rig) == true)
     }
 
-    /// Nor does it take what is its own by the order, where one node lives by its Lease and the gossip does not reach
-    /// it yet.
-    @Test func whoComesBackTakesNothingByTheOrderEither() {
+    /// This also holds for addresses that the node ranks first for, while one peer is alive only by its Lease and
+    /// the gossip does not reach it yet.
+    @Test func aReconnectedNodeTakesNothingByTheOrderBeforeTheSyncReply() {
         var rig = group()
         rig.put(.named("first-here", address: "192.168.1.106"))
         rig.putEndpoints("first-here", on: ["pi1"])
@@ -263,8 +263,8 @@ import Wire
         #expect(rig.answered == addresses(100...100).union(addresses(106...106)))
     }
 
-    /// Once it was told, and all are heard, it need not wait for three seconds to take over from one that dies.
-    @Test func whoIsBackAndWasToldTakesOver() {
+    /// With the owner records and all peers reachable, the node need not wait three seconds to replace one that dies.
+    @Test func aResyncedNodeTakesOverWithoutTheHold() {
         var rig = reconnected()
         for name in ["pi2", "pi3"] { rig.send(.heartbeat(.heard(name))) }
         rig.send(Group.claims([], by: "pi2", answering: rig.question))
@@ -275,7 +275,7 @@ import Wire
         #expect(rig.answered == [addresses(100...100), addresses(102...102)].reduce([]) { $0.union($1) })
     }
 
-    @Test func whoHearsNobodyAtItsReturnAsksAgainAndServesOn() {
+    @Test func aReconnectedNodeWithoutPeersRetriesTheSyncAndKeepsServing() {
         var rig = reconnected()
         rig.pass(.milliseconds(1_100))
         #expect(rig.questions(to: .group) >= 4)
@@ -301,8 +301,8 @@ import Wire
         #expect(rig.node.clientInterfaces.isEmpty && rig.node.nodes.isolation.isCutOff)
     }
 
-    /// A switch that carries nothing yet after a cable was put in keeps the others' answers from it, and the gateway's.
-    @Test func whoseCableIsBackWaitsForTheSwitch() {
+    /// A switch that does not forward yet after a cable is plugged in drops the replies of the peers and the gateway.
+    @Test func aRepluggedNodeWaitsForTheSwitch() {
         var rig = replugged()
         rig.pass(.milliseconds(100))
         loseAll(&rig)
@@ -316,8 +316,8 @@ import Wire
         #expect(isAnswering(rig) == true, "nobody else is there")
     }
 
-    /// The kernel may send nothing for a second after the cable is back, and hear all the while.
-    @Test func whoseCableIsBackHearsWhatOthersTookBeforeItAnswers() {
+    /// After the cable is back, the kernel may send nothing for a second although it receives.
+    @Test func aRepluggedNodeResyncsBeforeItAnnounces() {
         var rig = replugged()
         rig.pass(.seconds(5))
         #expect(rig.questions(to: .group) >= 15, "it goes on asking")
@@ -327,21 +327,21 @@ import Wire
         #expect(rig.answered.isEmpty)
     }
 
-    @Test func whomNobodyAnswersServesOnAfterTenSeconds() {
+    @Test func aNodeWithoutASyncReplyAnnouncesAgainAfterTenSeconds() {
         var rig = replugged()
         rig.pass(.milliseconds(10_500))
         #expect(isAnswering(rig) == true)
         #expect(rig.answered == addresses(100...100))
     }
 
-    // MARK: Whether this node is heard
+    // MARK: Reply checks
 
     private func found(_ stations: [MACAddress], by peer: String) -> Balancer.Event {
         let finding = Finding(address: .v4(IPv4Address(rawValue: 0xC0A8_0164)), isHearing: true, stations: stations)
         return .posted(DirectMessage(sender: peer, .finding(finding.bytes)).bytes)
     }
 
-    /// pi1 with the address 192.168.1.100, which the three could answer for.
+    /// pi1 with the address 192.168.1.100, which all three nodes could announce.
     private func shared() -> Rig {
         var rig = group()
         rig.putEndpoints("service-0", on: ["pi1", "pi2", "pi3"])
@@ -350,7 +350,7 @@ import Wire
         return rig
     }
 
-    @Test func whatNobodyHearsItAnswerForIsLeftToOthers() throws {
+    @Test func anAddressWhoseRepliesReachNoPeerIsLeftToOthers() throws {
         var rig = shared()
         let address = try #require(addresses(100...100).first)
         for peer in ["pi2", "pi3", "pi2"] { rig.send(found([], by: peer)) }
@@ -366,8 +366,8 @@ import Wire
         #expect(!rig.answered.contains(address), "the next one in the order has it now")
     }
 
-    /// Now and then, as a client would, and what comes of it goes to the owner alone.
-    @Test func itAsksForWhatOthersAnswerFor() {
+    /// The node probes now and then, as a client would, and sends the result only to the owner.
+    @Test func aNodeProbesTheAddressesThatOthersAnnounce() {
         var rig = group()
         rig.clear()
         rig.pass(.seconds(40))
@@ -390,11 +390,11 @@ import Wire
 
     private static let six = IPAddress.v6(IPv6Address(high: 0xFD00_0002_0000_0000, low: 0x1000))
 
-    /// Three in a network of both families, with a Service of IPv6 alone that is `owner`'s.
-    // MARK: A router that says nothing
+    /// Three nodes in a dual-stack network, with an IPv6-only Service whose address `owner` has.
+    // MARK: A router that does not reply
 
     /// While the router restarts, a client shows that the network is there.
-    @Test func aClientThatAnswersShowsThatTheNodeIsNotCutOff() throws {
+    @Test func aClientThatRepliesShowsThatTheNodeIsNotCutOff() throws {
         let client = ScopedAddress(try #require(IPAddress("192.168.1.77")), on: 2)
         for isThere in [true, false] {
             var rig = group()
@@ -410,7 +410,7 @@ import Wire
     }
 
     /// Some networks have no router at the address that the nodes were given.
-    @Test func aGatewayThatNeverAnswersSaysNothing() {
+    @Test func aGatewayThatNeverRepliesIsIgnored() {
         var rig = group()
         rig.pass(.seconds(62))
         #expect(questions(rig) > 0, "it is asked while others are heard")
@@ -420,8 +420,8 @@ import Wire
         #expect(rig.answered == addresses(100...102))
     }
 
-    /// A VPN that takes the home's network over keeps this node's answers from its clients.
-    @Test func aNodeWhoseAnswersTakeAnotherWayIsNamed() {
+    /// A VPN that takes over the route to the home network keeps this node's replies from its clients.
+    @Test func aNodeWhoseRepliesLeaveByAnotherInterfaceIsReported() {
         var detoured = Self.gateway
         detoured.detour = "tailscale0"
         var rig = group(gateways: [detoured])
@@ -453,7 +453,7 @@ import Wire
         return rig
     }
 
-    @Test func itAsksForAddressesOfIPv6Too() {
+    @Test func aNodeAlsoProbesTheIPv6AddressesOfOthers() {
         var rig = groupOfSix(owner: "pi2")
         rig.pass(.seconds(60))
         let asked = Set(rig.networkDirectives.compactMap { if case .ask(let question) = $0 { question } else { nil } })
@@ -462,7 +462,7 @@ import Wire
         #expect(addresses.count == 3, "the addresses of IPv4 as well, in turn")
     }
 
-    @Test func anAddressOfIPv6ThatNobodyHearsIsLeftToOthers() {
+    @Test func anIPv6AddressWhoseRepliesReachNoPeerIsLeftToOthers() {
         var rig = groupOfSix(owner: "pi1")
         #expect(rig.answered.contains(Self.six))
         for peer in ["pi2", "pi3", "pi2", "pi3"] {
@@ -474,8 +474,8 @@ import Wire
         #expect(rig.registersTold(to: .group)[Self.six]?.owner == "pi2")
     }
 
-    /// It may be that only this node does not hear: the others are to know that it does not answer.
-    @Test func whoIsCutOffTellsThat() {
+    /// The node may still be able to send, and its peers must learn that it has stopped announcing.
+    @Test func aCutOffNodePublishesThatItHasNoNetwork() {
         func published(_ rig: Rig) -> String? { Presence(rig.lease("lbd-node-pi1")?.addresses ?? "?").text }
         func network(_ rig: Rig) -> String? {
             let told = rig.posted.compactMap { message, _ in

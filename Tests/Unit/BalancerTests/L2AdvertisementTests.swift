@@ -5,7 +5,7 @@ import Wire
 @testable import Balancer
 @testable import Membership
 
-/// Which nodes answer for a pool's addresses, and on which interfaces, as L2Advertisements say.
+/// L2Advertisements select the nodes and interfaces that announce a pool's addresses.
 @Suite struct L2AdvertisementTests {
     private static let address = "192.168.1.240"
     private static let here = LabelSelector(requirements: [.init(key: "room", comparison: .isIn, values: ["here"])])
@@ -16,8 +16,8 @@ import Wire
         return pools
     }
 
-    /// A leader with the Service `a`, whose address it answers for if the advertisements let it. The node pi2 is there
-    /// too.
+    /// A leader with the Service `a`, whose address it announces if the advertisements allow it. The node pi2 is a
+    /// member too.
     private static func rig(_ advertisement: L2Advertisement, presence: String = "192.168.1.12/24") -> Rig {
         var rig = Rig.leader(pools: pools(advertisement))
         rig.send(Group.member("pi2", presence: presence))
@@ -36,7 +36,7 @@ import Wire
 
     private static func problem(_ rig: Rig) -> String? { rig.node.overview(at: rig.now).services.first?.problem }
 
-    @Test func onlyTheSelectedNodesAnswer() {
+    @Test func onlyTheSelectedNodesAnnounce() {
         var rig = Self.rig(L2Advertisement(nodeSelectors: [Self.here]))
         #expect(rig.answered.isEmpty && Self.owner(rig) == nil)
         #expect(Self.problem(rig)?.hasPrefix("no L2Advertisement of its pool selects both this Service") == true)
@@ -44,7 +44,7 @@ import Wire
         #expect(rig.answered.count == 1 && Self.owner(rig) == "pi1" && Self.problem(rig) == nil)
     }
 
-    /// Each node tells the others which of the chosen interfaces it has.
+    /// Each node publishes which of the chosen interfaces it has.
     @Test func aNodeWithoutTheInterfaceIsNoCandidate() throws {
         let rig = Self.rig(L2Advertisement(interfaces: ["eth0"]))
         #expect(Self.owner(rig) == "pi1" && rig.node.ownAttributes.text.contains(",@eth0,"))
@@ -52,7 +52,7 @@ import Wire
         #expect(Self.owner(other) == "pi2" && other.answered.isEmpty && other.node.ownAttributes.chosenInterfaces.isEmpty)
     }
 
-    @Test func theAddressIsAnsweredOnTheChosenInterface() throws {
+    @Test func theAddressIsAnnouncedOnTheChosenInterface() throws {
         let address = try #require(IPAddress(Self.address))
         var wireless = Rig.link(3, "wlan0", "192.168.1.21/24")
         wireless.isWireless = true
@@ -68,8 +68,8 @@ import Wire
         #expect(rig.claims == [ScopedAddress(address, on: 3)])
     }
 
-    /// Of several advertisements, any that is for the Service will do.
-    @Test func anAdvertisementMayBeForCertainServices() {
+    /// One advertisement that selects the Service is enough.
+    @Test func anAdvertisementCanSelectServices() {
         var rig = Rig.leader(pools: Self.pools(L2Advertisement(serviceSelectors: [Self.here])))
         rig.put(.named("a"))
         rig.putEndpoints("a", on: ["pi1"])

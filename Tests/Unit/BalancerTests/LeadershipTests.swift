@@ -62,7 +62,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    /// A leader with slow writes says so by a Lease of 45 s: one that it sent as late as it could may take 35 s.
+    /// A leader with slow writes signals them with a Lease of 45 s: a write sent at the last moment may take 35 s.
     @Test func aFollowerWaitsForSlowWritesToo() {
         var rig = follower()
         rig.putLease("lbd-controller") { $0.durationSeconds = 45 }
@@ -76,7 +76,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    @Test func aSlowWriteIsToldOnceAndTheLeaseSaysSo() {
+    @Test func aSlowWriteIsLoggedOnceAndLengthensTheLease() {
         var rig = Rig.leader()
         rig.answersStatus = false
         rig.put(.named("a"))
@@ -161,7 +161,7 @@ import Wire
     }
 
     /// Someone deletes the Lease: the leader steps down, and nobody leads before the writes of the old term have ended.
-    @Test func aDeletedLeaseIsMadeAnewWithAWait() {
+    @Test func aDeletedLeaseIsRecreatedAfterAWait() {
         var rig = Rig.leader()
         let key = ObjectKey(namespace: "lbd-system", name: "lbd-controller")
         rig.leases[key] = nil

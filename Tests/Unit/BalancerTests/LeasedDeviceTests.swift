@@ -59,9 +59,9 @@ extension Rig {
     }
 }
 
-/// A leased address among other devices, and with a router that forgets.
+/// A leased address that other devices claim, or whose lease the router forgets.
 @Suite struct LeasedDeviceTests {
-    @Test func aGatewayThatWasAwayIsAsked() throws {
+    @Test func leasesAreVerifiedAfterTheGatewayWasUnreachable() throws {
         var (rig, identity) = try Rig.served()
         rig.gateways = [Gateway(router, on: 2)]
         rig.pass(.seconds(60))
@@ -86,7 +86,7 @@ extension Rig {
         #expect(rig.hasDefended && rig.releases.isEmpty && rig.address(of: "web") == "192.168.1.60")
     }
 
-    @Test func aRefusedAddressIsLeftBeforeThereIsAnother() throws {
+    @Test func aRefusedAddressInUseIsGivenUpBeforeANewOneIsGranted() throws {
         var (rig, identity) = try Rig.served()
         rig.send(.dhcp(.refused(identity)))
         rig.pass(.seconds(1))
@@ -101,7 +101,7 @@ extension Rig {
         #expect(rig.services[.named("web")]?.ingress == [.ip("192.168.1.70")])
     }
 
-    @Test func aFormerAddressIsLeftByEveryNode() throws {
+    @Test func everyNodeYieldsAReplacedAddressToAnotherHost() throws {
         var (first, identity) = try Rig.served()
         first.grant(identity, IPv4Address(rawValue: 0xC0A8_0146))
         var owner = Rig.owner(beside: first)
@@ -138,7 +138,7 @@ extension Rig {
     }
 
     @Test(arguments: ["pool", "no leased pool", "type", "address"])
-    func aLeaseThatIsLeftIsReleased(change: String) throws {
+    func aLeaseThatIsNoLongerUsedIsReleased(change: String) throws {
         var (rig, identity) = try Rig.served(pools: [home, fixed])
         rig.change("web") { service in
             switch change {
@@ -161,7 +161,7 @@ extension Rig {
         #expect(rig.asked.contains(.release(identity)))
     }
 
-    @Test func aLeaseOutlivesItsPoolsName() throws {
+    @Test func aLeaseSurvivesARenameOfItsPool() throws {
         var rig = Rig.leader(pools: Pools(pools: [home]), services: [.named("web")])
         let identity = try #require(rig.identities.first)
         rig.send(.pools(Pools(pools: [Pool(name: "router", ranges: [], isLeased: true)]), from: .file))

@@ -9,7 +9,7 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// Who counts as alive, by the Leases, the gossip and the beats together, and what follows for the addresses.
+/// Which nodes count as alive by their Leases, the gossip and the heartbeats, and how that moves addresses.
 @Suite struct LiveNodesTests {
     private static let names = (0..<40).map { "service-\($0)" }
 
@@ -30,7 +30,7 @@ import Wire
 
     private func answers(_ rig: Rig) -> Int { rig.node.layer2.announcer.current.count }
 
-    @Test func aSilentOwnerIsReplacedAtOnce() {
+    @Test func anOwnerThatMissesHeartbeatsIsReplacedAtOnce() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         let share = answers(rig)
@@ -43,22 +43,22 @@ import Wire
         #expect(rig.records.contains(.nodeHeard))
     }
 
-    /// Its network is gone, and with it the gossip's way to the others: it has told the API server.
-    @Test func whatALeaseTellsHoldsWhereItIsNewerThanTheGossip() {
+    /// pi2 has lost its network, and the gossip with it, but has published that in its Lease.
+    @Test func leaseAttributesApplyIfTheyAreNewerThanTheGossips() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         let share = answers(rig)
         rig.renew("pi2", addresses: "edition:7.1")
         #expect(answers(rig) == Self.names.count)
-        // A later word of the gossip holds again.
+        // A later gossip update applies again.
         rig.send(Group.returned("pi2", sequence: 2))
         #expect(rig.node.nodes.live.byName["pi2"]?.prefixes.map(\.description) == ["192.168.1.12/24"])
         #expect(share < Self.names.count)
     }
 
-    /// The API server may be slower than the gossip, and an older daemon's Lease tells nothing of the newer one.
+    /// The API server may be slower than the gossip, and an earlier daemon's Lease says nothing about the current one.
     @Test(.slow, arguments: ["edition:7.0", "edition:8.5", "edition:7", "edition:x.1", ""])
-    func whatALeaseTellsOfAnEarlierTimeDoesNotHold(words: String) {
+    func outdatedLeaseAttributesAreIgnored(words: String) {
         var rig = pair()
         rig.send(Group.member("pi2"))
         let share = answers(rig)
@@ -66,7 +66,7 @@ import Wire
         #expect(answers(rig) == share)
     }
 
-    @Test func aDeathByTheGossipIsBelievedAndASuspicionIsNot() {
+    @Test func aDeadMemberLosesItsAddressesAndASuspectOneDoesNot() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         let share = answers(rig)
@@ -76,8 +76,8 @@ import Wire
         #expect(answers(rig) == Self.names.count)
     }
 
-    /// Its death on the network is known long before the gossip knows of it.
-    @Test func suspicionAndDeathOfASilentOwnerChangeNothing() {
+    /// The missed heartbeats show the failure long before the gossip does.
+    @Test func gossipUpdatesAboutAnUnreachableOwnerChangeNothing() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
@@ -87,8 +87,8 @@ import Wire
         }
     }
 
-    /// systemd starts a daemon that crashed a moment later: what it had answered for is nobody's.
-    @Test func aNewDaemonThatDoesNotTakePartYetHasNothing() {
+    /// systemd restarts a crashed daemon a moment later, and the addresses that it announced have no owner.
+    @Test func aNewDaemonThatIsNotParticipatingYetOwnsNoAddress() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(Group.member("pi2", takesPart: false, instance: 8))
@@ -96,7 +96,7 @@ import Wire
     }
 
     /// Clients believe whoever announced last.
-    @Test func whatIsKeptIsAnnouncedAnewWhereSomebodyElseMayHaveAnswered() {
+    @Test func addressesAreReannouncedIfAnotherNodeMayHaveAnnouncedThem() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
@@ -109,7 +109,7 @@ import Wire
         #expect(!rig.networkDirectives.contains(.announceAll))
     }
 
-    @Test func allThisNeedsNoServer() {
+    @Test func failoverWorksWithoutTheAPIServer() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         for kind in [Kind.service, .endpointSlice, .node, .lease] {
@@ -119,14 +119,14 @@ import Wire
         #expect(answers(rig) == Self.names.count)
     }
 
-    /// Its port is closed by a firewall: it lives at the pace of its Lease.
-    @Test func whoseLeaseGoesOnBeingRenewedIsAlive() {
+    /// A firewall blocks the node's gossip port, so only its Lease shows that it is alive.
+    @Test func aNodeThatKeepsRenewingItsLeaseIsAlive() {
         var rig = pair()
         let share = answers(rig)
         rig.send(Group.member("pi2"))
         rig.send(Group.member("pi2", .dead))
         #expect(answers(rig) == Self.names.count)
-        // On its way when it died.
+        // A renewal that was in flight when the node died.
         rig.pass(.seconds(2))
         rig.renew("pi2")
         #expect(answers(rig) == Self.names.count)
@@ -177,14 +177,14 @@ import Wire
         #expect(rig.node.view.liveNodes == ["pi1"] && answers(rig) == Self.names.count)
     }
 
-    /// The addresses whose order, over all three, `node` comes first in.
+    /// The addresses for which `node` ranks first among all three nodes.
     private func share(of node: String, among rig: Rig) -> Set<IPAddress> {
         let addresses = rig.occupied
         return addresses.filter { Election.order(["pi1", "pi2", "pi3"], for: $0.description).first == node }
     }
 
-    /// It knows nobody's registers, and goes by the order. What is not its own by that stays where it is.
-    @Test func whoseGossipIsCutOffHasWhatItIsFirstFor() {
+    /// pi3 gets no owner records and goes by the order. The addresses that it does not rank first for do not move.
+    @Test func aNodeWithoutGossipGetsTheAddressesThatItRanksFirstFor() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
@@ -200,8 +200,8 @@ import Wire
         #expect(!lost.isEmpty && !share(of: "pi2", among: rig).isEmpty)
     }
 
-    /// Between two that hear each other, the gossip's news may be late; so may those of one that has just begun.
-    @Test func whoAnswersDirectlyHearsOfRegisters() {
+    /// Gossip updates may be late between two nodes that reach each other, or for a node that has just started.
+    @Test func aNodeThatRepliesDirectlyIsARecordPeer() {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
@@ -214,13 +214,13 @@ import Wire
             rig.send(.heartbeat(.heard("pi3")))
         }
         #expect(answers(rig) == Self.names.count)
-        // It is not heard any more, and its Lease goes on being renewed.
+        // pi3's heartbeats stop, but its Lease is still renewed.
         rig.renew("pi3")
         rig.pass(.seconds(5))
         #expect(rig.answered == rig.occupied.subtracting(share(of: "pi3", among: rig)))
     }
 
-    /// Hash order over all, by their rule.
+    /// All nodes are ranked by MetalLB's hash order.
     @Test func aSpeakerOfMetalLBHasItsShare() {
         var rig = pair()
         rig.send(Group.member("pi2"))
@@ -229,7 +229,7 @@ import Wire
         #expect(answers(rig) < share)
     }
 
-    @Test func theGroupIsToldWhatThisNodeIs() {
+    @Test func aNodePublishesItsParticipationAndAttributes() {
         var rig = Rig()
         func told() -> [Metadata] {
             rig.directives.compactMap { if case .gossip(.metadata(let bytes)) = $0 { Metadata(bytes) } else { nil } }
@@ -243,7 +243,7 @@ import Wire
         #expect(told().last?.takesPart == false)
     }
 
-    @Test func theBeatsAreToldOfOwnersAndOfThisNodesClaims() {
+    @Test func theFailureDetectorGetsTheMembersAndThisNodesClaims() {
         var rig = pair()
         #expect(claimCounts(rig).last == answers(rig))
         #expect(rig.directives.contains(.beat(on: [2])))
