@@ -8,7 +8,7 @@ import Wire
 @Suite struct MembershipTests {
     private func alive(_ rig: Rig) -> [String] { rig.node.nodes.membership.alive.keys.sorted() }
 
-    @Test func ownLeaseIsShownOnceAllListsAreCompleteAndRenewedEveryTenSeconds() {
+    @Test func ownLeaseIsCreatedOnceAllListsAreCompleteAndRenewedEveryTenSeconds() {
         var rig = Rig()
         rig.pass(.seconds(30))
         #expect(rig.lease("lbd-node-pi1") == nil)
@@ -27,7 +27,7 @@ import Wire
         #expect((9...11).contains(renewals))
     }
 
-    @Test func aPeerThatIsSilentWhileOthersSpeakIsDeadAfterItsDuration() {
+    @Test func aPeerIsDeadWhenItsLeaseExpiresWhileOthersAreRenewed() {
         var rig = Rig.leader()
         rig.renew("pi2")
         #expect(alive(rig) == ["pi1", "pi2"])
@@ -40,7 +40,7 @@ import Wire
         #expect(alive(rig) == ["pi1", "pi2"])
     }
 
-    @Test func nobodyDiesWhileTheServerIsAwayAndAllGetAFullDurationAfterwards() {
+    @Test func noLeaseExpiresDuringAnAPIOutageAndAllGetAFullDurationAfterIt() {
         var rig = Rig.leader()
         rig.renew("pi2")
         rig.answersLeases = false
@@ -62,9 +62,9 @@ import Wire
         #expect(!alive(rig).contains("pi2"))
     }
 
-    /// A process that was stopped for a minute finds a minute of news waiting; the first of it is no proof that those
-    /// whose news comes second are dead.
-    @Test func aProcessThatWasStoppedDeclaresNobodyDead() {
+    /// A process that was paused for a minute finds a minute of Lease updates waiting. The first update does not prove
+    /// that the nodes later in the queue are dead.
+    @Test func aPausedProcessDeclaresNoPeerDead() {
         var rig = Rig.leader()
         rig.renew("pi2")
         rig.renew("pi3")
@@ -75,7 +75,7 @@ import Wire
         #expect(!rig.records.contains(.peerDead))
     }
 
-    @Test func aDeletedLeaseIsDeadAtOnceAndOnesOwnIsMadeAnew() {
+    @Test func aDeletedLeaseMarksAPeerDeadAtOnceAndTheOwnLeaseIsRecreated() {
         var rig = Rig.leader()
         rig.renew("pi2")
         rig.send(.change(.deleted(.lease, ObjectKey(namespace: "lbd-system", name: "lbd-node-pi2"))))
@@ -87,8 +87,8 @@ import Wire
         #expect(rig.lease("lbd-node-pi1") != nil)
     }
 
-    /// `lbd enroll` gives the rights that the lbd.yaml beside it needs.
-    @Test func whoNamesOtherPlacesIsToldWhereToEnroll() {
+    /// `lbd enroll` grants the permissions that the node's own lbd.yaml needs.
+    @Test func withACustomConfigMapTheAdviceSaysWhereToEnroll() {
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", configMap: "metallb/metallb-config"))
         rig.send(.change(.forbidden(.configMap, message: "you cannot list")))
         rig.pass(.seconds(6))
@@ -97,7 +97,7 @@ import Wire
         #expect(rig.status?.contains("cannot read ConfigMaps: \(advice)") == true)
     }
 
-    @Test func aMissingNamespaceIsToldOnce() {
+    @Test func aMissingNamespaceIsReportedOnce() {
         var rig = Rig()
         rig.answersLeases = false
         rig.sync()

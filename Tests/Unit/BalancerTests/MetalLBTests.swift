@@ -32,7 +32,7 @@ import Testing
 
     // MARK: The controller
 
-    @Test func aControllerThatRunsKeepsTheAllocating() {
+    @Test func lbdDoesNotAllocateWhileTheControllerRuns() {
         var rig = rig(.auto)
         rig.send(Self.pod())
         rig.send(.change(.synced(.pod)))
@@ -54,8 +54,8 @@ import Testing
                 + "has not assigned it one")
     }
 
-    /// What the controller has sent may come into effect after it: whoever follows is to wait for the Lease to expire.
-    @Test func whoStopsWhileTheControllerAllocatesDoesNotReleaseTheLease() {
+    /// The controller's writes may take effect after it ends, so the next leader must wait for the Lease to expire.
+    @Test func stoppingWhileTheControllerAllocatesDoesNotReleaseTheLease() {
         var rig = rig(.auto)
         rig.send(Self.pod())
         rig.send(.change(.synced(.pod)))
@@ -66,8 +66,8 @@ import Testing
         #expect(rig.directives.last == .exit)
     }
 
-    /// What it has written is answered for, and nothing of it is changed.
-    @Test func whatTheControllerGivesIsAnsweredFor() {
+    /// lbd also leaves the statuses that the controller wrote unchanged.
+    @Test func addressesAssignedByTheControllerAreAnnounced() {
         var rig = rig(.auto)
         rig.send(Self.pod())
         rig.send(.change(.synced(.pod)))
@@ -81,9 +81,9 @@ import Testing
         #expect(rig.unanswered.isEmpty && rig.address(of: "b") == "203.0.113.9")
     }
 
-    /// It may have written just before it ended: as after a former leader, its writes come into effect first, and then
-    /// the Services are listed.
-    @Test func afterItsEndLbdAllocatesOnceItsLastWritesAreKnown() {
+    /// The controller may have written just before it ended. As after a change of leader, lbd waits for those writes to
+    /// take effect and then lists the Services.
+    @Test func lbdAllocatesOnceTheStoppedControllersLastWritesAreKnown() {
         var rig = rig(.auto)
         rig.send(Self.pod())
         rig.send(.change(.synced(.pod)))
@@ -92,7 +92,7 @@ import Testing
         rig.send(Self.podIsGone)
         rig.pass(.milliseconds(4_900))
         #expect(rig.writes { $0 == .relist(.service) }.isEmpty)
-        // Written by it, and not told by the watch yet.
+        // Written by the controller, and not delivered by the watch yet.
         var late = Service.named("late", ingress: ["192.168.1.240"])
         late.metadata = rig.meta("default", "late")
         rig.services[late.metadata.key] = late
@@ -104,11 +104,11 @@ import Testing
         #expect(rig.status?.contains("MetalLB") == false)
     }
 
-    /// A Pod that is not Running, or that is being ended, gives nobody an address.
+    /// A Pod that is not Running, or is terminating, assigns no addresses.
     @Test(arguments: [
         pod("Pending"), pod("Succeeded"), pod("Failed"), pod(isBeingDeleted: true),
     ])
-    func aControllerThatDoesNotRunIsNone(pod: Event) {
+    func aControllerThatIsNotRunningIsIgnored(pod: Event) {
         var rig = rig(.auto)
         rig.send(pod)
         rig.send(.change(.synced(.pod)))
@@ -116,7 +116,7 @@ import Testing
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    @Test func aLeaderStopsWhenAControllerComes() {
+    @Test func theLeaderStopsAllocatingWhenAControllerStarts() {
         var rig = Rig.leader(services: [.named("a")])
         #expect(rig.address(of: "a") == "192.168.1.240")
         rig.send(Self.pod("Pending"))
@@ -133,7 +133,7 @@ import Testing
     }
 
     /// While the watch on Pods is broken, a controller may start unseen.
-    @Test func nothingIsGivenUntilPodsAreSeenAgain() {
+    @Test func nothingIsAllocatedUntilThePodWatchRecovers() {
         var rig = Rig.leader()
         rig.send(.change(.interrupted(.pod, reason: "closed")))
         rig.put(.named("a"))
@@ -143,8 +143,8 @@ import Testing
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    /// After a freeze the leader may hear of new Services before it hears of the controller.
-    @Test(arguments: [false, true]) func whatIsUnderWayWhenAControllerComesIsNotSent(hasWrites: Bool) {
+    /// After a freeze the leader may see new Services before it sees the controller.
+    @Test(arguments: [false, true]) func writesInFlightAreDroppedWhenAControllerStarts(hasWrites: Bool) {
         var rig = Rig.leader()
         rig.answersStatus = false
         if hasWrites { rig.put(.named("a")) }
@@ -154,8 +154,8 @@ import Testing
         #expect(rig.directives.contains(drop) == hasWrites)
     }
 
-    /// Its Deployment replaces the Pod: the new one runs before the old one ends, and nothing is told.
-    @Test func anotherPodOfTheControllerIsNoNews() {
+    /// In a rolling update the new Pod runs before the old one ends.
+    @Test func replacingTheControllersPodIsNotLogged() {
         var rig = Rig.leader()
         rig.send(Self.pod())
         let key = ObjectKey(namespace: "metallb-system", name: "controller-7cf77c64fb-2lq8m")
@@ -167,7 +167,7 @@ import Testing
         #expect(rig.status?.contains("(pod metallb-system/controller-7cf77c64fb-2lq8m)") == true)
     }
 
-    @Test func onlyTheLeaderTells() {
+    @Test func onlyTheLeaderReportsTheController() {
         var rig = rig(.auto)
         rig.putLease("lbd-controller") { lease in
             lease.holderIdentity = "pi2_b"
@@ -184,7 +184,7 @@ import Testing
         #expect(messages(rig, .allocationResumed).isEmpty && rig.status?.contains("MetalLB") == false)
     }
 
-    @Test func nobodyLeadsBeforeThePodsAreKnown() {
+    @Test func noLeaderIsElectedBeforeThePodsAreListed() {
         var rig = rig(.auto)
         rig.pass(.seconds(60))
         #expect(rig.lease("lbd-controller") == nil && rig.address(of: "a") == nil)
@@ -194,7 +194,7 @@ import Testing
         #expect(rig.address(of: "a") == "192.168.1.240")
     }
 
-    @Test func aServerThatDoesNotShowPodsHasNoController() {
+    @Test func lbdAllocatesIfReadingPodsIsForbidden() {
         var rig = rig(.auto)
         rig.send(.change(.forbidden(.pod, message: "pods is forbidden")))
         rig.pass(.seconds(1))
@@ -208,7 +208,7 @@ import Testing
 
     // MARK: The key `allocate`
 
-    @Test func allocateAlwaysDoesNotCare() {
+    @Test func allocateAlwaysIgnoresTheController() {
         var rig = rig(.always)
         rig.send(Self.pod())
         rig.pass(.seconds(1))
@@ -227,14 +227,14 @@ import Testing
         #expect(rig.directives.last == .exit)
     }
 
-    // MARK: Its custom resources
+    // MARK: MetalLB's custom resources
 
     private static func speaker(_ node: String) -> Pod {
         let metadata = ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "speaker-\(node)"))
         return Pod(metadata: metadata, nodeName: node, phase: "Running", component: .speaker)
     }
 
-    /// A speaker that lbd does not hear would answer for the same addresses.
+    /// A speaker outside lbd's gossip group would announce the same addresses.
     @Test func customResourcesWaitForSpeakersThatAreNotInTheGroup() {
         var rig = Rig.leader()
         let own = Rig.pools("192.168.1.240-192.168.1.250", "192.168.1.200-192.168.1.210")
@@ -256,8 +256,8 @@ import Testing
         #expect(rig.pools == Rig.pool, "they stay lbd's")
     }
 
-    /// Its Pod "runs" for ever, since no kubelet says otherwise.
-    @Test func aSpeakerOnADeadNodeKeepsNobodyWaiting() {
+    /// The speaker's Pod stays Running forever, since no kubelet updates it.
+    @Test func aSpeakerOnADeadNodeDoesNotBlockTheTakeover() {
         var rig = Rig.leader()
         let own = Rig.pools("192.168.1.240-192.168.1.250", "192.168.1.200-192.168.1.210")
         rig.send(.change(.upserted(.pod(Self.speaker("pi2")))))
@@ -268,9 +268,9 @@ import Testing
         #expect(rig.pools == own && rig.status?.contains("MetalLB") == false)
     }
 
-    /// MetalLB's removal deletes the definitions of its resources first, and then its speakers.
+    /// Uninstalling MetalLB deletes its CRDs first, and then its speakers.
     @Test(arguments: [(59, true), (61, false)])
-    func whatIsDeletedBeforeTheSpeakersCountsForAMinute(seconds: Int, isInForce: Bool) {
+    func resourcesDeletedBeforeTheSpeakersStayValidForAMinute(seconds: Int, isInForce: Bool) {
         var rig = Rig.leader()
         let own = Rig.pools("192.168.1.240-192.168.1.250", "192.168.1.200-192.168.1.210")
         let pod = Self.speaker("pi2")
@@ -283,8 +283,8 @@ import Testing
         #expect((rig.pools == own) == isInForce)
     }
 
-    /// Also with pools of its own, from a file that has been there for years.
-    @Test func besideAStrangeSpeakerNothingNewIsAnsweredFor() {
+    /// This also holds if lbd has its own pools, such as from an old file.
+    @Test func noNewAddressIsAnnouncedWhileASpeakerIsOutsideTheGroup() {
         var rig = Rig.leader(services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(1))
@@ -300,8 +300,8 @@ import Testing
         #expect(rig.answered.count == 2)
     }
 
-    /// MetalLB does not answer for them.
-    @Test func servicesOfAClassOfItsOwnWaitForNoSpeaker() {
+    /// MetalLB does not announce these Services.
+    @Test func servicesOfLbdsOwnClassDoNotWaitForSpeakers() {
         var service = Service.named("new")
         service.loadBalancerClass = "lbd.io/lbd"
         var rig = Rig.leader(Settings(nodeName: "pi1", installationID: "a", loadBalancerClass: "lbd.io/lbd"))

@@ -6,7 +6,7 @@ import Wire
 
 @testable import Balancer
 
-/// What this node tells of addresses that get another owner.
+/// What this node reports when an address changes its owner.
 @Suite struct MoveTests {
     private static let other = OwnershipTests.second
 
@@ -14,7 +14,7 @@ import Wire
         rig.directives.compactMap { if case .moved(let move) = $0 { move } else { nil } }
     }
 
-    @Test func aTakeoverIsToldWithItsReasonAndTheSilence() throws {
+    @Test func aFailoverIsReportedWithItsReasonAndDetectionTime() throws {
         var rig = OwnershipTests().pair()
         rig.pass(.seconds(2))
         rig.clear()
@@ -30,14 +30,14 @@ import Wire
         #expect(move.description.hasSuffix("failed over from \"pi2\" to \"pi1\": \"pi2\" is unreachable"))
     }
 
-    @Test func whatOtherNodesTakeIsToldToo() throws {
+    @Test func takeoversByOtherNodesAreReportedToo() throws {
         var rig = OwnershipTests().pair()
         rig.renew("pi3")
         rig.send(Group.member("pi3"))
         rig.pass(.seconds(2))
         rig.clear()
         let address = try #require(Self.other.first)
-        // The new owner is quicker than the news of the old one.
+        // The new owner's claim arrives before the old owner is found unreachable.
         rig.send(Group.claims([address], by: "pi3", epoch: 2))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         rig.pass(.seconds(2))
@@ -45,7 +45,7 @@ import Wire
         #expect(move.from == "pi2" && move.addresses == [address] && move.reason == .silent)
     }
 
-    @Test func aFirstOwnerAndALastOneAreTold() throws {
+    @Test func theFirstAnnouncementAndTheFinalWithdrawalAreReported() throws {
         var rig = Rig.leader(services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(2))
@@ -60,7 +60,7 @@ import Wire
         #expect(freed.description == "stopped announcing 192.168.1.240: no Service uses it")
     }
 
-    @Test func aNewDaemonTellsNothingOfWhatItLearns() {
+    @Test func aNewDaemonDoesNotReportExistingOwnersAsMoves() {
         var rig = Rig()
         rig.send(Group.member("pi2"))
         rig.send(Group.claims(Self.other, by: "pi2", epoch: 7))
@@ -68,7 +68,7 @@ import Wire
         #expect(moves(rig).isEmpty)
     }
 
-    @Test func aLongListIsCut() {
+    @Test func aLongAddressListIsTruncated() {
         let addresses = OwnershipTests.addresses
         let move = Move(addresses: addresses, services: [], from: "pi2", to: "pi1", reason: .stopped, at: .zero)
         #expect(

@@ -5,16 +5,16 @@ import Wire
 
 @testable import Balancer
 
-/// Two hosts that go by one node's name: this one has 192.168.1.11, the other 192.168.1.13.
+/// Two hosts with the same node name: this one has 192.168.1.11, the other 192.168.1.13.
 @Suite struct NamesakeTests {
     private let served = IPAddress("192.168.1.240")
 
-    /// The other renews the Lease of the node.
+    /// The other host renews the node's Lease.
     private func renew(_ rig: inout Rig, number: Int) {
         rig.renew("pi1", addresses: "192.168.1.13/24,edition:9.\(number)")
     }
 
-    /// The Node has this address.
+    /// Creates or updates the Node with this internal address.
     private func putNode(_ rig: inout Rig, _ address: String, named name: String = "pi1") {
         let node = Node(metadata: rig.meta("", name), internalAddresses: [address].compactMap { IPAddress($0) })
         rig.send(.change(.upserted(.node(node))))
@@ -26,7 +26,7 @@ import Wire
         return rig
     }
 
-    @Test func theOneWithoutTheNodesAddressStaysOutWhileTheOtherLives() {
+    @Test func theHostWithoutTheNodesAddressAnnouncesNothingWhileTheOtherIsAlive() {
         var rig = announcing()
         #expect(rig.answered == [served])
         putNode(&rig, "192.168.1.13")
@@ -56,7 +56,7 @@ import Wire
     }
 
     /// A second cluster from a backup has the same secret and the same names, and each host has its own Node.
-    @Test func aNamesakeMayBeOfAnotherCluster() throws {
+    @Test func aDuplicateNameMayComeFromAnotherCluster() throws {
         let secret = ObjectKey(namespace: "metallb-system", name: "memberlist")
         var rig = Rig.leader(Settings(nodeName: "pi1", installationID: "a", gossipSecret: secret))
         putNode(&rig, "192.168.1.11")
@@ -73,7 +73,7 @@ import Wire
         #expect(!isTold())
     }
 
-    /// Neither has the Node's address, as behind NAT. Only one that writes the same Lease is of the same cluster.
+    /// Neither host has the Node's address, as behind NAT. Only a host that writes the same Lease is in this cluster.
     @Test func aHostOfAnotherClusterDoesNotGetTheName() throws {
         var rig = announcing()
         putNode(&rig, "203.0.113.1")
@@ -83,8 +83,8 @@ import Wire
         #expect(rig.answered == [])
     }
 
-    /// This host gossips at another address than its lowest, and a third host comes after both.
-    @Test func plainHostsCompareTheAddressesThatTheyGossipAt() throws {
+    /// This host's gossip address is not its lowest address, and a third host sorts after both.
+    @Test func hostsWithoutAClusterBreakTheTieByGossipAddress() throws {
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", hasCluster: false))
         rig.send(.gossip(.changed(.init(name: "pi1", listeningAt: try #require(SocketAddress("192.168.1.30:7946"))))))
         for _ in 0..<30 {
@@ -98,7 +98,7 @@ import Wire
         #expect(rig.records.count { $0 == .nameTaken } <= 5)
     }
 
-    @Test func theOneWithTheNodesAddressGoesOn() {
+    @Test func theHostWithTheNodesAddressKeepsAnnouncing() {
         var rig = announcing()
         putNode(&rig, "192.168.1.11")
         for number in 1...3 {
@@ -109,8 +109,8 @@ import Wire
         #expect(!rig.directives.contains(.withdraw(true)))
     }
 
-    /// What it finds may also be its own, from before it got another address.
-    @Test(arguments: [false, true]) func whoBeginsWaitsWhetherTheLeaseIsRenewed(isRenewed: Bool) {
+    /// The existing Lease may be this host's own, from before its address changed.
+    @Test(arguments: [false, true]) func aStartingDaemonWaitsToSeeIfAnotherHostRenewsItsLease(isRenewed: Bool) {
         var rig = Rig()
         rig.send(.pools(Rig.pool, from: .file))
         rig.put(.named("a", ingress: ["192.168.1.240"]))
@@ -128,7 +128,7 @@ import Wire
         #expect(rig.answered == (isRenewed ? [] : [served]))
     }
 
-    @Test func aStopLeavesTheLeaseToTheOther() {
+    @Test func stoppingDoesNotDeleteTheOtherHostsLease() {
         var rig = announcing()
         putNode(&rig, "192.168.1.13")
         renew(&rig, number: 1)

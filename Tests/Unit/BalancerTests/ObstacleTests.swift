@@ -5,7 +5,7 @@ import Wire
 
 @testable import Balancer
 
-/// Addresses that are in a pool and never given, and pools that nobody can answer for.
+/// Pool addresses that are never assigned, and pools that no node can announce.
 @Suite struct ObstacleTests {
     private func prefixes(_ texts: String...) -> Presence {
         Presence(prefixes: texts.compactMap { Prefix($0) }, hasNamedInterface: false)
@@ -18,9 +18,9 @@ import Wire
         }
     }
 
-    // MARK: What they are
+    // MARK: Which addresses are reserved
 
-    @Test func theEndsOfASubnetAndWhoIsInIt() throws {
+    @Test func networkBroadcastGatewayAndNodeAddressesAreReserved() throws {
         var node = Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: "pi9")))
         node.internalAddresses = [try #require(IPAddress("192.168.1.19"))]
         let obstacles = Obstacles(
@@ -61,7 +61,7 @@ import Wire
             ])
     }
 
-    @Test func aNodesAddressIsNotGivenUntilTheNodeIsGone() {
+    @Test func aNodesAddressIsNotAssignedWhileTheNodeHasIt() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.12/32"))
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.pass(.seconds(1))
@@ -76,7 +76,7 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.12")
     }
 
-    @Test func theGatewayIsNotGiven() {
+    @Test func theGatewaysAddressIsNotAssigned() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.1-192.168.1.2"))
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.pass(.seconds(61))
@@ -87,8 +87,8 @@ import Wire
         #expect(questions.isEmpty, "nobody is doubted")
     }
 
-    /// The controllers of Gateways write addresses there, and see to them themselves.
-    @Test func anAddressInOthersExternalIPsIsNotGiven() {
+    /// Gateway controllers put addresses in externalIPs and manage them themselves.
+    @Test func anAddressInAnotherServicesExternalIPsIsNotAssigned() {
         var rig = Rig.leader()
         var gateway = Service.named("gateway")
         (gateway.isLoadBalancer, gateway.externalIPs) = (false, ["192.168.1.240"])
@@ -104,16 +104,16 @@ import Wire
         #expect(rig.address(of: "c") == "192.168.1.249", "for a load balancer it is a wish")
     }
 
-    @Test func whoHasSuchAnAddressKeepsIt() {
+    @Test func aServiceThatAlreadyHasTheBroadcastAddressKeepsIt() {
         let rig = Rig.leader(
             pools: Rig.pools("192.168.1.250-192.168.1.255"), services: [.named("a", ingress: ["192.168.1.255"])])
         #expect(rig.address(of: "a") == "192.168.1.255")
     }
 
-    // MARK: Who has one already
+    // MARK: Services that already have a reserved address
 
-    /// Another controller, or a pool that held it, has left it in the status.
-    @Test func aNodesOwnAddressIsGivenUpForAnother() {
+    /// Another controller, or an earlier pool, has left the address in the status.
+    @Test func aServiceWithANodesAddressGetsAnotherAddress() {
         var rig = Rig.leader(
             pools: Rig.pools("192.168.1.10-192.168.1.50"), services: [.named("a", ingress: ["192.168.1.12"])])
         rig.putEndpoints("a", on: ["pi1"])
@@ -129,7 +129,7 @@ import Wire
         #expect(warnings(in: rig, .addressBarred).contains(text))
     }
 
-    @Test func whoAsksForANodesOwnAddressHearsWhyNobodyAnswers() throws {
+    @Test func aServiceThatRequestsANodesAddressShowsWhyItIsNotAnnounced() throws {
         var rig = Rig.leader(
             pools: Rig.pools("192.168.1.10-192.168.1.50"),
             services: [.named("a", address: "192.168.1.12", ingress: ["192.168.1.12"])])
@@ -147,7 +147,7 @@ import Wire
     }
 
     /// k3s ServiceLB puts it back.
-    @Test func aNodesOwnAddressThatComesBackIsLeftAloneAndNotAnsweredFor() {
+    @Test func aNodesAddressThatReturnsToTheStatusIsLeftThereButNotAnnounced() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.10-192.168.1.50"))
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.put(.named("a", ingress: ["192.168.1.12"]))
@@ -160,7 +160,7 @@ import Wire
         #expect(rig.events.filter { $0.reason == "ForeignStatus" }.count == 1)
     }
 
-    @Test func theGatewaysAddressIsAnsweredForByNobody() {
+    @Test func theGatewaysAddressIsNotAnnounced() {
         var rig = Rig.leader(
             pools: Rig.pools("192.168.1.1-192.168.1.9"), services: [.named("a", ingress: ["192.168.1.1"])])
         rig.putEndpoints("a", on: ["pi1"])
@@ -176,7 +176,7 @@ import Wire
 
     /// kube-vip and keepalived leave theirs with a prefix of 32, or with the network's.
     @Test(arguments: [32, 24])
-    func onlyTheNodeThatBearsAnAddressAnswersForIt(length: Int) throws {
+    func onlyTheNodeThatHasAnAddressOnAnInterfaceAnnouncesIt(length: Int) throws {
         var rig = Rig.leader(services: [.named("a", ingress: ["192.168.1.240"])])
         rig.putEndpoints("a", on: ["pi1"])
         #expect(rig.answered == [IPAddress("192.168.1.240")])
@@ -200,7 +200,7 @@ import Wire
         #expect(rig.answered == [IPAddress("192.168.1.240")], "nobody knows what a dead node bears")
     }
 
-    @Test func theNodeThatBearsItSaysHowToRemoveIt() {
+    @Test func theNodeWithAnExtraAddressSaysHowToRemoveIt() {
         var rig = Rig.leader(services: [.named("a", ingress: ["192.168.1.240"])])
         rig.putEndpoints("a", on: ["pi1"])
         rig.clear()
@@ -216,15 +216,15 @@ import Wire
                 == true)
     }
 
-    /// As an older daemon tells of it.
-    @Test func anAddressWithoutANetworkIsNotTheNodesOwn() {
+    /// These are the node attributes that an older daemon publishes.
+    @Test func anAddressWithAHostPrefixCountsAsALeftover() {
         let leftovers = prefixes("192.168.1.12/24", "192.168.1.240/32", "fd00::1/128").leftovers
         #expect(leftovers.map(\.removal) == ["ip address del 192.168.1.240/32 dev INTERFACE"])
     }
 
     // MARK: Faults that return
 
-    @Test func aFlawOfAPoolThatReturnsIsLoggedAgain() {
+    @Test func aPoolProblemThatReturnsIsLoggedAgain() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.12/32"))
         for (address, count) in [(12, 1), (12, 1), (13, 1), (12, 2)] {
             rig.renew("pi2", addresses: "192.168.1.\(address)/24")
@@ -260,9 +260,9 @@ import Wire
         #expect(logged == 1_024)
     }
 
-    // MARK: Strictly
+    // MARK: Strict mode
 
-    @Test func strictlySuchPoolsAreRefusedUntilTheNetworkIsAnother() {
+    @Test func strictModeRefusesAPoolWithANodesAddressUntilThatAddressChanges() {
         var rig = Rig.leader(Settings(nodeName: "pi1", installationID: "a", isStrict: true))
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.clear()
@@ -280,7 +280,7 @@ import Wire
 
     // MARK: Pools out of reach
 
-    @Test func aPoolInNobodysNetworkIsToldOfOnce() {
+    @Test func aPoolOutsideAllNodeSubnetsIsLoggedOnce() {
         var rig = Rig.leader(pools: Rig.pools("172.16.0.0/24", "192.168.1.240/30", "fd00::/120"))
         rig.pass(.seconds(600))
         #expect(
@@ -291,7 +291,7 @@ import Wire
                 })
     }
 
-    @Test func aPoolThatRoutersAreToldOfMayBeAnywhere() {
+    @Test func aBGPPoolMayBeOutsideAllNodeSubnets() {
         var pools = Rig.pools("172.16.0.0/24")
         pools.pools[0].announcementProtocol = .bgp
         #expect(warnings(in: Rig.leader(pools: pools), .poolOutOfReach).isEmpty)

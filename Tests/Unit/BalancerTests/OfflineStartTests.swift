@@ -9,7 +9,7 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// A daemon starts while the API server is away, and the one before it kept what it knew.
+/// A daemon starts while the API server is unreachable, with the state that the previous daemon saved.
 @Suite struct OfflineStartTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))
     private static let claim = ScopedAddress(address, on: 2)
@@ -26,7 +26,7 @@ import Wire
         return rig
     }
 
-    /// The same, which goes by memory and has the address.
+    /// A daemon that announces the address from its saved state.
     private func server(saved: Saved? = memory) -> Rig {
         var rig = rig(saved: saved)
         rig.pass(OfflineStart.patience)
@@ -35,7 +35,7 @@ import Wire
         return rig
     }
 
-    /// Tells it what the API server knows, which has no Lease of this node's.
+    /// Delivers the API server's lists, which have no Lease for this node.
     private func hear(_ rig: inout Rig, services: [Service] = [.named("a", ingress: ["192.168.1.240"])]) {
         for service in services {
             rig.put(service)
@@ -47,9 +47,9 @@ import Wire
 
     private func kept(_ rig: Rig) -> [IPAddress: [ObjectKey]] { rig.node.saved.remembered }
 
-    // MARK: What is kept
+    // MARK: What is saved
 
-    @Test func whatThisNodeCouldAnswerForIsKept() {
+    @Test func addressesThatThisNodeCouldAnnounceAreSaved() {
         var rig = Rig.leader()
         for name in ["a", "b", "c"] { rig.put(.named(name)) }
         rig.change("b") { $0.isTrafficLocal = true }
@@ -67,11 +67,11 @@ import Wire
         #expect(kept(rig).isEmpty)
     }
 
-    @Test func aNodeThatMayNotAnswerKeepsNothing() {
+    @Test func anExcludedNodeSavesNoAddresses() {
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi2"])
         #expect(kept(rig).count == 1)
-        // Without another node the label has no say.
+        // The label is ignored unless there is another node.
         rig.renew("pi2")
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isExcluded = true
@@ -79,7 +79,7 @@ import Wire
         #expect(kept(rig).isEmpty)
     }
 
-    /// Nobody hears it, but it is the network that is gone and not the Service.
+    /// The node is unreachable, but only the network is gone, not the Service.
     @Test func aNodeWithoutNetworkForgetsNothing() {
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi1"])
@@ -87,7 +87,7 @@ import Wire
         #expect(rig.answered.isEmpty && kept(rig).count == 1)
     }
 
-    @Test func onlySoManyAddressesAreKept() {
+    @Test func theNumberOfSavedAddressesIsLimited() {
         var store = SavedStateStore()
         let names = (0..<20).map { ObjectKey.named("service-\($0)") }
         for number in 0..<UInt32(OfflineStart.addressLimit + 1) {
@@ -100,9 +100,9 @@ import Wire
         #expect(Saved(remembered: more).remembered.count == OfflineStart.addressLimit)
     }
 
-    // MARK: When it counts
+    // MARK: When the saved state is used
 
-    @Test func whatWasKnownLastIsServedWhileTheServerIsSilent() {
+    @Test func theSavedStateIsServedWhileTheAPIServerIsUnreachable() {
         var rig = rig()
         rig.pass(OfflineStart.patience - .milliseconds(1))
         #expect(rig.answered.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
@@ -121,13 +121,13 @@ import Wire
         #expect(kept(rig) == Self.memory.remembered)
     }
 
-    @Test func whoeverRemembersNothingAnswersForNothing() {
+    @Test func nothingIsAnnouncedWithoutSavedAddresses() {
         var rig = rig(saved: Saved(announced: ["uid-a": ["192.168.1.240"]]))
         rig.pass(.seconds(60))
         #expect(rig.claims.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
     }
 
-    @Test func aServerThatAnswersIsThere() {
+    @Test func aReachableAPIServerPreventsAnOfflineStart() {
         var rig = rig()
         rig.send(.change(.synced(.service)))
         rig.pass(.seconds(60))
@@ -137,7 +137,7 @@ import Wire
         #expect(!rig.claims.isEmpty, "it may go away again before all is told")
     }
 
-    @Test func aServerThatAnswersAndTellsTooLittleEndsIt() {
+    @Test func offlineModeEndsIfTheServerIsBackButTheListsStayIncomplete() {
         var rig = server()
         rig.send(.change(.synced(.lease)))
         rig.pass(OfflineStart.listLimit - .milliseconds(1))
@@ -147,7 +147,7 @@ import Wire
         #expect(rig.node.nodes.gossip.told?.takesPart == false)
     }
 
-    @Test func onlyWhatIsInAPoolAndInReachIsServed() {
+    @Test func onlyAddressesInAPoolAndALocalSubnetAreServed() {
         let elsewhere = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_0201))
         let other = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01FE))
         var rig = Rig(saved: Saved(remembered: [elsewhere: [.named("a")], other: [.named("b")]]))
@@ -165,7 +165,7 @@ import Wire
         #expect(rig.claims == [Self.claim])
     }
 
-    @Test func whatWasInheritedStays() throws {
+    @Test func addressesFromARestartHandoverStayAnnounced() throws {
         let second = try #require(IPAddress("192.168.1.241"))
         let handover = RestartHandover(claims: [Self.claim, ScopedAddress(second, on: 2)], leftAt: .zero)
         var rig = rig(handover: handover, answersProbes: false)
@@ -173,22 +173,22 @@ import Wire
         #expect(rig.answered == [Self.address, second] && rig.releases.isEmpty)
     }
 
-    // MARK: Among others
+    // MARK: With peers
 
-    @Test func anOwnerThatLivesKeepsIt() {
+    @Test func aLiveOwnerKeepsItsAddress() {
         var rig = rig(answersProbes: false)
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 4))
         rig.pass(OfflineStart.patience + .seconds(20))
         #expect(rig.answered.isEmpty)
-        // It has answered until now: nobody else can have the address.
+        // pi2 has announced the address until now, so no other host can have it.
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         #expect(rig.answered == [Self.address])
         #expect(rig.registersTold(to: .group)[Self.address] == Register(epoch: 5, owner: "pi1"))
     }
 
-    /// It may not have found out yet whether another host has the address.
-    @Test func whatAnOwnerHadForAMomentIsLookedForFirst() {
+    /// The owner may not have found out yet whether another host has the address.
+    @Test func anAddressThatWasOwnedOnlyBrieflyIsProbedBeforeTakeover() {
         var rig = rig(answersProbes: false)
         rig.pass(OfflineStart.patience)
         rig.send(Group.member("pi2"))
@@ -201,8 +201,8 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    /// Nobody answered for it meanwhile.
-    @Test func whatWasVacantForLongIsLookedForFirst() {
+    /// No node announced the address meanwhile.
+    @Test func anAddressThatWasVacantForLongIsProbedBeforeTakeover() {
         var rig = rig(answersProbes: false)
         rig.gateways = [Self.gateway]
         rig.hearsGateways = false
@@ -216,7 +216,7 @@ import Wire
         #expect(rig.answered.isEmpty && rig.networkDirectives.contains(.probe(.init(Self.address, on: 2))))
     }
 
-    @Test func whoIsCutOffFallsSilent() {
+    @Test func anIsolatedNodeStopsAnnouncing() {
         var rig = Rig(saved: Self.memory)
         rig.gateways = [Self.gateway]
         rig.hearsGateways = false
@@ -229,9 +229,9 @@ import Wire
         #expect(rig.node.nodes.gossip.told?.presence.isNowhere == true)
     }
 
-    @Test func whoeverKnowsTheListsComesFirst() {
+    @Test func aNodeWithCurrentListsIsPreferredToAnOfflineOne() {
         var rig = rig()
-        // Its question is answered: nobody has anything.
+        // pi2 replies to the sync request: no address has an owner.
         rig.send(Group.member("pi2"))
         rig.pass(OfflineStart.patience)
         rig.send(Group.claims([], by: "pi2", answering: rig.question))
@@ -249,7 +249,7 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    @Test func whatIsNobodysAnyMoreIsLeftAlone() {
+    @Test func aFreedAddressIsNotAnnounced() {
         var rig = rig()
         rig.send(Group.member("pi2"))
         rig.pass(OfflineStart.patience)
@@ -259,7 +259,7 @@ import Wire
         #expect(rig.answered.isEmpty)
     }
 
-    @Test func aStopHandsOverToOthersOfItsKind() {
+    @Test func aStoppingNodeHandsOverToAnotherOfflineNode() {
         var rig = server()
         rig.send(Group.member("pi2", presence: "192.168.1.12/24,returning"))
         rig.send(.stop)
@@ -272,7 +272,7 @@ import Wire
 
     // MARK: Other hosts
 
-    @Test func nothingIsAnsweredBeforeItIsLookedFor() {
+    @Test func noAddressIsAnnouncedBeforeItIsProbed() {
         var rig = rig(answersProbes: false)
         rig.pass(.seconds(60))
         #expect(rig.networkDirectives.contains(.probe(.init(Self.address, on: 2))))
@@ -286,7 +286,7 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    @Test func whatAnotherHostHasTakenIsLeftToIt() {
+    @Test func anAddressThatAnotherHostUsesIsNotAnnounced() {
         var rig = rig()
         rig.stations[Self.address] = Self.foreigner
         rig.pass(.seconds(60))
@@ -302,7 +302,7 @@ import Wire
         #expect(rig.answered == [Self.address], "the host has given it up")
     }
 
-    @Test func whatIsServedIsDefended() {
+    @Test func anAnnouncedAddressIsDefended() {
         var rig = server()
         #expect(rig.node.layer2.conflicts.watched == [2])
         rig.send(.probed([.seen(.init(Self.address, on: 2), by: Self.foreigner)]))
@@ -310,9 +310,9 @@ import Wire
         #expect(rig.answered == [Self.address])
     }
 
-    // MARK: The lists come
+    // MARK: When the lists arrive
 
-    @Test func theListsMoveNothing() {
+    @Test func receivingTheListsMovesNoAddress() {
         var rig = server(saved: Saved(announced: ["uid-a": ["192.168.1.240"]], remembered: Self.memory.remembered))
         hear(&rig)
         #expect(rig.claims.isEmpty && rig.releases.isEmpty && rig.events.isEmpty)
@@ -328,21 +328,21 @@ import Wire
         #expect(rig.node.saved.announced == ["uid-a": ["192.168.1.240"]])
     }
 
-    @Test func whatIsNewThenIsTakenAtOnce() {
+    @Test func aNewAddressInTheListsIsAnnouncedAtOnce() {
         var rig = server()
         hear(&rig, services: [.named("a", ingress: ["192.168.1.240"]), .named("b", ingress: ["192.168.1.241"])])
         #expect(rig.answered.count == 2)
     }
 
-    /// Its Lease is yet to be written, since a planned stop has deleted it.
-    @Test func noOtherIsToldMeanwhileThatThisNodeIsAway() {
+    /// The node's Lease is yet to be written, since a planned stop has deleted it.
+    @Test func theNodeKeepsParticipatingUntilItsLeaseIsWritten() {
         var rig = server()
         rig.answersLeases = false
         hear(&rig)
         #expect(rig.answered == [Self.address] && rig.node.nodes.gossip.told?.takesPart == true)
     }
 
-    @Test func whatIsGoneIsReleased() {
+    @Test func theAddressOfADeletedServiceIsReleased() {
         var rig = server()
         hear(&rig, services: [])
         #expect(rig.releases == [Self.claim])

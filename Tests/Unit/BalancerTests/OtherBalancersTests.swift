@@ -34,7 +34,7 @@ import Wire
         #expect(rig.address(of: "web") == "192.168.1.77" && rig.unanswered.isEmpty)
     }
 
-    /// It keeps the address that the other load balancer gave it, if that was one of lbd's pools and nobody answers.
+    /// The Service keeps its address if that is in one of lbd's pools and no host replies to a probe for it.
     @Test func aServiceThatWasServedIsTakenOverWithItsAddress() {
         var service = Self.service("web", class: "kube-vip.io/kube-vip-class")
         service.ingress = [.ip("192.168.1.245")]
@@ -78,15 +78,15 @@ import Wire
         }
     }
 
-    @Test func anotherClassIsNotOurs() {
+    @Test func aServiceOfAnUnknownClassIsIgnored() {
         var rig = Rig.leader(services: [Self.service("web", class: "example.com/other")])
         rig.pass(.seconds(60))
         #expect(rig.address(of: "web") == nil)
     }
 
-    /// Within a namespace, unless both say otherwise.
+    /// A key applies within one namespace, unless both Services allow sharing across namespaces.
     @Test(arguments: [("default", false, true), ("dns", false, false), ("dns", true, true)])
-    func ciliumsSharingKeysCount(namespace: String, isOpen: Bool, isShared: Bool) {
+    func ciliumSharingKeysAreHonored(namespace: String, isOpen: Bool, isShared: Bool) {
         var annotations = ["lbipam.cilium.io/sharing-key": "dns"]
         if isOpen { annotations["lbipam.cilium.io/sharing-cross-namespace"] = "*" }
         var second = Service.named("udp", port: 54, annotations: annotations)

@@ -98,7 +98,7 @@ import Wire
         #expect(outage(in: rig)?.kind == "node-down" && outage(in: rig)?.state == "down")
     }
 
-    @Test func anOwnerThatCannotForwardIsNotCalledFine() {
+    @Test func anOwnerThatCannotForwardIsASuspectedOutage() {
         var rig = rig(on: ["pi1"])
         rig.send(.feature(.diagnosis(Diagnosis(.noRules, "the rules are gone"))))
         #expect(outage(in: rig)?.state == "suspected" && outage(in: rig)?.cause.hasSuffix("rules are missing") == true)

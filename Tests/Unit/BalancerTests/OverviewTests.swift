@@ -78,7 +78,7 @@ import Wire
     }
 
     /// Kubernetes' controller writes a second slice of the same endpoints where it has not seen its first yet.
-    @Test func anEndpointThatStandsInTwoSlicesCountsOnce() {
+    @Test func anEndpointInTwoSlicesCountsOnce() {
         var rig = two()
         for name in ["a", "a-again"] {
             let endpoints = [1, 2].map { EndpointSlice.Endpoint(nodeName: "pi\($0)", address: "10.0.0.\($0)") }
@@ -135,7 +135,7 @@ import Wire
         #expect(service("x", in: rig)?.problem == problem)
     }
 
-    @Test func whoIsWaitedForIsNamed() {
+    @Test func aPendingServiceNamesTheLeaderThatItWaitsFor() {
         var rig = two()
         rig.putLease("lbd-controller") { $0.holderIdentity = "pi2_b" }
         rig.put(.named("x"))
@@ -146,7 +146,7 @@ import Wire
         #expect(service("x", in: rig)?.problem == "there is no leader yet to assign it an address")
     }
 
-    @Test func anAddressThatWasGivenAlthoughAnotherIsWantedIsExplained() {
+    @Test func anAssignedAddressThatDiffersFromTheRequestIsExplained() {
         var rig = two()
         rig.change("b") { $0.loadBalancerIP = "192.168.1.241" }
         let b = service("b", in: rig)
@@ -154,7 +154,7 @@ import Wire
         #expect(b?.problem == "192.168.1.241 is in use by \"default/a\": move that Service, or request another address")
     }
 
-    @Test func aServiceThatIsLeftToOthersIsShownWithWhatWouldHelp() {
+    @Test func aServiceOfAnotherClassIsShownWithAdvice() {
         var rig = two()
         var service = Service.named("old", ingress: ["192.168.9.9"])
         service.loadBalancerClass = "metallb.io/here"
@@ -165,7 +165,7 @@ import Wire
         #expect(overview.others[0].reason.contains("`kubernetes.loadBalancerClass` to metallb.io/here in lbd.yaml"))
     }
 
-    /// A Pi that was replaced must not be red for ever.
+    /// A Pi that was replaced must not be shown as dead forever.
     @Test func aDeadNodeThatWasDeletedIsForgotten() {
         var rig = two()
         rig.renew("pi2", addresses: "192.168.1.12/24")
@@ -192,7 +192,7 @@ import Wire
             ])
     }
 
-    @Test func whyNobodyAnswersIsTold() {
+    @Test func theReasonWhyNoNodeAnnouncesIsShown() {
         var rig = two()
         rig.send(.links([Rig.link(2, "eth0", "10.0.0.1/8")]))
         #expect(service("a", in: rig)?.problem == "no live node is in the address's subnet")
@@ -205,8 +205,8 @@ import Wire
         #expect(service("a", in: rig)?.problem?.hasSuffix("none of its endpoints has a nodeName") == true)
     }
 
-    /// Another node is without the label and elsewhere, so that the label has its say.
-    @Test func aLabelThatKeepsTheOnlyNodeFromAnsweringIsNamed() {
+    /// The label applies only because another node, in another subnet, does not have it.
+    @Test func aLabelThatExcludesTheOnlyCandidateIsNamed() {
         var rig = two()
         rig.renew("pi2", addresses: "10.0.0.12/8")
         var node = Node(metadata: rig.meta("", "pi1"))
@@ -218,7 +218,7 @@ import Wire
                 + "node.kubernetes.io/exclude-from-external-load-balancers excludes it")
     }
 
-    @Test func aMemberThatMayNotAnswerIsExplained() {
+    @Test func anIneligibleMemberIsShownWithTheReason() {
         var rig = two()
         for name in ["pi2", "pi3", "ghost"] { rig.renew(name) }
         var excluded = Node(metadata: rig.meta("", "pi2"))
@@ -237,7 +237,7 @@ import Wire
             ])
     }
 
-    @Test func theDeadAreShownAsDead() {
+    @Test func deadMembersAreShownAsDead() {
         var rig = two()
         rig.renew("pi2")
         for _ in 0..<5 {
@@ -262,8 +262,8 @@ import Wire
                 + "add addresses, or delete a Service that you no longer need")
     }
 
-    /// Asking is free of consequences: the Balancer goes on as if nobody had.
-    @Test func lookingChangesNothing() {
+    /// The Balancer continues as if the overview had not been requested.
+    @Test func readingTheOverviewChangesNothing() {
         var rig = two()
         rig.delete("b")
         _ = rig.node.overview(at: rig.now)
@@ -286,8 +286,8 @@ import Wire
         #expect(rig.status?.hasPrefix("announcing") == true)
     }
 
-    /// Before the kernel has told which interfaces there are, nothing is missing.
-    @Test func nothingIsSaidOfLinksBeforeTheyAreKnown() {
+    /// No interface counts as missing before the kernel has listed the interfaces.
+    @Test func noInterfaceProblemIsReportedBeforeLinksAreKnown() {
         var node = Instance(Settings(nodeName: "pi1", installationID: "a"))
         var rng = PRNG(seed: 1)
         let status = { (directives: [Directive]) in

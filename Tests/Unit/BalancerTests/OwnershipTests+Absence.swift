@@ -7,9 +7,9 @@ import Wire
 @testable import Balancer
 @testable import Layer2
 
-/// What becomes of addresses whose owner was away, or goes.
+/// What happens to addresses whose owner was paused or disconnected, or is leaving.
 extension OwnershipTests {
-    @Test func whoWasStoppedAnswersNothingUntilItHasHeardTheOthers() throws {
+    @Test func aPausedNodeAnnouncesNothingUntilItHasResynced() throws {
         var rig = pair()
         rig.send(.heartbeat(.late(by: .seconds(3))))
         #expect(rig.networkDirectives.contains(.answer(false)))
@@ -26,8 +26,8 @@ extension OwnershipTests {
         #expect(rig.answered == Set(Self.first).subtracting(lost))
     }
 
-    /// It was asked before the process was stopped, and waited in the socket since.
-    @Test func anAnswerFromBeforeTheAbsenceDoesNotEndIt() {
+    /// The request was sent before the process was paused, and the reply has waited in the socket since.
+    @Test func aReplyFromBeforeThePauseDoesNotEndTheResync() {
         var rig = pair()
         rig.send(.heartbeat(.late(by: .seconds(3))))
         let old = rig.question
@@ -41,7 +41,7 @@ extension OwnershipTests {
         #expect(rig.answered.isEmpty)
     }
 
-    @Test func whoWasStoppedBeforeItHeardOfRegistersAnswersNothingEither() throws {
+    @Test func aNodePausedBeforeItsFirstSyncAlsoStopsAnnouncing() throws {
         let claim = ScopedAddress(try #require(Self.first.first), on: 2)
         var rig = Rig(handover: RestartHandover(claims: [claim], epochs: [claim.address: 3], leftAt: .zero))
         rig.send(.heartbeat(.late(by: .seconds(6))))
@@ -53,7 +53,7 @@ extension OwnershipTests {
         #expect(rig.networkDirectives.contains(.answer(true)))
     }
 
-    @Test func anAbsenceThatNobodyEndsIsOverAfterASecondWhereNobodyElseIsHeard() {
+    @Test func aResyncWithoutAReplyEndsAfterASecondIfNoPeerIsReachable() {
         var rig = pair()
         rig.send(.heartbeat(.alone(true)))
         rig.send(.heartbeat(.late(by: .seconds(3))))
@@ -67,8 +67,8 @@ extension OwnershipTests {
         #expect(!rig.networkDirectives.contains(.answer(false)), "nobody takes anything over so soon")
     }
 
-    /// Whatever is the first that it is told of after that.
-    @Test func whoseOwnTimeIsUpLongAgoWasStoppedToo() throws {
+    /// The pause is detected on whichever event comes first after it.
+    @Test func aLongOverdueTimerAlsoStartsAResync() throws {
         var rig = pair()
         let due = try #require(rig.wakeAt)
         rig.now = due.advanced(by: .milliseconds(130))
@@ -84,7 +84,7 @@ extension OwnershipTests {
         #expect(rig.questions(to: .group) > 0)
     }
 
-    @Test func whoWasUnpluggedAnswersNothingUntilItHasHeardTheOthers() {
+    @Test func aReconnectedNodeAnnouncesNothingUntilItHasResynced() {
         var rig = pair()
         rig.send(.links([Rig.link(isUp: false)]))
         rig.clear()
@@ -95,7 +95,7 @@ extension OwnershipTests {
         #expect(rig.networkDirectives.contains(.answer(true)))
     }
 
-    @Test func whoIsAloneGoesOnAnsweringWhateverHappened() {
+    @Test func aSingleNodeKeepsAnnouncingAfterAPause() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.119"))
         fill(&rig)
         rig.send(.heartbeat(.late(by: .seconds(3))))
@@ -105,7 +105,7 @@ extension OwnershipTests {
 
     // MARK: Leaving
 
-    @Test func whoLeavesAnswersUntilTheHeirHasTakenOver() {
+    @Test func aLeavingNodeAnnouncesUntilItsSuccessorHasTakenOver() {
         var rig = pair()
         rig.send(.stop)
         rig.pass(.milliseconds(500))
@@ -128,8 +128,8 @@ extension OwnershipTests {
         #expect(rig.answered == Set(Self.addresses), "the gossip is late")
     }
 
-    /// The label that excludes nodes: not a fault, so that nothing is to be lost.
-    @Test func whoMayNotAnswerAnyMoreWaitsForItsHeirASecondAtMost() {
+    /// The exclusion label is not a failure, so no traffic should be lost.
+    @Test func anExcludedNodeWaitsAtMostASecondForItsSuccessor() {
         var rig = pair()
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isExcluded = true
@@ -142,8 +142,8 @@ extension OwnershipTests {
         #expect(rig.answered.isEmpty)
     }
 
-    /// Its next Service begins anew, by the order.
-    @Test func anAddressThatNoServiceHasIsNobodys() throws {
+    /// When a Service gets the address again, the hash order chooses its owner.
+    @Test func anAddressWithoutAServiceHasNoOwner() throws {
         var rig = pair()
         rig.send(Group.claims(Self.first, by: "pi2", epoch: 2))
         rig.send(Group.leaving("pi2"))
@@ -159,8 +159,8 @@ extension OwnershipTests {
         #expect(!rig.answered.contains(address), "it is pi2's by the order")
     }
 
-    /// This node has yet to hear from the API server that the Service is gone.
-    @Test func whatOthersSayIsFreeIsLeftAlone() throws {
+    /// This node has yet to learn from the API server that the Service is gone.
+    @Test func anAddressFreedByAPeerIsNotAnnouncedForThreeSeconds() throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         rig.send(Group.freed(address, by: "pi2", epoch: 2))
@@ -171,8 +171,8 @@ extension OwnershipTests {
         #expect(rig.answered.contains(address), "they were wrong")
     }
 
-    /// Nobody has it then, and all have waited alike: the next in the order waits 300 ms more for the first.
-    @Test func afterThatItIsTakenInTurn() throws {
+    /// The address has no owner and all nodes have waited equally long, so the second candidate waits 300 ms longer.
+    @Test func afterTheHoldAFreedAddressIsTakenInCandidateOrder() throws {
         var rig = pair()
         let address = try #require(Self.second.first)
         rig.send(Group.freed(address, by: "pi2", epoch: 2))
@@ -182,7 +182,7 @@ extension OwnershipTests {
         #expect(rig.answered.contains(address))
     }
 
-    @Test func whatOthersSayIsFreeIsLeftAloneForAsLongAsTheAPIServerIsAway() throws {
+    @Test func anAddressFreedByAPeerIsNotAnnouncedWhileTheAPIServerIsUnreachable() throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         rig.send(.change(.interrupted(.service, reason: "refused")))
@@ -194,7 +194,7 @@ extension OwnershipTests {
         #expect(rig.answered.contains(address))
     }
 
-    @Test func aServiceThatComesAfterTheOneThatIsGoneDoesNotWait() throws {
+    @Test func aNewServiceWithAFreedAddressIsAnnouncedAtOnce() throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         let name = try #require(Self.names.first { rig.address(of: $0) == address.description })

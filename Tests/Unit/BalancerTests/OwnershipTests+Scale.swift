@@ -6,9 +6,9 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// With thousands of addresses, no step may take so long, or send so much, that it causes the next trouble.
+/// With thousands of addresses, no step may take so long, or send so much, that it causes another failure.
 extension OwnershipTests {
-    @Test func theEndOfAnAbsenceJudgesOnlyWhatIsLostAtOnce() {
+    @Test func theEndOfAResyncEvaluatesOnlyLostAddressesAtOnce() {
         var rig = pair()
         rig.send(.heartbeat(.late(by: .seconds(3))))
         rig.node.layer2.announcer.backlog.pacer.limit = 1
@@ -19,7 +19,7 @@ extension OwnershipTests {
         #expect(rig.node.layer2.announcer.backlog.waiting.count > Self.addresses.count / 2)
     }
 
-    @Test func aLongAnswerLeavesInBurstsAndOnce() {
+    @Test func aLongSyncReplyIsSentOnceAndInBursts() {
         var rig = pair()
         let many = (0..<2_000).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + $0)) }
         rig.send(Group.claims(many, by: "pi2"))
@@ -37,8 +37,8 @@ extension OwnershipTests {
         #expect(parts.firstIndex { if case .answer(_, to: 5) = $0 { true } else { false } } == parts.count - 1)
     }
 
-    /// Thousands are lost in hundreds of messages.
-    @Test func aConcessionDoesNotRepeatThoseBeforeIt() {
+    /// A node may lose thousands of addresses in hundreds of messages.
+    @Test func aReleaseNoticeDoesNotRepeatEarlierOnes() {
         var rig = pair()
         for address in Self.first {
             rig.clear()

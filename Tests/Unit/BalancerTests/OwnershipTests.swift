@@ -8,11 +8,11 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// Who answers for an address, as the daemons agree on it by their registers.
+/// How the daemons use owner records to agree on which node announces an address.
 @Suite struct OwnershipTests {
     static let names = (0..<20).map { "service-\($0)" }
     static let addresses = (100..<120).compactMap { IPAddress("192.168.1.\($0)") }
-    /// The addresses whose order pi1, and pi2, comes first in, of the two.
+    /// The addresses for which pi1 comes first in the hash order, and those for which pi2 does.
     static let first = addresses.filter { Election.order(["pi1", "pi2"], for: $0.description).first == "pi1" }
     static let second = addresses.filter { !first.contains($0) }
 
@@ -52,7 +52,7 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    @Test func aLaterEpochWinsAndAnEarlierOneIsToldSo() throws {
+    @Test func aHigherEpochWinsAndTheSenderOfALowerOneIsCorrected() throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         rig.send(Group.claims([address], by: "pi2", epoch: 2))
@@ -62,8 +62,8 @@ import Wire
         #expect(!rig.answered.contains(address))
     }
 
-    /// Its clients may have believed this node last.
-    @Test func whoGivesUpTellsTheOtherToAnnounceIt() throws {
+    /// Clients may still have this node's MAC address cached.
+    @Test func aNodeThatYieldsAsksTheNewOwnerToAnnounceAgain() throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         rig.send(Group.claims([address], by: "pi2", epoch: 2))
@@ -76,8 +76,8 @@ import Wire
         #expect(rig.networkDirectives.contains(.announceAll))
     }
 
-    /// Two took it at a time: the order of the address decides, for both alike. Whoever keeps it announces it again.
-    @Test func ofTwoEqualEpochsTheOrderDecides() throws {
+    /// Two nodes took the address at the same time. Both pick the same winner, which announces it again.
+    @Test func theHashOrderBreaksATieBetweenEqualEpochs() throws {
         var rig = pair()
         let (mine, theirs) = (try #require(Self.first.first), try #require(Self.second.first))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
@@ -90,8 +90,8 @@ import Wire
         #expect(rig.registersTold(to: .member("pi2"))[mine] == Register(epoch: 1, owner: "pi1"))
     }
 
-    /// The first in the order does not come forward: perhaps it has died too.
-    @Test func whatNobodyTakesIsTakenByTheNextInTheOrder() throws {
+    /// The first candidate does not claim the address: it may have died too.
+    @Test func anUnclaimedAddressIsTakenByTheNextCandidate() throws {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.119"))
         rig.send(Group.member("pi2"))
         fill(&rig)
@@ -102,8 +102,8 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    /// Neither of the two believes that the other can answer: they do not take it from one another as fast as they can.
-    @Test func whatIsTakenAwayIsNotTakenBackAtOnce() throws {
+    /// Each node believes that the other cannot announce. The address must not flap between them at full speed.
+    @Test func aLostAddressIsNotTakenBackAtOnce() throws {
         var rig = pair()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         let address = try #require(Self.first.first)
@@ -116,10 +116,10 @@ import Wire
         #expect(told.count <= 5)
     }
 
-    // MARK: Beginning
+    // MARK: Startup
 
-    /// Whoever has just begun does not know who has what; what it has kept from before may be over.
-    @Test func aNewDaemonAsksBeforeItAnswers() {
+    /// A daemon that has just started does not know the owners, and its saved state may be outdated.
+    @Test func aNewDaemonRequestsOwnerRecordsBeforeItAnnounces() {
         var rig = Rig()
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.119"), from: .file))
         rig.send(Group.member("pi2"))
@@ -135,8 +135,8 @@ import Wire
         #expect(rig.answered == Set(Self.addresses.suffix(1)))
     }
 
-    /// All were restarted at once: the others are heard one after the other.
-    @Test func whoIsNotMetYetHasTwoSecondsToCome() {
+    /// All daemons were restarted at once, so the peers join one after the other.
+    @Test func aDaemonThatHasNotJoinedYetIsAwaitedForTwoSeconds() {
         var rig = Rig()
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.119"), from: .file))
         rig.send(Group.member("pi2"))
@@ -155,7 +155,7 @@ import Wire
         #expect(rig.answered.isSubset(of: Self.addresses.suffix(1)))
     }
 
-    @Test func whoseQuestionNobodyAnswersWaitsUntilItsLeaseIsKnown() {
+    @Test func withoutASyncReplyADaemonWaitsUntilItsLeaseIsKnown() {
         var rig = Rig()
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.119"), from: .file))
         rig.renew("pi2")
@@ -186,7 +186,7 @@ import Wire
             }, "it answers already")
     }
 
-    @Test func whatWasTakenDuringARestartIsGivenUpBeforeAnythingElseIsKnown() throws {
+    @Test func anAddressTakenDuringARestartIsReleasedBeforeTheListsArrive() throws {
         let claim = ScopedAddress(try #require(Self.first.first), on: 2)
         var rig = Rig(
             handover: RestartHandover(claims: [claim], epochs: [claim.address: 3], leftAt: .zero),
@@ -196,9 +196,9 @@ import Wire
         #expect(rig.answered.isEmpty)
     }
 
-    /// The gossip's news may come from one that was cut off; and of one that is being restarted, the beats know how
-    /// long to wait.
-    @Test func anOwnerKeepsItsAddressesUntilTheBeatsCallItSilent() {
+    /// A gossip report may come from a node that was cut off. For an owner that is restarting, the failure detector
+    /// knows how long to wait.
+    @Test func anOwnerKeepsItsAddressesUntilItMissesHeartbeats() {
         var rig = pair()
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.send(Group.member("pi2", .suspect))
@@ -211,7 +211,7 @@ import Wire
         #expect(rig.directives.contains(unwatched))
     }
 
-    @Test func whoAnswersForNothingIsJudgedByTheGossip() {
+    @Test func gossipDecidesWhetherANodeThatAnnouncesNothingIsDead() {
         var rig = pair()
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.send(.heartbeat(.answering("pi2", false)))
@@ -219,16 +219,16 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    @Test func whoHasLeftIsGoneWhateverItsBeatsTold() {
+    @Test func aNodeThatLeftTheGroupIsGoneDespiteItsHeartbeats() {
         var rig = pair()
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.send(Group.member("pi2", .left))
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    /// Whose beats are heard need not be pinged by the gossip as often as others.
+    /// The gossip need not ping a node as often while its heartbeats arrive.
     @Test(arguments: [Balancer.Event.heartbeat(.silent("pi2", for: .milliseconds(214))), .heartbeat(.alone(true))])
-    func theGossipIsToldWhoBeats(until end: Balancer.Event) {
+    func nodesThatSendHeartbeatsAreReportedToGossipAsAlive(until end: Balancer.Event) {
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.answering("pi2", true)))
@@ -237,8 +237,8 @@ import Wire
         #expect(rig.directives.contains(.gossip(.knownAlive([]))))
     }
 
-    /// After a cut the beats of an owner come before the gossip has reached it again: what it answers for is not free.
-    @Test func whomTheGossipCallsDeadAndWhoBeatsKeepsItsAddresses() {
+    /// After a partition an owner's heartbeats arrive before the gossip reaches it again. Its addresses are not free.
+    @Test func aNodeThatGossipCallsDeadKeepsItsAddressesWhileItSendsHeartbeats() {
         var rig = pair()
         rig.send(Group.member("pi2", .dead))
         rig.send(.heartbeat(.heard("pi2")))
@@ -251,7 +251,7 @@ import Wire
         #expect(!rig.directives.contains(.heartbeat(.members(["pi2": 7]))), "that was its last beat")
     }
 
-    @Test func whoIsBackFromARestartIsJudgedByTheGossipAgain() {
+    @Test func afterARestartGossipDecidesAgainWhetherANodeIsDead() {
         var rig = pair()
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.send(Group.member("pi2", .dead))
@@ -261,11 +261,11 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    // MARK: Differences
+    // MARK: Differing owner records
 
-    /// With each beat, until an answer comes: it may have been lost. One that brings nothing new is asked for again
-    /// later.
-    @Test func whoSaysThatItHasOtherAddressesIsAskedWhich() {
+    /// The request may be lost, so it is repeated with each heartbeat until a reply comes. After a reply with nothing
+    /// new, the next request is delayed.
+    @Test func aPeerWithADifferentDigestIsAskedForItsOwnerRecords() {
         var rig = pair()
         for count in 1...5 {
             rig.send(.heartbeat(.differs("pi2")))
@@ -283,7 +283,7 @@ import Wire
         #expect(rig.questions(to: .member("pi2")) == 7)
     }
 
-    @Test func whoAsksIsToldAll() {
+    @Test func aSyncRequestIsAnsweredWithAllOwnerRecords() {
         var rig = pair()
         rig.send(Group.wanted(by: "pi3"))
         let told = rig.registersTold(to: .member("pi3"))
@@ -291,8 +291,8 @@ import Wire
         #expect(told.filter { $0.value.owner == "pi2" }.count == Self.second.count)
     }
 
-    /// Clients may believe the node that answered last. Its word to the new owner may be lost.
-    @Test(arguments: [false, true]) func aNewOwnerIsToldUntilItAnswers(answers: Bool) throws {
+    /// Clients may use the node that announced last, and the notice to the new owner may be lost.
+    @Test(arguments: [false, true]) func aReleaseNoticeIsRepeatedUntilAcknowledged(answers: Bool) throws {
         var rig = pair()
         let address = try #require(Self.first.first)
         rig.clear()
@@ -306,8 +306,8 @@ import Wire
         #expect(told == Array(repeating: old[0], count: answers ? 1 : 3))
     }
 
-    /// Whoever has heard the last message knows everything, and goes by it.
-    @Test func anAnswerInSeveralMessagesEndsWithTheLast() {
+    /// A node that receives the last message assumes that it has all records, and acts on them.
+    @Test func onlyTheLastMessageOfASyncReplyCarriesTheRequestID() {
         var rig = pair()
         let others = (0..<200).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + $0)) }
         rig.send(Group.claims(others, by: "pi2"))
@@ -324,8 +324,8 @@ import Wire
         #expect(answered == answered.dropLast().map { _ in 0 } + [77])
     }
 
-    /// Gossip and direct message may both have been lost: it would take this node for one that answers for nothing.
-    @Test func whoAsksIsToldAboutThisNodeToo() throws {
+    /// Gossip and direct message may both have been lost. The peer would then think that this node announces nothing.
+    @Test func aSyncReplyIncludesThisNodesMetadata() throws {
         var rig = pair()
         rig.send(Group.wanted(by: "pi2"))
         let told = rig.posted.compactMap { message, to in
@@ -335,7 +335,7 @@ import Wire
         #expect(try #require(told.first).sequence > 1, "the latest")
     }
 
-    @Test func theBeatsAndTheGroupsStateFollowTheRegisters() {
+    @Test func heartbeatDigestsAndGossipStateMatchTheOwnerRecords() {
         var rig = pair()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         let digests = rig.node.layer2.ownership.registers.digests
@@ -351,10 +351,10 @@ import Wire
         #expect(other.node.layer2.ownership.registers.entries == rig.node.layer2.ownership.registers.entries)
     }
 
-    // MARK: The order
+    // MARK: The hash order
 
-    /// Its rule counts for all: the order over all that live, and nobody keeps anything.
-    @Test func besideASpeakerOfMetalLBTheOrderDecides() throws {
+    /// MetalLB's rule then applies to all nodes: the hash order over all live nodes decides, and owners are not sticky.
+    @Test func withAMetalLBSpeakerOnlyTheHashOrderDecides() throws {
         var rig = pair()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         rig.send(Group.member("pi3", takesPart: nil))
@@ -364,8 +364,8 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    /// Its Lease comes sooner, since the speaker keeps the port for a moment after its farewell.
-    @Test func theDaemonThatFollowsASpeakerCountsOnceItIsInTheGroup() {
+    /// The daemon's Lease appears sooner, since the speaker keeps the port for a moment after it leaves the group.
+    @Test func aDaemonThatReplacesASpeakerIsEligibleOnceItJoinsTheGroup() {
         var rig = pair()
         for name in ["pi2", "pi3"] { rig.send(Group.member(name, takesPart: nil)) }
         rig.send(Group.member("pi3", .left, takesPart: nil))
@@ -390,7 +390,7 @@ import Wire
         #expect(rig.node.nodes.live.unheard == ["pi3"])
     }
 
-    @Test func failbackReturnsWhatIsTheNodesOwnByTheOrder() {
+    @Test func failbackReturnsAddressesToTheirFirstCandidate() {
         var settings = Settings(nodeName: "pi1", installationID: "a")
         settings.election.failsBack = true
         var rig = pair(settings)
@@ -405,7 +405,7 @@ import Wire
         #expect(rig.answered.isEmpty, "not again and again")
     }
 
-    @Test func preferredNodesComeFirstAndRadiosLast() {
+    @Test func preferredNodesComeFirstAndWirelessNodesLast() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.119"))
         rig.send(Group.member("pi2", presence: "192.168.1.12/24,preferred"))
         fill(&rig)
@@ -416,16 +416,16 @@ import Wire
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    /// One that takes nothing over yet, having been cut off until just now, is not waited for.
-    @Test func whoIsJustBackComesLast() {
+    /// A node that was cut off until just now takes nothing over yet, so the others do not wait for it.
+    @Test func aNodeThatJustReconnectedComesLast() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.119"))
         rig.send(Group.member("pi2", presence: "192.168.1.12/24,preferred,returning"))
         fill(&rig)
         #expect(rig.answered == Set(Self.addresses))
     }
 
-    /// With thousands of addresses, a look at all of them would take longer than a beat.
-    @Test func anAddressWhoseTimeHasComeIsJudgedAlone() throws {
+    /// With thousands of addresses, evaluating all of them would take longer than a heartbeat interval.
+    @Test func onlyTheAddressWhoseTimerExpiredIsReevaluated() throws {
         var ownership = Ownership(nodeName: "pi1", question: 1, failsBack: false)
         let voters = ["pi1", "pi2"].map {
             Election.Voter(name: $0, presence: Presence("192.168.1.11/24"), knowsRegisters: true)
@@ -450,7 +450,7 @@ import Wire
     }
 
     /// No other event need come that would let the address follow its pod or fail back.
-    @Test func anAddressThatWasGivenUpIsJudgedAgainAfterTheBackOff() {
+    @Test func aYieldedAddressIsReevaluatedAfterTheBackOff() {
         var ownership = Ownership(nodeName: "pi1", question: 1, failsBack: false)
         let voters = ["pi1", "pi2"].map {
             Election.Voter(name: $0, presence: Presence("192.168.1.11/24"), knowsRegisters: true)
@@ -462,8 +462,8 @@ import Wire
         #expect(!isOwn && ownership.firstDueAt == end)
     }
 
-    /// The end of what holds it back has all addresses judged.
-    @Test func aNodeThatIsHeldBackDoesNotWakeForVacantAddresses() {
+    /// All addresses are reevaluated when the takeover block ends.
+    @Test func aNodeWithTakeoverBlockedDoesNotWakeForVacantAddresses() {
         var ownership = Ownership(nodeName: "pi1", question: 1, failsBack: false)
         let voter = Election.Voter(name: "pi1", presence: Presence("192.168.1.11/24"), knowsRegisters: true)
         let isAnswered = ownership.decide(

@@ -4,13 +4,13 @@ import Wire
 @testable import Balancer
 @testable import SWIM
 
-/// Which figures the gossip goes by.
+/// Which timing the gossip uses.
 @Suite struct PaceTests {
     private func timings(_ rig: Rig) -> [Timing] {
         rig.directives.compactMap { if case .gossip(.timing(let timing)) = $0 { timing } else { nil } }
     }
 
-    @Test func whereAllHaveBeenOursForAWhileTheFiguresAreOurs() {
+    @Test func fastTimingIsUsedOnceAllMembersHaveBeenLbdForAWhile() {
         var rig = Rig.leader()
         rig.send(Group.member("pi2"))
         rig.pass(.seconds(5))
@@ -26,9 +26,9 @@ import Wire
         #expect(timings(rig) == [.fast], "alone, it stays as it is")
     }
 
-    /// It is seen at once, and until it is dead or has left.
+    /// The speaker counts at once, and until it is dead or has left.
     @Test(arguments: [SWIM.Member.Status.dead, .left])
-    func besideASpeakerOfMetalLBTheyAreMemberlists(end: SWIM.Member.Status) {
+    func memberlistTimingIsUsedWithAMetalLBSpeaker(end: SWIM.Member.Status) {
         var rig = Rig.leader()
         rig.send(Group.member("pi2"))
         rig.pass(.seconds(10))
@@ -46,8 +46,8 @@ import Wire
         #expect(rig.records.count { $0 == .gossipPace } == 3)
     }
 
-    /// A speaker that comes back in the meantime begins the wait anew.
-    @Test func whoIsNotOursForAMomentCountsToo() {
+    /// A speaker that comes back in the meantime restarts the wait.
+    @Test func aBriefNonLbdMemberDelaysFastTiming() {
         var rig = Rig.leader()
         rig.send(Group.member("pi2"))
         rig.pass(.seconds(9))
@@ -59,9 +59,9 @@ import Wire
         #expect(timings(rig) == [.fast])
     }
 
-    /// A daemon of ours that has told nothing but that; another program that says something about itself.
+    /// An lbd daemon whose metadata is only the marker, and another program with metadata of its own.
     @Test(arguments: [(SWIM.Member.mark, true), (Array("role=web".utf8), false)])
-    func whoseMetadataTellIsOurs(metadata: [UInt8], isOurs: Bool) {
+    func lbdMembersAreRecognizedByTheirMetadata(metadata: [UInt8], isOurs: Bool) {
         var rig = Rig.leader()
         let address = SocketAddress(.v4(IPv4Address(rawValue: 0xC0A8_010C)), port: 7946)
         rig.send(.gossip(.changed(SWIM.Member(name: "pi2", address: address, metadata: metadata))))

@@ -9,7 +9,7 @@ import Wire
 @Suite struct PrintableEventTests {
     private let long = String(repeating: "厨", count: 100_000)
 
-    @Test func anEventIsEscapedAndKeepsItsCure() {
+    @Test func anEventIsEscapedAndTruncatedButKeepsItsRemedy() {
         var (queue, outbox) = (EventQueue(), Outbox())
         var turn = Turn(at: Instant.zero.advanced(by: .seconds(100)), using: PRNG(seed: 1))
         let object = ObjectMeta(key: ObjectKey.named("web"))

@@ -4,14 +4,14 @@ import Wire
 
 @testable import Balancer
 
-/// A refusal gives the real cause, and the way out once.
+/// A refused allocation gives the real cause, and the remedy once.
 @Suite struct RefusalTests {
     private func shown(_ service: Service, pools: Pools) -> Overview.Service? {
         let rig = Rig.leader(pools: pools, services: [service], links: [Rig.link(2, "eth0", "192.168.1.11/16")])
         return rig.node.overview(at: rig.now).services.first
     }
 
-    @Test(arguments: [nil, "home"]) func aPoolOfANodesOwnAddressSaysSo(pool: String?) {
+    @Test(arguments: [nil, "home"]) func aPoolOfOnlyANodesAddressIsReportedWithThatCause(pool: String?) {
         let service = Service.named("a", annotations: pool.map { ["metallb.io/address-pool": $0] } ?? [:])
         let shown = shown(service, pools: Rig.pools("192.168.1.11/32"))
         let cause = "no IPv4 address of the pool \"home\" can be used (192.168.1.11 is the address of node \"pi1\")"
@@ -27,7 +27,7 @@ import Wire
         #expect(problem?.contains("192.168.1.255 is left out of the pool \"home\" by avoid-buggy-ips") == true)
     }
 
-    @Test func aFixedAddressBesideTheRoutersPoolHasTwoWaysOut() {
+    @Test func aFixedAddressWithOnlyADHCPPoolGetsTwoRemedies() {
         let pools = Pools(pools: [Pool(name: "lan", ranges: [], isLeased: true)])
         #expect(
             shown(.named("a", address: "192.168.1.53"), pools: pools)?.problem

@@ -31,7 +31,7 @@ import Wire
         for id in rig.writes({ $0.lease != nil }) { rig.send(.wrote(id, .forbidden(message: "no"))) }
     }
 
-    @Test func theMirrorReplacesTheConfigMap() {
+    @Test func theMirrorIsUsedIfConfigMapsAreForbidden() {
         var rig = rig(refused: [.configMap, .pod])
         rig.pass(.seconds(5))
         #expect(rig.claims.isEmpty && !rig.isLeader, "a server that has just started refuses for a moment")
@@ -42,13 +42,13 @@ import Wire
     }
 
     /// The other nodes would leave addresses to it that it does not announce.
-    @Test func aNodeWithoutAMirrorTakesNoPart() {
+    @Test func aNodeWithoutAMirrorDoesNotParticipate() {
         var rig = rig(refused: [.configMap, .pod], pools: nil)
         rig.pass(.seconds(60))
         #expect(rig.leases.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
     }
 
-    @Test func theGossipReplacesTheLeases() {
+    @Test func gossipIsUsedIfLeasesAreForbidden() {
         var rig = rig(refused: [.lease])
         rig.pass(.seconds(8))
         #expect(rig.answered == [Self.address] && rig.leases.isEmpty && rig.node.state.cluster.allowsNoLeader)
@@ -94,7 +94,7 @@ import Wire
         #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
     }
 
-    @Test func theLastKnownStateReplacesTheServices() {
+    @Test func theSavedStateIsServedIfServicesAreForbidden() {
         var rig = rig(refused: Cluster.essentialKinds)
         rig.pass(.seconds(600))
         #expect(rig.answered == [Self.address] && rig.node.state.cluster.allowsNoLeader)
@@ -102,7 +102,7 @@ import Wire
     }
 
     /// Each kind is listed again after a pause of its own.
-    @Test func theCureCausesNoNewErrors() {
+    @Test func restoringPermissionsCausesNoNewErrors() {
         var rig = rig(refused: [])
         for kind in Kind.custom { rig.send(.change(.forbidden(kind, message: "no"))) }
         rig.pass(.seconds(60))
@@ -114,7 +114,7 @@ import Wire
         #expect(!rig.records.contains(.resourcesNotRead))
     }
 
-    @Test func aServerThatIsAwayAfterARefusalAllowsNoLeader() {
+    @Test func anUnreachableServerAfterARefusalPreventsLeaderElection() {
         var rig = rig(refused: [.configMap])
         #expect(!rig.node.state.cluster.allowsNoLeader)
         for kind in Cluster.essentialKinds.union([.lease]) { rig.send(.change(.interrupted(kind, reason: "gone"))) }

@@ -20,17 +20,17 @@ import Wire
         return Dictionary(uniqueKeysWithValues: try Registers.read(from: &reader).map { ($0.address, $0.register) })
     }
 
-    @Test func registersReadAndWrite() throws {
+    @Test func ownerRecordsAreDecodedAndEncoded() throws {
         let entries = [Self.four: Register(epoch: 5, owner: "pi1"), Self.six: Register(epoch: 258, owner: "pi2")]
         #expect(try read(Self.literal) == entries)
         #expect(Registers.encode(entries.map { ($0.key, $0.value) }, maximumBytes: 1_024) == [Self.literal])
     }
 
-    @Test(arguments: 1..<18) func whatIsCutShortIsRefused(length: Int) {
+    @Test(arguments: 1..<18) func truncatedRecordsAreRejected(length: Int) {
         #expect(throws: WireError.self) { try read(Array(Self.literal.prefix(length))) }
     }
 
-    @Test func noEpochIsZeroOrBeyondReason() {
+    @Test func anEpochThatIsZeroOrTooLargeIsRejected() {
         var bytes = Array(Self.literal.prefix(19))
         bytes[18] = 0
         #expect(throws: WireError.invalid(field: "epoch", value: 0)) { try read(bytes) }
@@ -38,7 +38,7 @@ import Wire
         #expect(throws: WireError.invalid(field: "epoch", value: 1 << 56)) { try read(bytes) }
     }
 
-    @Test func manyGoInPartsThatFitADatagram() throws {
+    @Test func manyRecordsAreSplitIntoPartsThatFitADatagram() throws {
         let addresses = (0..<2_000).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + UInt32($0))) }
         let entries = addresses.map { (address: $0, register: Register(epoch: 1, owner: "pi\($0.rawValue % 3)")) }
         let parts = Registers.encode(entries, maximumBytes: DirectMessage.maximumRegisterBytes)
@@ -53,7 +53,7 @@ import Wire
         (DirectMessage(sender: "a", .answer([9], to: 2)), [5, 1, 1, 0x61, 0, 0, 0, 2, 9]),
         (DirectMessage(sender: "a", .metadata([9])), [7, 1, 1, 0x61, 9]),
     ])
-    func messagesReadAndWrite(message: DirectMessage, bytes: [UInt8]) throws {
+    func messagesAreEncodedAndDecoded(message: DirectMessage, bytes: [UInt8]) throws {
         #expect(message.bytes == bytes)
         #expect(try DirectMessage(bytes) == message)
     }
@@ -62,12 +62,12 @@ import Wire
         arguments: [
             [], [6], [10, 1, 1, 0x61], [6, 2, 1, 0x61, 0, 0, 0, 1], [6, 1, 0], [6, 1, 1, 0x61, 0], [5, 1, 1, 0x61, 0],
         ] as [[UInt8]])
-    func whatIsNoMessageIsRefused(bytes: [UInt8]) {
+    func malformedMessagesAreRejected(bytes: [UInt8]) {
         #expect(throws: WireError.self) { try DirectMessage(bytes) }
     }
 
-    /// In whatever order they come, all end with the same, and with the same digests.
-    @Test func theOrderOfNewsDoesNotMatter() {
+    /// In any order, merging gives the same records and the same digests.
+    @Test func theMergeOrderDoesNotMatter() {
         var rng = PRNG(seed: 5)
         let news = (0..<200).map { number in
             (
@@ -83,7 +83,7 @@ import Wire
         #expect(first.digests.count > 1)
     }
 
-    @Test func thereIsALimitAndWhatIsNotUsedMakesRoom() {
+    @Test func theTableIsLimitedAndUnusedRecordsAreEvicted() {
         var registers = Registers()
         for number in 0..<UInt32(Registers.limit) {
             registers.claim(.v4(IPv4Address(rawValue: number)), for: "pi1")

@@ -61,7 +61,7 @@ import Wire
         (rig.services[.named(name)]?.ingress ?? []).compactMap { if case .ip(let text) = $0 { text } else { nil } }
     }
 
-    /// What is answered for now.
+    /// The addresses that are announced now.
     private func answered(_ rig: Rig) -> [String] { rig.node.layer2.announcer.current.keys.sorted().map(\.description) }
 
     private func networkRecords(_ rig: Rig) -> [String] {
@@ -90,7 +90,7 @@ import Wire
         #expect(pools.pools[0].hosts[0].network == first.flatMap { _ in Prefix("2001:db8:1::/64") })
     }
 
-    @Test func theNewestPreferredNetworkGives() {
+    @Test func theNewestPreferredNetworkProvidesTheAddresses() {
         func resolved(_ networks: String...) -> Pool {
             Self.pools().resolved(by: LocalNetworks([Self.link(in: networks)]).globalPrefixes).pools[0]
         }
@@ -118,7 +118,7 @@ import Wire
         #expect(prefixes.map(\.state) == [AddressState(isDeprecated: false, createdAt: 1)])
     }
 
-    @Test func whatIsWrittenDownComesFirst() {
+    @Test func anExplicitRangeTakesPrecedenceOverAFollowedPrefix() {
         var pools = Self.pools()
         pools.pools.append(Pool(name: "fixed", ranges: ["2001:db8:1::/64"].compactMap(AddressRange.init(text:))))
         let resolved = pools.resolved(by: LocalNetworks([Self.link(Self.old)]).globalPrefixes)
@@ -126,9 +126,9 @@ import Wire
         #expect(resolved.pools[0].ranges.count == 1)
     }
 
-    // MARK: Giving
+    // MARK: Allocation
 
-    @Test func addressesAreGivenInTheNetworkOfTheInterface() {
+    @Test func addressesAreAssignedInTheNetworkOfTheInterface() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.put(Self.service("b", ["IPv4", "IPv6"]))
@@ -142,7 +142,7 @@ import Wire
         #expect(rig.status?.contains("pool home 3/272 used") ?? false, "\(rig.status ?? "")")
     }
 
-    @Test func withoutANetworkNothingIsGiven() {
+    @Test func withoutAGlobalPrefixNothingIsAssigned() {
         var rig = Self.leader(Self.link())
         rig.put(Self.service("a"))
         #expect(ingress("a", in: rig) == [])
@@ -157,7 +157,7 @@ import Wire
         #expect(networkRecords(rig) == ["the pools follow the network 2001:db8:1::/64 of eth0"])
     }
 
-    @Test func anAddressThatIsAskedForIsOfTheNetworkOfTheTime() {
+    @Test func aRequestedAddressMustBeInTheCurrentNetwork() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a", address: "2001:db8:1::1:7"))
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:7"])
@@ -181,7 +181,7 @@ import Wire
 
     // MARK: Moving
 
-    @Test(.slow) func aServiceMovesAndHasBothMeanwhile() {
+    @Test(.slow) func aServiceHasBothAddressesWhileItMoves() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.put(Self.service("b", ["IPv4", "IPv6"]))
@@ -212,7 +212,7 @@ import Wire
         #expect(rig.messages.filter { $0.hasPrefix("Assigned") } == [], "to lose the old one is not to get one")
     }
 
-    @Test func whatCouldDoWithoutIPv6MovesTheSame() {
+    @Test func aPreferDualStackServiceMovesToo() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("x"))
         var service = Self.service("a", ["IPv4", "IPv6"])
@@ -229,14 +229,14 @@ import Wire
         #expect(ingress("a", in: rig) == ["192.168.1.240", "2001:db8:1::1:1", "2001:db8:2::1:1"])
     }
 
-    @Test func aPreferredAddressStaysWhateverElseIs() {
+    @Test func aServiceKeepsAPreferredAddressWhenOtherPrefixesChange() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.send(.links([Self.link(Self.old, Self.new)]))
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:0"])
         rig.put(Self.service("b"))
         #expect(ingress("b", in: rig) == ["2001:db8:2::1:0"], "new ones are of the newest")
-        // Forth, back and forth.
+        // The old prefix is deprecated, preferred, and deprecated again.
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))
         let moved = ingress("a", in: rig)
         #expect(moved == ["2001:db8:2::1:1", "2001:db8:1::1:0"], "another host part, since b has that one")
@@ -244,7 +244,7 @@ import Wire
         #expect(ingress("a", in: rig) == moved)
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))
         #expect(ingress("a", in: rig) == moved)
-        // And when the first one is really back, what is there already serves.
+        // When the old prefix is back for good, the Service uses the address that it still has there.
         rig.send(.links([Self.link(Self.old, Self.new + "!")]))
         #expect(ingress("a", in: rig) == moved)
         rig.send(.links([Self.link(Self.old)]))
@@ -268,7 +268,7 @@ import Wire
         #expect(answered(rig) == ["2001:db8:1::1:0"], "as if nothing had been")
     }
 
-    @Test func aNetworkThatIsGoneAtOnceIsMissedForAWhile() {
+    @Test func aNetworkThatVanishesSuddenlyIsAwaitedForAWhile() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a"))
         rig.send(.links([Self.link()]))
@@ -287,7 +287,7 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:2::1:0"])
     }
 
-    @Test func whatAnotherNodeIsInIsNotGone() {
+    @Test func aNetworkIsNotLostWhileAnotherNodeIsInIt() {
         var rig = Self.leader(Self.link(Self.new))
         rig.renew("pi2", addresses: "192.168.1.12/24,2001:db8:1::12/64")
         rig.put(Self.service("a", ingress: ["2001:db8:1::1:0"]))
@@ -302,11 +302,11 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:2::1:0"])
     }
 
-    @Test func aNewLeaderMovesWhatTheOldOneDidNot() {
+    @Test func aNewLeaderFinishesTheRenumbering() {
         let services = [
             Self.service("a", ingress: ["2001:db8:1::1:5"]),
             Self.service("b", ingress: ["2001:db8:2::1:6", "2001:db8:1::1:6"]),
-            // Of a network before those.
+            // From an even earlier network.
             Self.service("c", ingress: ["2001:db8:9::1:7"]),
         ]
         var rig = Self.leader(Self.link(Self.old + "!", Self.new), services: services)
@@ -317,13 +317,13 @@ import Wire
         #expect(!rig.records.contains(.foreignStatus))
     }
 
-    @Test func whoSharesAnAddressMovesAlong() {
+    @Test func servicesThatShareAnAddressMoveTogether() {
         let sharing = ["metallb.io/allow-shared-ip": "k"]
         var rig = Self.leader(Self.link(Self.old), pools: Self.pools("::1:0-::1:3"))
         rig.put(Self.service("a", port: 80, annotations: sharing))
         rig.put(Self.service("b", port: 81, annotations: sharing))
         #expect(ingress("a", in: rig) == ingress("b", in: rig))
-        // Somebody has the same host part in the new network already.
+        // Another Service already has the same host part in the new network.
         rig.send(.links([Self.link(Self.old, Self.new)]))
         rig.put(Self.service("c"))
         #expect(ingress("c", in: rig) == ["2001:db8:2::1:0"])
@@ -335,7 +335,7 @@ import Wire
         #expect(ingress("b", in: rig) == ingress("a", in: rig))
     }
 
-    @Test func theNewAddressIsLookedForOnTheNetworkFirst() {
+    @Test func theNewAddressIsProbedFirst() {
         var rig = Self.leader(Self.link(Self.old), pools: Self.pools("::1:0-::1:3"))
         rig.put(Self.service("a"))
         rig.answersProbes = false
@@ -351,7 +351,7 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:2::1:1", "2001:db8:1::1:0"])
     }
 
-    @Test func manyMoveAsTheirAddressesAreFoundToBeFree() {
+    @Test func manyServicesMoveAsTheirProbesFinish() {
         var rig = Self.leader(Self.link(Self.old))
         for name in ["a", "b", "c", "d"] { rig.put(Self.service(name)) }
         rig.answersProbes = false
@@ -373,7 +373,7 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:8::1:0", "2001:db8:7::1:0", "2001:db8:6::1:0"])
     }
 
-    @Test func aServiceThatGivesUpIPv6GivesUpAll() {
+    @Test func aServiceThatDropsIPv6ReleasesAllItsIPv6Addresses() {
         var rig = Self.leader(Self.link(Self.old))
         rig.put(Self.service("a", ["IPv4", "IPv6"]))
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))

@@ -5,7 +5,7 @@ import Wire
 @testable import Layer2
 @testable import Membership
 
-/// What a node does about what others have found when they asked for its addresses, and how they tell it.
+/// How a node evaluates the results of its peers' probes for its addresses, and how these reports are encoded.
 @Suite struct ReputationTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_0164))
     private static let own = MACAddress(rawValue: 0x0242_0000_0002)
@@ -15,7 +15,7 @@ import Wire
         Finding(address: Self.address, isHearing: isHearing, stations: stations)
     }
 
-    /// Lets peers tell what they found, a second apart; what follows from the last one.
+    /// Delivers the peers' reports a second apart, and returns the conclusion after the last one.
     private func told(_ findings: [(String, Finding)], peers: [String]) -> Reputation.Consequence {
         var reputation = Reputation()
         var last = Reputation.Consequence.nothing
@@ -26,15 +26,15 @@ import Wire
         return last
     }
 
-    @Test func twoThatHearNothingTwiceAreReason() {
+    @Test func twoPeersThatEachMissTwoRepliesConfirmAFailure() {
         let both = [("pi2", finding()), ("pi3", finding()), ("pi2", finding())]
         #expect(told(both, peers: ["pi2", "pi3"]) == .isDoubted)
         #expect(told(both + [("pi3", finding())], peers: ["pi2", "pi3"]) == .isUnheard(by: ["pi2", "pi3"]))
         #expect(told([("pi2", finding()), ("pi2", finding())], peers: ["pi2", "pi3"]) == .isDoubted)
     }
 
-    /// It is then the asker who does not hear.
-    @Test func whoAloneHearsNothingIsNoReason() {
+    /// The fault is then with the peer that probes.
+    @Test func missesThatMayBeTheProbersFaultConfirmNoFailure() {
         let misses = [("pi2", finding()), ("pi2", finding()), ("pi3", finding()), ("pi3", finding())]
         #expect(told([("pi4", finding(Self.own))] + misses, peers: ["pi2", "pi3", "pi4"]) == .isDoubted)
         let one = [("pi2", finding(isHearing: false)), ("pi2", finding(isHearing: false))]
@@ -42,19 +42,19 @@ import Wire
         #expect(told([("pi2", finding()), ("pi2", finding())], peers: ["pi2"]) == .isUnheard(by: ["pi2"]))
     }
 
-    @Test func anAnswerBetweenTwoMissesCounts() {
+    @Test func aReplyBetweenTwoMissesResetsTheCount() {
         #expect(
             told([("pi2", finding()), ("pi2", finding(Self.own)), ("pi2", finding())], peers: ["pi2"]) == .isDoubted)
     }
 
-    @Test func anotherStationCountsTheSecondTime() {
+    @Test func anotherMACAddressIsAConflictOnTheSecondReport() {
         let twice = [("pi2", finding(Self.own, Self.stranger)), ("pi2", finding(Self.own, Self.stranger))]
         #expect(told([twice[0]], peers: ["pi2"]) == .nothing)
         #expect(told(twice, peers: ["pi2"]) == .isContested(by: Self.stranger))
     }
 
-    /// What may be the askers' fault does not go round for ever.
-    @Test func whatIsGivenUpAgainIsLeftForLonger() {
+    /// If the probing peers are at fault, the address must not move from node to node forever.
+    @Test func theHoldOffGrowsEachTimeAnAddressIsGivenUp() {
         var reputation = Reputation()
         var now = Instant.zero
         let times = (0..<8).map { _ in
@@ -68,9 +68,9 @@ import Wire
         #expect(now.duration(to: reputation.giveUp(Self.address, at: now)) == .seconds(60))
     }
 
-    // MARK: Telling
+    // MARK: Encoding
 
-    @Test func aFindingIsWrittenAndReadAsItIs() throws {
+    @Test func aReplyCheckReportIsEncodedAndDecoded() throws {
         let message = DirectMessage(sender: "pi2", .finding(finding(Self.own, Self.stranger).bytes))
         let bytes: [UInt8] =
             [8, 1, 3] + Array("pi2".utf8) + [4, 192, 168, 1, 100, 1, 2] + [2, 0x42, 0, 0, 0, 2, 2, 0, 0, 0, 0, 9]
@@ -86,7 +86,7 @@ import Wire
         #expect(throws: WireError.self) { try Finding(from: &many) }
     }
 
-    @Test func aDoubtIsWrittenAndReadAsItIs() throws {
+    @Test func aReplyCheckRequestIsEncodedAndDecoded() throws {
         let message = DirectMessage(sender: "pi2", .doubted(Self.address))
         let bytes: [UInt8] = [9, 1, 3] + Array("pi2".utf8) + [4, 192, 168, 1, 100]
         #expect(message.bytes == bytes)
@@ -95,7 +95,7 @@ import Wire
         #expect(throws: WireError.self) { try DirectMessage(bytes + [0]) }
     }
 
-    @Test func anAddressOfIPv6IsWrittenAndReadAsItIs() throws {
+    @Test func anIPv6AddressIsEncodedAndDecoded() throws {
         let address = IPAddress.v6(IPv6Address(high: 0xFD00_0002_0000_0000, low: 0x1000))
         let raw: [UInt8] = [6, 0xFD, 0, 0, 2] + [UInt8](repeating: 0, count: 10) + [0x10, 0]
         let found = Finding(address: address, isHearing: false, stations: [])

@@ -11,7 +11,7 @@ import Wire
         " 192.168.1.249 ", "192.168.1.249\n", "\t192.168.1.249\r\n", "192.168.1.249,", "192.168.1.249, fd00::9",
         "192.168.1.249,\n  fd00::9\n", "fd00::9 192.168.1.249", "192.168.1.249,192.168.1.249",
     ])
-    func whiteSpaceAndLineBreaksAroundAddressesDoNotCount(text: String) {
+    func whitespaceAroundAddressesIsIgnored(text: String) {
         var rig = Rig.leader()
         rig.put(.named("field", address: text))
         #expect(rig.address(of: "field") == "192.168.1.249")
@@ -20,7 +20,7 @@ import Wire
         #expect(rig.address(of: "annotation") == "192.168.1.249")
     }
 
-    @Test func norDoTheyAroundKeysAndNames() {
+    @Test func whitespaceAroundSharingKeysAndPoolNamesIsIgnored() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.240-192.168.1.250", autoAssign: false))
         let pool = "metallb.universe.tf/address-pool"
         rig.put(.named("a", port: 80, annotations: ["metallb.io/allow-shared-ip": "web", pool: "home\n"]))
@@ -28,8 +28,8 @@ import Wire
         #expect(rig.address(of: "a") == "192.168.1.240" && rig.address(of: "b") == "192.168.1.240")
     }
 
-    /// A blank annotation is none, and hides none of the older prefix.
-    @Test func blanksAreNotSet() {
+    /// A blank annotation also does not hide the one with the older prefix.
+    @Test func blankValuesCountAsUnset() {
         var rig = Rig.leader()
         let annotations = ["metallb.io/loadBalancerIPs": " ", "metallb.universe.tf/loadBalancerIPs": "192.168.1.249"]
         rig.put(.named("a", address: "", annotations: annotations))
@@ -47,12 +47,12 @@ import Wire
                 "for 192.168.1.249 and the annotation loadBalancerIPs for 192.168.1.250: use one of them") == true)
     }
 
-    // MARK: What other load balancers are asked for
+    // MARK: Annotations of other load balancers
 
     @Test(arguments: [
         "kube-vip.io/loadbalancerIPs", "lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips", "purelb.io/addresses",
     ])
-    func whatOtherLoadBalancersAreAskedForIsHeeded(annotation: String) {
+    func addressAnnotationsOfOtherLoadBalancersAreHonored(annotation: String) {
         var rig = Rig.leader()
         rig.put(.named("a", annotations: [annotation: "192.168.1.250"]))
         #expect(rig.address(of: "a") == "192.168.1.250")
@@ -71,15 +71,15 @@ import Wire
         #expect(rig.node.overview(at: rig.now).services.first { $0.name == "c" }?.problem == text)
     }
 
-    /// kube-vip asks a DHCP server then.
-    @Test func noAddressInParticularIsOneOfAPool() {
+    /// For kube-vip, 0.0.0.0 requests an address from a DHCP server.
+    @Test func aRequestForTheUnspecifiedAddressGetsOneFromAPool() {
         var rig = Rig.leader()
         rig.put(.named("a", address: "0.0.0.0"))
         #expect(rig.address(of: "a") == "192.168.1.240")
         #expect(rig.messages.last == "0.0.0.0 is not a specific address: the Service gets one from a pool")
     }
 
-    @Test func anAnnotationThatIsNearlyRightIsToldOf() {
+    @Test func aMisspelledAnnotationIsReported() {
         var rig = Rig.leader()
         rig.put(.named("a", annotations: ["metallb.io/loadBalancerIP": "192.168.1.250", "metallb.io/note": "x"]))
         #expect(
@@ -94,7 +94,7 @@ import Wire
         ("lbd.io/webPort", "did you mean lbd.io/web-port?"), ("lbd/share", "did you mean lbd.io/share?"),
         ("lbd.io/icon", "known names are forward, names, reschedule, share, tile, title, web-port"),
     ])
-    func anUnknownAnnotationOfLbdIsToldOfOnce(key: String, hint: String) {
+    func anUnknownLbdAnnotationIsReportedOnce(key: String, hint: String) {
         let message = "the annotation \(key) is not known: \(hint)"
         var rig = Rig.leader()
         rig.put(.named("a", annotations: [key: "x"]))

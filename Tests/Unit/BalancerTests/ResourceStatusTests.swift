@@ -25,7 +25,7 @@ import Wire
         rig.announcements.values.map { "\($0.kind.rawValue) \($0.service.name) \($0.node) \($0.places)" }.sorted()
     }
 
-    @Test func peopleSeeWhoAnswersAndHowFullThePoolIs() {
+    @Test func statusesShowTheAnnouncingNodeAndThePoolUsage() {
         var rig = Self.rig()
         #expect(shown(rig) == ["ServiceL2Status web pi1 []"])
         #expect(rig.services[.named("web")]?.annotations == ["metallb.io/ip-allocated-from-pool": "home"])
@@ -43,8 +43,8 @@ import Wire
         #expect(shown(rig).isEmpty && rig.poolStatuses["home"]?.assignedIPv4 == 0)
     }
 
-    /// What a former leader wrote of a node that is gone, and of a Service that is gone.
-    @Test func whatIsOutdatedGoes() {
+    /// A former leader wrote statuses for a node that is gone, and for a Service that is gone.
+    @Test func outdatedStatusesAreDeleted() {
         var rig = Rig.leader(pools: nil)
         let web = ObjectKey.named("web")
         for old in [
@@ -82,7 +82,7 @@ import Wire
     @Test(arguments: [
         ["pool", "advertisement", "service"], ["pool", "service", "advertisement"], ["service", "both"],
     ])
-    func anyOrderComesToTheSame(steps: [String]) {
+    func anyApplyOrderGivesTheSameResult(steps: [String]) {
         var silent = Rig.pool
         silent.pools[0].l2Advertisements = []
         var rig = Rig.leader(pools: nil)
@@ -118,8 +118,8 @@ import Wire
         #expect(rig.events.count == 1 && !rig.node.problems.contains(problem))
     }
 
-    /// The rest is in force.
-    @Test func aMistakeInAPartIsToldAtItsObject() {
+    /// The rest of the configuration is active.
+    @Test func anErrorInAnIgnoredResourceIsReportedOnThatResource() {
         var rig = Self.rig()
         let router = ResourceReference(
             kind: .bgpPeer, metadata: ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "router")))
@@ -138,7 +138,7 @@ import Wire
         #expect(!rig.node.hasRefusedPools)
     }
 
-    @Test func aMistakeIsToldAtItsObject() {
+    @Test func aRefusedConfigurationIsReportedOnTheInvalidResource() {
         var rig = Self.rig()
         let mistaken = ResourceReference(
             kind: .l2Advertisement, metadata: ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "all")))

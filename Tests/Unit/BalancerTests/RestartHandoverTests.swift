@@ -10,7 +10,7 @@ import Wire
 
     private static var claim: ScopedAddress { ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_01F0)), on: 2) }
 
-    /// A daemon that has just started where another answered for the address a second ago.
+    /// A daemon that has just started, whose predecessor announced the address until `pause` ago.
     private func heir(
         after pause: Duration = .seconds(1), saved: Saved? = nil, pools: Pools? = Rig.pool,
         links: [Link]? = [Rig.link()]
@@ -22,7 +22,7 @@ import Wire
         return rig
     }
 
-    /// Tells it what the API server knows: the Service, whose endpoints are on `nodes`, and this node's Lease.
+    /// Delivers the API server's lists: the Service, whose endpoints are on `nodes`, and this node's Lease.
     private func hear(_ rig: inout Rig, endpointsOn nodes: [String] = ["pi1"]) {
         rig.put(.named("a", ingress: [Self.address]))
         rig.putEndpoints("a", on: nodes)
@@ -30,7 +30,7 @@ import Wire
         rig.sync()
     }
 
-    @Test func aRestartLeavesWhatIsAnsweredFor() {
+    @Test func aRestartHandsOverTheAnnouncedAddresses() {
         var rig = Rig.leader()
         rig.put(.named("a"))
         rig.putEndpoints("a", on: ["pi1"])
@@ -41,13 +41,13 @@ import Wire
         #expect(rig.releases.isEmpty)
     }
 
-    @Test func theNextDaemonAnswersBeforeItHearsFromTheServer() {
+    @Test func theNextDaemonAnnouncesBeforeItReachesTheAPIServer() {
         let rig = heir()
         #expect(rig.claims == [Self.claim])
         #expect(rig.status?.contains("waiting for the API server") == true)
     }
 
-    @Test func nothingIsToldAgainWhereAllIsAsBefore() {
+    @Test func nothingIsAnnouncedOrReportedAgainIfNothingChanged() {
         var rig = heir(saved: Saved(announced: ["uid-a": [Self.address]]))
         rig.clear()
         hear(&rig)
@@ -55,7 +55,7 @@ import Wire
         #expect(rig.status?.contains("announcing 1 of 1 service on eth0") == true)
     }
 
-    @Test func theListsTakeAwayWhatIsNoLongerItsOwn() {
+    @Test func anAddressThatTheListsDoNotConfirmIsReleased() {
         var rig = heir()
         rig.clear()
         hear(&rig, endpointsOn: [])
@@ -77,7 +77,7 @@ import Wire
         #expect(rig.releases.isEmpty)
     }
 
-    @Test func aLinkThatGoesDownCountsBeforeTheLists() {
+    @Test func aLinkThatGoesDownReleasesTheAddressBeforeTheListsArrive() {
         var rig = heir()
         rig.clear()
         rig.send(.links([Rig.link(isUp: false)]))
@@ -87,14 +87,14 @@ import Wire
         #expect(rig.releases == [Self.claim], "also where the first list has none")
     }
 
-    @Test func aSecondRestartPassesItOn() {
+    @Test func aSecondRestartPassesTheHandoverOn() {
         var rig = heir()
         rig.send(.restart)
         #expect(rig.directives.contains(.bequeath(RestartHandover(claims: [Self.claim], leftAt: rig.now))))
     }
 
     @Test(arguments: [Duration.seconds(11), .seconds(-1)])
-    func whatIsTooOldOrOfAnotherBootIsLeftAlone(pause: Duration) {
+    func aHandoverThatIsTooOldOrFromAnotherBootIsIgnored(pause: Duration) {
         let rig = heir(after: pause)
         #expect(rig.claims.isEmpty)
     }

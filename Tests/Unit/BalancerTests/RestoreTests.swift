@@ -15,7 +15,7 @@ import Wire
         return rig
     }
 
-    @Test func whatARestoredServerTellsReplacesWhatIsKnown() {
+    @Test func objectsFromARestoredServerReplaceTheCachedOnes() {
         var rig = restored()
         rig.change("a") { service in
             service.ingress = []
@@ -37,7 +37,7 @@ import Wire
         #expect(rig.node.state.cluster.services[.named("a")]?.annotations["metallb.io/note"] == "2")
     }
 
-    @Test func theLeaderOfTheBackupIsBelieved() {
+    @Test func theLeaderLeaseFromTheBackupIsRespected() {
         var rig = restored()
         rig.putLease("lbd-controller") { $0.holderIdentity = "pi3_c" }
         #expect(!rig.isLeader)
@@ -45,9 +45,9 @@ import Wire
         #expect(rig.isLeader, "it does not renew its Lease")
     }
 
-    /// Of two Services with one address, the one that had it before the restore is the elder, though its version is
-    /// higher.
-    @Test func whoHadAnAddressBeforeTheRestoreKeepsIt() {
+    /// Of two Services with one address, the one that had it before the restore is the first assignee, though its
+    /// version is higher.
+    @Test func theServiceThatHadAnAddressBeforeTheRestoreKeepsIt() {
         var rig = restored()
         rig.put(.named("b", ingress: ["192.168.1.240"]))
         // "a" may be gone since the restore: the list is to show that.
@@ -57,7 +57,7 @@ import Wire
         #expect(rig.address(of: "b") == "192.168.1.241")
     }
 
-    /// The watch shows nothing that would explain it.
+    /// The watch shows nothing that would explain the conflicts.
     @Test func leasesWhoseWritesEndInConflictsAreListed() {
         var rig = Rig.leader()
         rig.answersLeases = false

@@ -7,9 +7,8 @@ import Wire
 @testable import Allocation
 @testable import Balancer
 
-/// One Balancer and the world as far as it can see it: a clock that the test moves, and an API server that carries out
-/// writes to Leases, Events and relists at once and leaves those to a Service's status to the test, unless
-/// `answersStatus`.
+/// One Balancer in a fake environment: a clock that the test advances, and an API server that carries out writes to
+/// Leases, Events and relists at once. Writes to a Service's status are left to the test unless `answersStatus` is set.
 struct Rig: Clocked {
     var node: Instance
     var now = Instant.zero
@@ -17,12 +16,12 @@ struct Rig: Clocked {
     var answersLeases = true
     var answersEvents = true
     var answersLists = true
-    /// What the routing tables say, and whether the gateways answer at once.
+    /// The gateways in the routing tables. They reply at once if `gatewaysReply` is set.
     var gateways: [Gateway] = []
-    /// Questions for the clients that were heard lately.
+    /// Probe targets for the clients that were seen recently.
     var hosts: [ScopedAddress] = []
     var hearsGateways = true
-    /// Who uses addresses besides, and whether it is known at once that nobody does.
+    /// Other hosts that use addresses. Probes for all other addresses end at once as free if `answersProbes` is set.
     var stations: [IPAddress: MACAddress] = [:]
     var answersProbes = true
     /// All directives since the last `clear`.
@@ -44,7 +43,7 @@ struct Rig: Clocked {
 
     static let pool = pools("192.168.1.240-192.168.1.250")
 
-    /// How the presence of a node with `link()` ends in the gossip.
+    /// The suffix of the gossiped node attributes of a node with `link()`.
     static let grace = ",grace,*02:42:00:00:00:02"
 
     static func pools(_ ranges: String..., autoAssign: Bool = true) -> Pools {
@@ -86,7 +85,7 @@ struct Rig: Clocked {
                 addresses: addresses.split(separator: ",").compactMap { Prefix($0) }))
     }
 
-    /// An interface that the settings name: whatever network a pool is in, this node answers for its addresses.
+    /// An interface that the settings name, so this node announces a pool's addresses whatever their network.
     static var namedLink: Link {
         var link = link()
         link.isNamed = true
@@ -95,7 +94,7 @@ struct Rig: Clocked {
 
     // MARK: Time and events
 
-    /// Sends an event, and what follows from it at once.
+    /// Sends an event, and then the events that its directives cause at once.
     mutating func send(_ event: Event) {
         inbox.append(event)
         guard inbox.count == 1 else { return }
@@ -144,14 +143,14 @@ struct Rig: Clocked {
             history: history)
     }
 
-    /// etcd is restored from a backup, of when the resourceVersion was `revision`: what is put from now on counts on
-    /// from there.
+    /// Simulates restoring etcd from a backup taken at the resourceVersion `revision`. Later versions count up from
+    /// there.
     mutating func restore(to revision: Int) {
         self.revision = revision
         history += 1
     }
 
-    /// Creates or changes a Service; its watch tells at once.
+    /// Creates or changes a Service, and delivers the watch event at once.
     mutating func put(_ service: Service) {
         var service = service
         service.metadata = meta(service.metadata.key.namespace, service.metadata.key.name)
@@ -269,7 +268,7 @@ struct Rig: Clocked {
         send(.change(.upserted(.service(service))))
     }
 
-    // MARK: What has come of it
+    // MARK: Results
 
     mutating func clear() { directives = [] }
 
@@ -284,7 +283,7 @@ struct Rig: Clocked {
 
     var messages: [String] { events.map(\.message) }
 
-    /// The numbers of the writes that are such.
+    /// The IDs of the writes that match the predicate.
     func writes(_ isSuch: (Write) -> Bool) -> [WriteID] {
         directives.compactMap { if case .write(let id, let write) = $0, isSuch(write) { id } else { nil } }
     }
@@ -314,7 +313,7 @@ struct Rig: Clocked {
     // MARK: What the Balancer knows
 
     var isLeader: Bool { node.allocation.allocator.isLeader }
-    /// The pools in force.
+    /// The active pools.
     var pools: Pools? { node.hasPools ? node.allocation.allocator.pools : nil }
     /// The addresses that Services have.
     var occupied: Set<IPAddress> { Set(node.allocation.allocator.book.addresses) }

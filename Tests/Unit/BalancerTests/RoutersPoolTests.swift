@@ -60,7 +60,7 @@ import Wire
 
     /// The manual calls both "home".
     @Test(arguments: [[:], ["metallb.io/address-pool": "home"]])
-    func anIPAddressPoolMayHaveItsName(annotations: [String: String]) throws {
+    func anIPAddressPoolMayHaveTheDHCPPoolsName(annotations: [String: String]) throws {
         var rig = try Self.served(annotations: annotations)
         rig.send(Self.resources(Self.fixed("home")))
         rig.pass(.seconds(120))
@@ -71,7 +71,7 @@ import Wire
         #expect(names(rig) == ["home"] && isUntouched(rig))
     }
 
-    @Test func theOtherPoolsOfItsConfigMapKeepWhatNoIPAddressPoolHas() {
+    @Test func otherConfigMapPoolsKeepTheAddressesThatNoIPAddressPoolHas() {
         let staying = Self.routers(beside: [Self.fixed("wide", "10.0.0.1-10.0.0.9"), Self.fixed("same")]).staying
         let own = [Self.fixed("middle", "10.0.0.4-10.0.0.5"), Self.fixed("same", "10.0.0.9-10.0.0.20")]
         let all = Pools(pools: own).adding(staying).pools
@@ -79,7 +79,7 @@ import Wire
         #expect(all.last?.ranges.map(\.description) == ["10.0.0.1-10.0.0.3", "10.0.0.6-10.0.0.8"])
     }
 
-    @Test func itStaysWhileTheConfigMapIsBrokenOrGoneAndAServiceUsesIt() throws {
+    @Test func theDHCPPoolStaysWhileInUseIfTheConfigMapIsBrokenOrGone() throws {
         var rig = try Self.served()
         rig.send(Self.resources(Self.fixed("fixed")))
         rig.send(.poolsRefused(problem: "a typo", from: .configMap(ObjectMeta(key: Self.key), text: "")))
@@ -96,7 +96,7 @@ import Wire
     }
 
     /// The resources are read before the ConfigMap.
-    @Test func aRestartWithBothChangesNothing() throws {
+    @Test func aRestartWithResourcesAndAConfigMapChangesNothing() throws {
         let service = try #require(try Self.served().services[.named("web")])
         var rig = Rig()
         rig.send(.pools(Pools(pools: [Self.fixed("home")]).adding(Self.routers().staying), from: .file))
@@ -110,7 +110,7 @@ import Wire
         #expect(isUntouched(rig) && rig.answered.count == 1 && !rig.records.contains(.poolsRefused))
     }
 
-    @Test func itMayBeRenamed() throws {
+    @Test func theDHCPPoolMayBeRenamed() throws {
         var rig = try Self.served()
         rig.send(Self.configMap(Self.routers("lan")))
         rig.pass(.seconds(120))

@@ -30,8 +30,8 @@ import Wire
         #expect(rig.directives.count < 12)
     }
 
-    /// Judging thousands at once would take so long that the other nodes miss this one's beats.
-    @Test func manyAddressesAreJudgedInParts() {
+    /// Evaluating thousands at once would take so long that the other nodes miss this node's heartbeats.
+    @Test func manyAddressesAreEvaluatedInBatches() {
         var rig = Rig.leader(pools: Rig.pools("192.168.1.100-192.168.1.109"))
         for number in 0..<10 {
             rig.put(.named("s\(number)"))

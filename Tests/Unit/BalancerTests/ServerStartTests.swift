@@ -4,7 +4,7 @@ import Wire
 
 @testable import Balancer
 
-/// What is said about an API server that refuses lbd while it starts.
+/// What is reported about an API server that refuses lbd while it starts.
 @Suite struct ServerStartTests {
     private static let kinds: [Kind] = [.service, .endpointSlice, .node, .lease, .configMap]
 
@@ -15,7 +15,7 @@ import Wire
         }
     }
 
-    /// A leader whose server was away for `outage`, and now answers with `status`.
+    /// A leader whose API server was unreachable for `outage`, and now responds with `status`.
     private func rig(refusedWith status: Int, after outage: Duration = .seconds(10)) -> Rig {
         var rig = Rig.leader()
         for kind in Self.kinds { rig.send(.change(.interrupted(kind, reason: "apiserver not ready"))) }
@@ -42,14 +42,14 @@ import Wire
         #expect(advisesEnrolling(rig) && rig.records.contains(.readRefused) == (status == 403))
     }
 
-    @Test(arguments: [401, 403]) func aBrokenWatchIsNoStart(status: Int) {
+    @Test(arguments: [401, 403]) func aBriefWatchFailureDoesNotCountAsAServerStart(status: Int) {
         var rig = rig(refusedWith: status, after: .milliseconds(300))
         rig.pass(.seconds(6))
         #expect(advisesEnrolling(rig))
     }
 
     /// A server closes the connections of a client that it does not know.
-    @Test func lostRequestsDoNotExcuseADeletedToken() {
+    @Test func aConnectionResetDoesNotHideADeletedToken() {
         var rig = Rig.leader()
         refuse(401, in: &rig)
         rig.send(.change(.interrupted(.node, reason: "Connection reset by peer")))

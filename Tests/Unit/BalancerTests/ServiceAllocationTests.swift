@@ -43,7 +43,7 @@ import Wire
         #expect(names.map { rig.address(of: $0) } == expected)
     }
 
-    @Test func aPoolForOtherServicesGivesNothing() {
+    @Test func aPoolAssignsNothingToServicesThatItDoesNotSelect() {
         let allocation = ServiceAllocation(namespaces: ["default"], serviceSelectors: [Self.selector("tier", "web")])
         var rig = Rig.leader(pools: Pools(pools: [Self.pool("web", 200, allocation)]))
         rig.put(Self.service("web", ["tier": "web"]))
@@ -57,13 +57,13 @@ import Wire
             #expect(rig.address(of: name) == nil)
             #expect(rig.messages.contains(reason.split(separator: "NAME").joined(separator: name)))
         }
-        // Once it is one of those, it gets an address.
+        // Once the selector matches, the Service gets an address.
         rig.change("plain") { $0.labels = ["tier": "web"] }
         #expect(rig.address(of: "plain") == "192.168.1.201")
     }
 
     /// A Service that may have an address of the pool is not held up by one that waits before it and may not.
-    @Test func oneThatMayHaveAnAddressDoesNotWaitBehindOthers() {
+    @Test func aSelectedServiceDoesNotWaitBehindUnselectedOnes() {
         let allocation = ServiceAllocation(serviceSelectors: [Self.selector("tier", "web")])
         var rig = Rig.leader(pools: Pools(pools: [Self.pool("web", 200, allocation), Self.pool("plain", 210, nil)]))
         for name in ["a", "b"] { rig.put(Self.service(name, ["tier": "web"])) }

@@ -6,12 +6,12 @@ import Wire
 @testable import Balancer
 @testable import Layer2
 
-/// When the clients of an address are shared out, and why not.
+/// When the clients of an address are spread over several nodes, and why not.
 @Suite struct ShareTests {
     private static let station = "+02:00:00:00:00:0c@192.168.1.12/24"
     private static let able = "kube-proxy,share,\(station)"
 
-    /// pi1 answers for "web", and pi2 is there with these `words`.
+    /// pi1 announces "web", and pi2 is a member with `words` in its node attributes.
     private func pair(_ words: String = able, value: String? = "clients") -> Rig {
         var rig = Rig.leader()
         rig.send(.kubeProxy(isHealthy: true))
@@ -29,7 +29,7 @@ import Wire
 
     private func problem(_ rig: Rig) -> String { rig.node.overview(at: rig.now).services.first?.problem ?? "" }
 
-    @Test func whoDoesNotAskHasNothingOfIt() {
+    @Test func onlyAnAnnotatedServiceIsShared() {
         var rig = pair(value: nil)
         #expect(carriers(rig) == nil && rig.node.ownAttributes.offer == nil && !rig.networkDirectives.contains(.checkKernel))
         rig.change("web") { $0.annotations[Service.shareAnnotation] = "clients" }
@@ -52,27 +52,27 @@ import Wire
     ]
 
     @Test(arguments: refusals)
-    func aRefusalIsToldOnceAndTheServiceIsServed(words: String, value: String, reason: String) {
+    func aRefusalIsLoggedOnceAndTheServiceIsServed(words: String, value: String, reason: String) {
         let rig = pair(words, value: value)
         #expect(carriers(rig) == nil && rig.answered.count == 1)
         #expect(problem(rig).contains(reason))
         #expect(rig.records.count { $0 == .shareRefused } == 1)
     }
 
-    @Test func itIsRebalancedUnlessClientsAreBoundToTheirPods() {
+    @Test func aShareIsRebalancedUnlessTheServiceHasSessionAffinity() {
         var rig = pair()
         #expect(rig.node.layer2.announcer.shares.current.values.map(\.isRebalanced) == [true])
         rig.change("web") { $0.proxying.hasAffinity = true }
         #expect(rig.node.layer2.announcer.shares.current.values.map(\.isRebalanced) == [false])
     }
 
-    @Test func aSpeakerOfMetalLBEndsIt() {
+    @Test func aMetalLBSpeakerEndsTheShare() {
         var rig = pair()
         rig.send(Group.member("pi3", takesPart: nil))
         #expect(carriers(rig) == nil && problem(rig).contains("MetalLB speaker is running on \"pi3\""))
     }
 
-    @Test func allServicesOfAnAddressHaveToAsk() {
+    @Test func allServicesOfAnAddressMustRequestTheShare() {
         var shares = Shares()
         _ = shares.note("clients", of: .named("dns-udp"))
         #expect(throws: ShareRefusal.notAsked(by: .named("dns-tcp"))) {
@@ -80,7 +80,7 @@ import Wire
         }
     }
 
-    @Test func foreignClaimsArePutRightOnceASecondUntilTheyPersist() throws {
+    @Test func foreignClaimsAreCorrectedOnceASecondUntilTheyPersist() throws {
         var rig = pair()
         let place = ScopedAddress(try #require(rig.answered.first), on: 2)
         let claim = Balancer.Event.probed([.seen(place, by: MACAddress(rawValue: 0xB827_EB00_0001))])
@@ -95,7 +95,7 @@ import Wire
         #expect(carriers(rig) == ["pi1", "pi2"])
     }
 
-    @Test func anOfferIsWrittenAsItIsRead() throws {
+    @Test func aShareOfferIsParsedAndFormattedUnchanged() throws {
         let text = "192.168.1.12/24,2001:db8::c/64,share/wifi,\(Self.station),+02:00:00:00:00:0d@2001:db8::c/64"
         let presence = Presence(text)
         #expect(presence.text == text && presence.prefixes.count == 2 && presence.interfaces.isEmpty)

@@ -22,7 +22,7 @@ extension SharingTests {
         #expect(rig.address(of: "udp") == "192.168.1.240" && reasons(in: rig) == [])
     }
 
-    @Test func sharingComesBeforeAFormerAddress() {
+    @Test func sharingTakesPrecedenceOverAPreviousAddress() {
         var rig = Rig.leader(services: [.named("udp")])
         rig.delete("udp")
         rig.put(.named("tcp", port: 53, annotations: Self.key))

@@ -4,7 +4,7 @@ import Wire
 
 @testable import Balancer
 
-/// Who shares an address, and why not.
+/// Which Services share an address, and why others do not.
 @Suite struct SharingTests {
     private static let address = "192.168.1.242"
 
@@ -20,7 +20,7 @@ import Wire
 
     // MARK: A chart's upgrade
 
-    /// One after the other: in between they may not share.
+    /// Between the two changes the Services are not allowed to share.
     @Test func sharersThatChangeOneAfterTheOtherKeepTheirAddress() {
         var rig = Rig.leader(services: [
             service("tcp", port: 53, key: "dns", app: "dns"), service("udp", port: 54, key: "dns", app: "dns"),
@@ -42,7 +42,7 @@ import Wire
         #expect(rig.events.map(\.reason) == ["NotAnnounced", "NotAnnounced"])
     }
 
-    @Test func theOneWhoEndsTheSharingMovesAfterAWhile() {
+    @Test func theServiceThatStopsSharingMovesAfterAWhile() {
         let key = ["metallb.io/allow-shared-ip": "web"]
         var rig = Rig.leader()
         rig.put(.named("a", port: 80, annotations: key))
@@ -70,7 +70,7 @@ import Wire
         return reason.map { String($0.dropFirst(beginning.count).dropLast(end.count)) }
     }
 
-    @Test func whyAnAddressIsNotSharedIsSaid() {
+    @Test func theReasonWhyAnAddressIsNotSharedIsReported() {
         let web = service("web", port: 80, key: "front", app: "web")
         #expect(
             refusal(web, service("mqtt", port: 1_883, key: "front", app: "mqtt"))
@@ -103,8 +103,8 @@ import Wire
         #expect(refusal(service("web", port: 80, key: nil), service("ssh", port: 22, key: nil)) == "")
     }
 
-    /// Told anew when the other Service is deleted, though its address is in use as before.
-    @Test func anAddressInTheHandsOfAFinalizerIsToldSo() {
+    /// The failure is reported again when the other Service is deleted, though its address is still in use.
+    @Test func anAddressHeldByAFinalizerIsReportedAsSuch() {
         var rig = Rig.leader(services: [service("web", port: 80, key: nil)])
         rig.put(service("next", port: 80, key: nil))
         rig.clear()

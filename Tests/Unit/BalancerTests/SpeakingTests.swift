@@ -5,7 +5,7 @@ import Wire
 
 @testable import Balancer
 
-/// What is told to routers, and to which.
+/// Which routes are advertised, and to which routers.
 @Suite struct SpeakingTests {
     private static let router = Peer(localASN: 64_512, peerASN: 64_513, address: ip("192.168.1.1"))
 
@@ -32,7 +32,7 @@ import Wire
 
     // MARK: Routes
 
-    @Test func anAddressIsToldOnceItHasAnEndpoint() {
+    @Test func anAddressIsAdvertisedOnceItHasAnEndpoint() {
         var rig = Rig.leader(pools: Self.pools(), services: [.named("web")])
         #expect(rig.address(of: "web") == "10.9.0.0")
         #expect(rig.told == [:] && rig.claims.isEmpty)
@@ -46,7 +46,7 @@ import Wire
         #expect(rig.claims.isEmpty)
     }
 
-    @Test func nothingIsToldBeforeAllIsKnown() {
+    @Test func nothingIsAdvertisedBeforeTheListsAreComplete() {
         var rig = Rig()
         rig.send(.pools(Self.pools(), from: .file))
         #expect(rig.spoken.isEmpty)
@@ -57,12 +57,12 @@ import Wire
         #expect(rig.spoken.dropFirst() == [.routes([:])])
     }
 
-    @Test func aLocalServiceIsToldByNodesWithAnEndpoint() {
+    @Test func aLocalServiceIsAdvertisedByNodesWithAnEndpoint() {
         #expect(Self.rig(on: ["pi2"], isLocal: true).told == [:])
         #expect(Self.rig(on: ["pi2", "pi1"], isLocal: true).told?.count == 1)
     }
 
-    @Test func aNodeThatIsNotToTakeTrafficTellsNothing() {
+    @Test func aNodeWithAnUnavailableNetworkAdvertisesNothing() {
         var rig = Self.rig()
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isNetworkUnavailable = true
@@ -135,25 +135,25 @@ import Wire
         let host = prefix("10.9.0.0/32")
         #expect(rig.told == [host: Path()])
         #expect(rig.told(to: upper) == [host: Path(), prefix("10.9.0.0/24"): Path()])
-        // On the same prefix both ask for the upper router, and the common one alone for the other.
+        // For the same prefix, both advertisements apply to `upper`, and only the general one to the other router.
         advertisement.aggregationLength = 32
         advertisement.localPreference = 7
         rig.send(.pools(Self.pools("10.9.0.0/24", [advertisement, Advertisement()], peers: [upper]), from: .file))
         #expect(rig.told == [host: Path()] && rig.told(to: upper) == [host: Path(localPreference: 7)])
-        // Without a router that it is for, nobody announces it.
+        // If the advertisement selects no existing router, no node announces the address.
         rig.send(.pools(Self.pools("10.9.0.0/24", [advertisement], peers: [Self.router]), from: .file))
         #expect(rig.told == [:])
         #expect(rig.node.overview(at: rig.now).services.first?.addresses.first?.advertisers == [])
     }
 
-    @Test func eachFamilyIsPutTogetherByItsOwnLength() {
+    @Test func eachFamilyIsAggregatedByItsOwnLength() {
         let advertisement = Advertisement(aggregationLength: 24, aggregationLengthIPv6: 120)
         #expect(Advertisement().route(for: ip("fd00::9"))?.prefix == prefix("fd00::9/128"))
         #expect(advertisement.route(for: ip("fd00::9"))?.prefix == prefix("fd00::/120"))
         #expect(advertisement.route(for: ip("10.9.0.7"))?.prefix == prefix("10.9.0.0/24"))
     }
 
-    @Test func aChangeCostsNoMoreThanItself() {
+    @Test func aChangeSendsOnlyTheChangedRoute() {
         var rig = Rig.leader(pools: Self.pools(), services: (0..<20).map { .named("s\($0)") })
         for number in 0..<20 { rig.putEndpoints("s\(number)", on: ["pi1"]) }
         rig.clear()
@@ -184,7 +184,7 @@ import Wire
                 Requirement(key: "arch", comparison: .isIn, values: ["amd64"])))
     }
 
-    @Test func labelsThatChangeBringAndTakePeers() {
+    @Test func nodeLabelChangesAddAndRemovePeers() {
         var peer = Self.router
         let here = LabelSelector.Requirement(key: "rack", comparison: .isIn, values: ["a"])
         let there = LabelSelector.Requirement(key: "rack", comparison: .isIn, values: ["b"])
@@ -203,7 +203,7 @@ import Wire
         #expect(rig.peerings == [])
     }
 
-    @Test func aSessionThatFailsIsToldOf() throws {
+    @Test func aFailedSessionIsReported() throws {
         var rig = Self.rig()
         #expect(rig.status?.contains("announcing 0 of 1 service; ") == true)
         #expect(rig.status?.hasSuffix("0 of 1 BGP session up") == true)
@@ -217,7 +217,7 @@ import Wire
         #expect(rig.records.last == .peeringDown)
     }
 
-    @Test func peopleSeeWhoTells() {
+    @Test func theOverviewShowsTheAdvertisingNodes() {
         var rig = Self.rig()
         let service = rig.node.overview(at: rig.now).services.first
         #expect(service?.addresses.first?.owner == nil)
@@ -231,8 +231,8 @@ import Wire
 
     // MARK: A restart
 
-    /// The API server may be away meanwhile.
-    @Test func theNextDaemonTellsTheSameBeforeItHearsFromTheServer() throws {
+    /// The API server may be unreachable meanwhile.
+    @Test func theNextDaemonAdvertisesTheSameRoutesBeforeItReachesTheAPIServer() throws {
         var old = Self.rig()
         old.send(.restart)
         let handovers = old.directives.compactMap { if case .bequeath(let left) = $0 { left } else { nil } }
@@ -257,7 +257,7 @@ import Wire
         #expect(rig.spoken == [.change([prefix("10.9.0.0/32"): nil])])
     }
 
-    @Test func whatTheListsTakeAwayIsTakenBack() {
+    @Test func aRouteThatTheListsDoNotConfirmIsWithdrawn() {
         let routed = RestartHandover.Routed(addresses: [ip("10.9.0.0")], labels: [:], nodeAddresses: [])
         var rig = Rig(handover: RestartHandover(claims: [], routed: routed, leftAt: .zero))
         rig.send(.pools(Self.pools(), from: .file))
@@ -267,9 +267,9 @@ import Wire
         #expect(rig.told == [:])
     }
 
-    // MARK: The end
+    // MARK: Shutdown
 
-    @Test func theRoutersPreferOthersBeforeTheRoutesGo() {
+    @Test func gracefulShutdownIsAdvertisedBeforeTheSessionsClose() {
         var rig = Self.rig()
         rig.clear()
         rig.send(.stop)
@@ -283,7 +283,7 @@ import Wire
         #expect(rig.directives.last == .exit)
     }
 
-    @Test func aRestartLeavesTheRoutes() {
+    @Test func aRestartDoesNotWithdrawTheRoutes() {
         var rig = Self.rig()
         rig.clear()
         rig.send(.restart)
@@ -297,7 +297,7 @@ extension Rig {
         directives.compactMap { if case .speak(let speaking) = $0 { speaking } else { nil } }
     }
 
-    /// The routes as a router has them that has heard all, and that no advertisement names.
+    /// The routes of a router that has received all updates, and that no advertisement names.
     fileprivate var told: [Prefix: Path]? { told(to: Peer(localASN: 1, peerASN: 2, address: ip("192.168.1.1"))) }
 
     /// The routes as `peer` has them.
@@ -316,13 +316,13 @@ extension Rig {
     }
 }
 
-/// An address that a test writes; what is none stops the test.
+/// Parses an address literal, and traps if it is invalid.
 private func ip(_ text: String) -> IPAddress {
     guard let address = IPAddress(text) else { preconditionFailure("\(text) is no address") }
     return address
 }
 
-/// A prefix that a test writes; what is none stops the test.
+/// Parses a prefix literal, and traps if it is invalid.
 private func prefix(_ text: String) -> Prefix {
     guard let prefix = Prefix(text) else { preconditionFailure("\(text) is no prefix") }
     return prefix

@@ -76,7 +76,7 @@ import Wire
     }
 
     /// The names of the waiting Services come first. `steps` writes happen before the leader changes.
-    @Test(arguments: 0...4) func nobodyElseGetsAnAddressOfACycleAlsoUnderANewLeader(steps: Int) {
+    @Test(arguments: 0...4) func noOtherServiceGetsAnAddressOfACycleEvenUnderANewLeader(steps: Int) {
         var rig = leader([
             Self.service("a"), Self.service("b", asks: ["240"]), Self.service("c", asks: ["241"]),
             Self.service("d", asks: ["242"]), Self.service("x", has: ["240"], asks: ["241"]),
@@ -110,7 +110,7 @@ import Wire
         #expect(addresses(in: rig) == ["a 242", "x 241", "y 240"])
     }
 
-    @Test func nobodyReleasesAnAddressForASwapThatCannotEnd() {
+    @Test func noAddressIsReleasedForASwapThatCannotFinish() {
         let rig = leader([
             Self.service("a", has: ["240"], asks: ["241"]), Self.service("b", has: ["241"], asks: ["240"], key: "k"),
             Self.service("stays", has: ["241"], key: "k", port: 81),
@@ -164,7 +164,7 @@ import Wire
         #expect(addresses(in: rig) == ["a", "b", "x 241", "y 240"])
     }
 
-    @Test func thePromisesOfADeletedServiceEnd() {
+    @Test func theReservationsOfADeletedServiceAreDropped() {
         var rig = leader([
             Self.service("a", asks: ["240"]), Self.service("x", has: ["240"], asks: ["241"]),
             Self.service("y", has: ["241"], asks: ["240"]),

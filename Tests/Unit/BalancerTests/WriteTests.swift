@@ -15,7 +15,7 @@ import Wire
         return rig
     }
 
-    @Test func writesAreBasedOnTheVersionAtHandAndAtMostFortyEightAreUnderWay() {
+    @Test func writesUseTheCachedVersionAndAtMostFortyEightAreInFlight() {
         var rig = rig((0..<100).map { "s\($0)" }, pools: Rig.pools("10.0.0.0/24"))
         #expect(rig.unanswered.count == 48)
         #expect(Set(rig.unanswered.map(\.ingress)).count == 48)
@@ -24,7 +24,7 @@ import Wire
         #expect(Set(rig.services.values.flatMap(\.ingress)).count == 100)
     }
 
-    @Test func aConflictIsDecidedAnewWithTheNewestVersion() {
+    @Test func aConflictIsRetriedWithTheNewestVersion() {
         var rig = rig(["a"])
         rig.change("a") { $0.loadBalancerIP = "192.168.1.244" }
         #expect(rig.unanswered.map(\.ingress) == [["192.168.1.240"], ["192.168.1.244"]])
@@ -45,7 +45,7 @@ import Wire
         #expect(rig.unanswered.map(\.ingress) == [["192.168.1.240"]])
     }
 
-    @Test func anUnansweredWriteKeepsItsAddressReservedUntilAListTells() {
+    @Test func anUnansweredWriteKeepsItsAddressReservedUntilAListResolvesIt() {
         var rig = rig(["a"])
         let id = rig.unanswered[0].id
         rig.unanswered = []
@@ -60,7 +60,7 @@ import Wire
         #expect(rig.unanswered.map(\.ingress) == [["192.168.1.240"]])
     }
 
-    @Test func anUnansweredWriteThatHappenedIsToldWhenTheWatchShowsIt() {
+    @Test func anUnansweredWriteThatSucceededIsReportedWhenTheWatchShowsIt() {
         var rig = rig(["a"])
         rig.send(.wrote(rig.unanswered[0].id, .unanswered(reason: "closed")))
         rig.unanswered = []
@@ -71,7 +71,7 @@ import Wire
         #expect(rig.unanswered.isEmpty)
     }
 
-    @Test func aBusyServerIsLeftAloneAsLongAsItAsksForAndTheAddressStaysReserved() {
+    @Test func aBusyServersRetryDelayIsRespectedAndTheAddressStaysReserved() {
         var rig = rig(["a"])
         let id = rig.unanswered[0].id
         rig.unanswered = []
@@ -95,7 +95,7 @@ import Wire
         #expect(rig.unanswered.count == 40)
     }
 
-    @Test func ofSeveralWaitsThatABusyServerNamesTheLongestCounts() {
+    @Test func theLongestRetryDelayOfABusyServerApplies() {
         var rig = rig(["a", "b"])
         let ids = rig.unanswered.map(\.id)
         rig.unanswered = []
@@ -107,8 +107,8 @@ import Wire
         #expect(rig.unanswered.count == 2)
     }
 
-    /// The server's words name the Service, and so differ from one to the next.
-    @Test(.slow) func aForbiddenWriteIsToldOnceAndTriedEverMoreRarely() {
+    /// The server's message names the Service, so it differs from one write to the next.
+    @Test(.slow) func aForbiddenWriteIsLoggedOnceAndRetriedWithBackoff() {
         var rig = rig(["a", "b"])
         rig.clear()
         var attempts = 0
@@ -126,7 +126,7 @@ import Wire
         #expect(rig.status?.contains(problem + "grant lbd its RBAC permissions with `lbd enroll`") == true)
     }
 
-    @Test func forbiddenEventsAreToldOnce() {
+    @Test func forbiddenEventsAreLoggedOnce() {
         var rig = Rig.leader()
         rig.answersEvents = false
         rig.clear()
@@ -144,7 +144,7 @@ import Wire
         #expect(rig.address(of: "c") == "192.168.1.242")
     }
 
-    @Test func aForbiddenListIsToldInsteadOfAWait() {
+    @Test func aForbiddenListIsReportedInsteadOfWaitingForTheServer() {
         var rig = Rig()
         rig.send(.pools(Rig.pool, from: .file))
         for kind in [Kind.endpointSlice, .node, .lease, .configMap] { rig.send(.change(.synced(kind))) }
@@ -161,7 +161,7 @@ import Wire
 
     /// An older `lbd enroll` gave no permission for any of these kinds. That is one message, which
     /// does not wait for another event.
-    @Test func aMissingPermissionForCustomResourcesIsToldOnce() {
+    @Test func aMissingPermissionForCustomResourcesIsLoggedOnce() {
         var rig = Rig.leader()
         rig.clear()
         for kind in Kind.custom.reversed() {
@@ -217,7 +217,7 @@ import Wire
         #expect(!outbox.hasRoomForEvent)
     }
 
-    @Test func kubernetesEventsAreHeldToTheirRate() {
+    @Test func kubernetesEventsAreRateLimited() {
         var queue = EventQueue()
         var outbox = Outbox()
         var sent = 0
