@@ -9,7 +9,7 @@ struct APIServer {
     private(set) var nodes: [ObjectKey: Node] = [:]
     private(set) var leases: [ObjectKey: Lease] = [:]
     private(set) var pods: [ObjectKey: Pod] = [:]
-    /// The ConfigMap; if custom resources are the pools, those that there are when none of them is missing.
+    /// The ConfigMap. If the pools come from custom resources: the pools when no resource is missing.
     private(set) var pools: (metadata: ObjectMeta, pools: Pools)?
     /// Once it is deleted, `pools` are those in the mirrors.
     private(set) var hasConfigMap = true
@@ -30,8 +30,8 @@ struct APIServer {
             key: key, uid: uid ?? "uid-\(lastUID)", resourceVersion: "\(revision)", history: history)
     }
 
-    /// Becomes what it was when `backup` was made, its resourceVersions too; uids are never given again. The daemons
-    /// list everything after it, and so know each object as one of the new history.
+    /// Restores the state of `backup`, including its resourceVersions; uids are never reused. The daemons relist
+    /// everything afterwards, and so see each object as part of the new history.
     mutating func restore(_ backup: APIServer) {
         let (lastUID, history) = (lastUID, history + 1)
         self = backup
@@ -114,7 +114,7 @@ struct APIServer {
             resources.pools, from: .resources(text: resources.metadata.resourceVersion, about: [reference]))
     }
 
-    /// All custom resources are told of as one object.
+    /// All custom resources are reported as one object.
     fileprivate static let resourcesKey = ObjectKey(namespace: "metallb-system", name: "resources")
 
     mutating func deleteService(_ key: ObjectKey) -> [Event] {
@@ -126,7 +126,7 @@ struct APIServer {
 
     // MARK: What daemons do
 
-    /// Carries out a write: how it ended, and what the watches tell of it.
+    /// Applies a write. Returns its outcome and the watch event for it.
     mutating func apply(_ write: Write) -> (Outcome, Event?) {
         switch write {
         case .serviceStatus(let base, let ingress, let pool, let lease):
@@ -168,7 +168,7 @@ struct APIServer {
 
     // MARK: Lists
 
-    /// All objects of `kind`, as a list tells them, in the order of their keys.
+    /// All objects of `kind`, as a list returns them, sorted by key.
     func list(_ kind: Kind) -> [(key: ObjectKey, event: Event)] {
         switch kind {
         case .service: sorted(services) { .change(.upserted(.service($0))) }
@@ -202,15 +202,14 @@ struct APIServer {
 }
 
 extension ObjectMeta {
-    /// Whether a write that is based on `other` is one to this copy, as the server sees it: it does not know of
-    /// histories.
+    /// Whether the server would apply a write based on `other` to this copy. The server knows nothing of histories.
     fileprivate func isSameCopy(as other: ObjectMeta) -> Bool {
         uid == other.uid && resourceVersion == other.resourceVersion
     }
 }
 
 extension Event {
-    /// The kind and the key of the object that a watch tells of; nil for events of other origin.
+    /// The kind and the key of the object that a watch event is about; nil for other events.
     var subject: (kind: Kind, key: ObjectKey, isThere: Bool)? {
         switch self {
         case .change(.upserted(let object)): (object.kind, object.metadata.key, true)

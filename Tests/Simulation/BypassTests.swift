@@ -8,7 +8,7 @@ import Wire
 @Suite struct BypassTests {
     /// From a host's death to the last lost request.
     private static let aim = Duration.milliseconds(400)
-    /// The same if its daemon was not running, so that it is only asked once a second.
+    /// The same if its daemon was not running, so that it is only probed once a second.
     private static let aimWithoutHeartbeats = Duration.milliseconds(1_800)
 
     /// From a host's boot until no table is left.
@@ -96,7 +96,7 @@ import Wire
         }
     }
 
-    @Test(arguments: Seeds.batches(of: .briefCableFaults)) func aCableThatIsBackSoonResetsNothing(seeds: Seeds) {
+    @Test(arguments: Seeds.batches(of: .briefCableFaults)) func aBriefLinkLossResetsNoConnection(seeds: Seeds) {
         for seed in seeds.numbers {
             var (world, index) = Self.world(seed: seed, hasPolicy: seed % 3 == 0)
             world.setLink(false, of: world.daemons[index])

@@ -2,17 +2,17 @@ import Wire
 
 @testable import Balancer
 
-/// The rules about who answers for an address.
+/// The rules about which node announces an address.
 extension Checker {
-    /// Who was away for longer than this is to hear the others before it answers.
+    /// A node that was away for longer than this must resync before it announces.
     static let noticeableAbsence = Duration.milliseconds(500)
-    /// It waits for so long at least where it hears nobody.
+    /// The least time that a resyncing node waits if it hears no peer.
     static let patience = Duration.seconds(1)
-    /// Whether what owners announce is enough to set a client right that was misled. While it is not, the client asks
-    /// on in peace, and would not notice that nobody announces.
+    /// Whether the owners' announcements alone correct a client's wrong ARP entry. If not, the client keeps sending
+    /// requests after the faults end, and would not notice missing announcements.
     static let areAnnouncementsEnough = true
 
-    /// Notes which addresses more than one node answers for.
+    /// Records which addresses more than one node announces.
     mutating func noteClaims(of daemons: [Daemon]) {
         var counts: [IPAddress: Int] = [:]
         for daemon in daemons {
@@ -21,7 +21,7 @@ extension Checker {
         contested = counts.filter { $0.value > 1 }.keys.sorted()
     }
 
-    /// Two nodes have answered for `address` since then, and have heard each other.
+    /// Checks how long two nodes that hear each other have both announced `address`.
     mutating func checkOwners(
         _ first: Daemon, _ second: Daemon, of address: IPAddress, since: Instant, at now: Instant
     ) {
@@ -32,8 +32,8 @@ extension Checker {
             "\(first.name) and \(second.name) both answer for \(address), for \(time) now", at: now)
     }
 
-    /// After a long peace the client believes of each address that its owner has it. One that has not reached the
-    /// client since it took the address knows nothing of that, and is heard with its next refresh.
+    /// Long after the last fault, the client's ARP cache has the owner of each address. An owner that has not reached
+    /// the client since it took the address cannot know that, and corrects the entry with its next refresh.
     mutating func checkBeliefs(of client: Client, about daemons: [Daemon], at now: Instant) {
         for daemon in daemons {
             for (claim, takenAt) in daemon.claims.sorted(by: { $0.key < $1.key }) {

@@ -36,7 +36,7 @@ extension Checker {
         check(.networks) { $0.gateways }
     }
 
-    /// The view has a copy of the part `hosts`, which must not fall behind.
+    /// The view has a copy of the part `hosts`, which must stay up to date.
     mutating func checkHosts(of balancer: Balancer.Instance, at now: Instant) {
         let (view, nodes) = (balancer.view, balancer.nodes)
         guard view.phase != .leaving else { return }

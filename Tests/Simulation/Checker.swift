@@ -5,15 +5,16 @@ import Wire
 @testable import Balancer
 @testable import Layer2
 
-/// The rules that hold always. It looks at the server's objects and at the daemons from outside.
+/// The invariants, checked from outside against the server's objects and the daemons.
 struct Checker {
     /// The first rule that was broken, and how.
     private(set) var violation: String?
     private var duplicateSince: Instant?
-    /// The addresses that more than one node answers for, ascending; and for how long two did that hear each other.
+    /// The addresses that more than one node announces, ascending; and the longest time that two nodes in contact did
+    /// so.
     var contested: [IPAddress] = []
     var longestContest = Duration.zero
-    /// For how long that may last.
+    /// How long two such nodes may both announce an address.
     var contestLimit = Duration.milliseconds(500)
 
     mutating func require(_ condition: Bool, _ message: @autoclosure () -> String, at now: Instant) {
@@ -23,7 +24,7 @@ struct Checker {
 
     // MARK: Rule 1
 
-    /// Judges a status write that is about to come into effect: it gives nobody what another has, and takes nothing
+    /// Checks a status write that is about to be applied: it must not assign another Service's address, nor take one
     /// from a Service that still wants it.
     mutating func checkWrite(_ write: Write, before server: APIServer, isMetalLBAtWork: Bool = false) {
         guard case .serviceStatus(let base, let ingress, _, _) = write, violation == nil,
@@ -34,8 +35,8 @@ struct Checker {
         let given = ingress.compactMap { IPAddress($0) }
         givenTwice =
             given.compactMap { address in
-                rival(of: service, at: address, in: server).map { rival in
-                    "\(address) is given to \(base.key) although \(rival) has it"
+                rival(of: service, at: address, in: server).map { other in
+                    "\(address) is given to \(base.key) although \(other) has it"
                 }
             }.first
         guard let pools = server.possiblePools, service.isLoadBalancer else { return }
@@ -61,7 +62,7 @@ struct Checker {
         }.keys.min()
     }
 
-    /// Where writes may come late: no duplicate stays for more than five seconds once there is peace and a leader.
+    /// With late writes: no duplicate lasts more than five seconds once the faults have ended and there is a leader.
     mutating func checkRepair(of server: APIServer, hasLeader: Bool, at now: Instant) {
         guard hasLeader, let duplicate = duplicate(in: server) else {
             duplicateSince = nil
@@ -86,7 +87,7 @@ struct Checker {
 
     // MARK: Rule 2
 
-    /// Judges what a daemon answers for by the Services that it knows of.
+    /// Checks the addresses that a daemon announces against the Services that it knows.
     mutating func checkClaims(of daemon: Daemon, at now: Instant) {
         guard let balancer = daemon.balancer, !daemon.claims.isEmpty, !daemon.isLeaving else { return }
         let services = balancer.state.cluster.services
@@ -95,7 +96,7 @@ struct Checker {
             require(
                 daemon.knowsLinkIsUp ?? true, "\(daemon.name) answers for \(claim.address) on a link that is down",
                 at: now)
-            // Before it has seen the lists it answers for what the process before it had or knew.
+            // Until it has the lists, it announces what the previous process had or knew.
             let isKept = daemon.hasInherited || balancer.saved.remembered[claim.address] != nil
             guard claim.address != World.hostAddress else { continue }
             require(
@@ -104,7 +105,7 @@ struct Checker {
         }
     }
 
-    /// Asks the parts of a daemon whether their state is sound.
+    /// Checks the invariants of a daemon's parts.
     mutating func checkState(of daemon: Daemon, at now: Instant) {
         guard violation == nil, let first = daemon.balancer?.invariantViolations(at: now).first else { return }
         require(false, "\(daemon.name): \(first)", at: now)
@@ -112,21 +113,21 @@ struct Checker {
 
     // MARK: Rule 3
 
-    /// After a long peace: each Service has what it can have, and each address with a ready endpoint is answered for by
-    /// one node, unless it `isRouted` and so answered for by none.
+    /// Long after the last fault: each Service has the address that it can have, and each address with a ready endpoint
+    /// is announced by one node, unless it `isRouted` and so announced by none.
     mutating func checkConvergence(of daemons: [Daemon], _ server: APIServer, isRouted: Bool, at now: Instant) {
         guard let pools = server.possiblePools else { return }
         for (key, service) in server.services.sorted(by: { $0.key < $1.key }) {
-            let standing = Standing(of: service, in: pools)
+            let state = Standing(of: service, in: pools)
             guard service.isLoadBalancer else {
                 // After a restart, only an annotation shows that a leased address is lbd's to remove.
                 let isUnproven =
-                    standing.addresses.contains { pools.pool(holding: $0)?.isLeased == true }
+                    state.addresses.contains { pools.pool(holding: $0)?.isLeased == true }
                     && [Service.poolAnnotation, Service.leaseAnnotation].allSatisfy { service.annotations[$0] == nil }
-                require(standing == .vacant || isUnproven, "\(key) is no load balancer and has an address", at: now)
+                require(state == .vacant || isUnproven, "\(key) is no load balancer and has an address", at: now)
                 continue
             }
-            guard case .holds(let holdings) = standing else {
+            guard case .holds(let holdings) = state else {
                 let isTaken = service.loadBalancerIP.flatMap { IPAddress($0) }.map { wish in
                     pools.pool(holding: wish) == nil || rival(of: service, at: wish, in: server) != nil
                         || daemons.contains { $0.interfaceAddresses.map(\.address).contains(wish) }

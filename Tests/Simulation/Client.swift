@@ -2,11 +2,11 @@ import Wire
 
 @testable import ARP
 
-/// A host on the LAN that uses the addresses: which node it believes to have each (RFC 826).
+/// A host on the LAN that uses the addresses, with its ARP cache (RFC 826).
 struct Client {
-    /// What a host heeds of what it is told without having asked.
+    /// Which unsolicited ARP packets a host accepts.
     enum Kind: CaseIterable {
-        /// All of it.
+        /// All of them.
         case linux
         /// The same, but a filter drops all about other addresses than its own, unless it is a reply to the host alone.
         case android
@@ -20,29 +20,29 @@ struct Client {
 
     /// The first of them is the router as well.
     static let gateway = IPv4Address(rawValue: 0xC0A8_0101)
-    /// A second answer to one question is not heeded for so long (Linux's sysctl neigh/*/locktime).
+    /// How long a second reply to one request is ignored (Linux's sysctl neigh/*/locktime).
     private static let lockTime = Duration.seconds(1)
 
-    /// What it was told of an address, and when.
+    /// An address and a MAC address that the client has learned for it.
     struct Hearing: Hashable {
         var address: IPv4Address
         var owner: MACAddress
     }
 
-    /// Of a host beside it that is no node, and has addresses of the pool.
+    /// The MAC address of a neighbouring host that is not a node, but uses addresses of the pool.
     static let squatter = MACAddress(rawValue: 0xB827_EB00_0001)
-    /// Those addresses.
+    /// The addresses that the squatter uses.
     var squatted: Set<IPv4Address> = []
 
     private(set) var beliefs: [IPv4Address: MACAddress] = [:]
-    /// When it was told so last.
+    /// When each entry was last learned.
     private(set) var heardAt: [Hearing: Instant] = [:]
     private var answeredAt: [IPv4Address: Instant] = [:]
     private var asked: Set<IPv4Address> = []
-    /// The addresses whose answers are still to come.
+    /// The addresses whose replies are outstanding.
     private var awaited: Set<IPv4Address> = []
 
-    /// When it last came to believe something else.
+    /// When the ARP cache last changed.
     private(set) var changedAt: Instant?
 
     /// The kinds take turns.
@@ -52,15 +52,15 @@ struct Client {
         hardwareAddress = MACAddress(rawValue: 0x0200_0000_0200 + UInt64(number))
     }
 
-    /// Where it believes `address` to be.
+    /// The cached MAC address for `address`.
     func belief(of address: IPAddress) -> MACAddress? {
         if case .v4(let address) = address { beliefs[address] } else { nil }
     }
 
-    /// Whether it uses `address`.
+    /// Whether the client uses `address`.
     func uses(_ address: IPAddress) -> Bool { belief(of: address) != nil }
 
-    /// The question to all who has `address`.
+    /// Returns a broadcast ARP request for `address`.
     mutating func ask(for address: IPv4Address) -> EthernetFrame {
         asked.insert(address)
         awaited.insert(address)
@@ -71,7 +71,7 @@ struct Client {
                 targetHardwareAddress: .zero, targetProtocolAddress: address))
     }
 
-    /// The answer where the host is asked for, or the router beside it, or the squatter, and to whom.
+    /// The reply and its receiver, if `frame` is a request for this host, the router or the squatter.
     func answer(to frame: EthernetFrame) -> (MACAddress, EthernetFrame)? {
         let request = frame.packet
         let target = request.targetProtocolAddress
@@ -86,13 +86,13 @@ struct Client {
         return (frame.source, EthernetFrame(destination: frame.source, source: own, packet: reply))
     }
 
-    /// Hears a frame. What it has never asked for it does not remember.
+    /// Updates the ARP cache from a frame. Addresses that the client has never requested are not cached.
     mutating func hear(_ frame: EthernetFrame, at now: Instant) {
         let packet = frame.packet
         let address = packet.senderProtocolAddress
         guard asked.contains(address), heeds(frame) else { return }
-        // Linux heeds a reply later than that, unless it is gratuitous: one with the owner's Ethernet address in both
-        // places.
+        // Linux accepts a reply only after the lock time, unless it is gratuitous: with the owner's MAC address as both
+        // sender and target.
         let isGratuitous =
             packet.targetProtocolAddress == address && packet.targetHardwareAddress == packet.senderHardwareAddress
         if packet.operation == .reply, !isGratuitous, let last = answeredAt[address] {

@@ -7,13 +7,13 @@ import Wire
 
 /// All daemons start anew while the API server is away.
 @Suite(.long) struct ColdStartTests {
-    /// From the last start until each address that is remembered has its owner: the patience, the wait for those who do
-    /// not come forward, and a probe.
+    /// From the last start until each remembered address has an owner: the timeout, the wait for nodes that do not
+    /// claim it, and a probe.
     private static let limit = Duration.seconds(30)
 
-    /// Each address that is remembered by somebody gets one owner, who remembers it; one that dies is replaced; and
+    /// Each address that some node remembers gets one owner, which remembers it; an owner that dies is replaced; and
     /// when the API server is back, nothing moves.
-    @Test(arguments: [0, 5]) func whatIsRememberedIsServed(lossPercent: Int) {
+    @Test(arguments: [0, 5]) func rememberedAddressesAreAnnounced(lossPercent: Int) {
         let count = Sample.coldStarts.count
         var servedCount = 0
         var times: [Duration] = []
@@ -41,9 +41,9 @@ import Wire
 
     private func killAnOwner(in world: inout World, seed: UInt64) {
         guard let owner = world.daemons.filter({ !$0.claims.isEmpty }).randomElement(using: &world.rng) else { return }
-        let heirs = world.daemons.filter { $0.index != owner.index }
+        let successors = world.daemons.filter { $0.index != owner.index }
         let orphans = Set(owner.claims.keys.map(\.address)).filter { address in
-            heirs.contains { $0.saved?.remembered[address] != nil }
+            successors.contains { $0.saved?.remembered[address] != nil }
         }
         world.destroy(owner)
         world.cutOff([owner.index], for: .seconds(36_000))
@@ -66,7 +66,7 @@ import Wire
             world.dropConnection(of: daemon)
         }
         let before = world.now
-        // Who answers for what may change where endpoints count that were not known, and not otherwise.
+        // An owner may change only because of endpoints that were unknown before.
         world.pass(until: before.advanced(by: .seconds(40))) { world in
             owners.contains { world.owners[$0.key] != $0.value }
         }
@@ -75,8 +75,8 @@ import Wire
         #expect(world.checker.violation == nil, "seed \(seed)")
     }
 
-    /// A host that is no node has taken addresses while no daemon ran: it keeps them, also when the API server is back.
-    @Test func whatAnotherHostHasTakenItKeeps() {
+    /// The host is not a node, and took the addresses while no daemon ran. It keeps them when the API server is back.
+    @Test func anotherHostKeepsTheAddressesItHasTaken() {
         var keptCount = 0
         for seed in 0..<Sample.coldStartsBesideAHost.count {
             var world = coldWorld(seed: seed, .fair)
@@ -98,8 +98,8 @@ import Wire
         #expect(keptCount > 0)
     }
 
-    /// A cluster whose daemons were all killed after the API server was, and are about to start: some without what they
-    /// kept.
+    /// A cluster whose daemons were all killed after the API server, and are about to start, some without their saved
+    /// state.
     private func coldWorld(seed: UInt64, _ weather: Weather) -> World {
         var scenario = Scenario()
         scenario.weather = weather
@@ -117,10 +117,10 @@ import Wire
 }
 
 extension World {
-    /// The addresses that some daemon could answer for by what it has kept.
+    /// The addresses that some daemon could announce from its saved state.
     fileprivate var remembered: Set<IPAddress> { Set(daemons.flatMap { $0.saved?.remembered.keys.map { $0 } ?? [] }) }
 
-    /// Which nodes answer for which addresses.
+    /// The nodes that announce each address.
     fileprivate var owners: [IPAddress: [String]] {
         var owners: [IPAddress: [String]] = [:]
         for daemon in daemons {

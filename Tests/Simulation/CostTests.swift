@@ -3,14 +3,14 @@ import TestTier
 import Testing
 import Wire
 
-/// What it costs that the nodes know of each other, while nothing happens: it does not grow with their number.
+/// The traffic that the nodes need to monitor each other while idle. Per node it does not grow with their number.
 @Suite(.long, .serialized) struct CostTests {
     private static let services = 10
     private static let window = Duration.seconds(isShown ? 120 : 40)
     /// `SIM_COST`: a hundred nodes, which takes a while, and the figures as rows of a table.
     private static let isShown = ProcessInfo.processInfo.environment["SIM_COST"] != nil
 
-    /// What one node sends in a second, on average of some.
+    /// What one node sends per second, averaged over several nodes.
     struct Rate {
         var packets = 0.0
         var bytes = 0.0
@@ -23,17 +23,17 @@ import Wire
         }
     }
 
-    /// The rates of the nodes that answer for addresses, and of the others, by purpose.
+    /// The rates of the nodes that announce addresses, and of the others, by purpose.
     struct Cost {
         var owners: [Traffic.Purpose: Rate] = [:]
         var others: [Traffic.Purpose: Rate] = [:]
         var ownerCount = 0
     }
 
-    /// A quiet group: each node pings others and exchanges its state now and then, and sends heartbeats. Among more
-    /// than ten nodes only those do that answer for an address.
+    /// In an idle group each node pings others, exchanges its state now and then, and sends heartbeats. With more than
+    /// ten nodes, only those that announce an address send heartbeats.
     @Test(arguments: [3, 7] + (isShown ? [100] : Sample.isLarge ? [20] : []))
-    func aNodeSendsNoMoreAmongMany(nodeCount: Int) throws {
+    func trafficPerNodeDoesNotGrowWithTheCluster(nodeCount: Int) throws {
         let cost = Self.cost(nodeCount: nodeCount)
         Self.show(cost, nodeCount: nodeCount)
         #expect((1...min(nodeCount, Self.services)).contains(cost.ownerCount))
@@ -43,7 +43,7 @@ import Wire
         let beats = try #require(cost.owners[.beats])
         #expect((12...14).contains(beats.packets), "one each 80 ms")
         if let others = cost.others[.beats] { #expect((nodeCount <= 10 ? 12...14 : 0...0).contains(others.packets)) }
-        // What it finds by ARP about one address of another in ten seconds.
+        // The report of a reply check on one address of another node, every ten seconds.
         #expect((cost.owners[.direct]?.packets ?? 0) <= 0.2)
     }
 

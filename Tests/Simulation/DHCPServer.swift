@@ -5,9 +5,9 @@ import Wire
 /// The home router's DHCP server. It behaves like dnsmasq with `dhcp-authoritative`: it goes by the client identifier,
 /// does not reserve what it offers, and confirms a free address for a client that it does not know.
 struct DHCPServer {
-    /// So short that each lease has to be renewed within a run.
+    /// Short enough that each lease has to be renewed within a run.
     static let leaseTime = Duration.seconds(180)
-    /// What it gives out.
+    /// The addresses that the server leases.
     static let network = "192.168.1.128/25"
     private static let addresses = (0xC0A8_0180..<0xC0A8_01FF as Range<UInt32>).map(IPv4Address.init(rawValue:))
     private static let hardwareAddress = MACAddress(rawValue: 0x0200_0000_00FE)

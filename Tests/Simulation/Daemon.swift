@@ -13,8 +13,8 @@ import Wire
 @testable import Discovery
 @testable import PortMapping
 
-/// One node: its daemon, which is the Balancer, its part in the gossip, its beats and its ARP announcer, and what the
-/// Shell and the connections of that daemon would know.
+/// One node's daemon: the Balancer, the gossip, the heartbeats and the ARP announcer, and the state that its Shell and
+/// its connections would have.
 final class Daemon {
     /// A write on its way out of the process.
     struct Outgoing {
@@ -64,17 +64,17 @@ final class Daemon {
     /// How many datagrams wait in a socket: a receive buffer of 208 KiB (net.core.rmem_default) of small ones.
     private static let socketLimit = 256
 
-    /// Two hosts may go by one.
+    /// Two hosts may have the same name.
     var name: String
     let index: Int
     /// Other programs may have put more there.
     lazy var interfaceAddresses = Prefix("\(address)/24").map { [$0] } ?? []
     var balancer: Balancer.Instance?
-    /// Whether it gives Services their addresses.
+    /// Whether the daemon assigns addresses to Services.
     var isLeader: Bool { balancer?.allocation.allocator.isLeader ?? false }
-    /// Whether it has the leader's Lease.
+    /// Whether the daemon holds the leader's Lease.
     var holdsLease: Bool { balancer?.allocation.allocator.leadership.holdsLease ?? false }
-    /// Whether it has a Balancer: to look whether that is nil copies all of it, some million times.
+    /// Whether there is a Balancer. Comparing that with nil would copy all of it, millions of times.
     var isAlive = false
     var events = Mailbox<Balancer.Event>()
     /// Whether the Balancer had begun after its last event.
@@ -86,7 +86,7 @@ final class Daemon {
 
     /// Counts the connections; a write of an earlier one does not leave any more.
     var connection = 0
-    /// The number of each kind's watch; what an earlier one had still to tell is void.
+    /// The number of each kind's watch; the pending events of an earlier watch are dropped.
     var streams: [Kind: Int] = [:]
     var openStreams: Set<Kind> = []
     var lastTold: [Kind: Instant] = [:]
@@ -94,22 +94,22 @@ final class Daemon {
     /// Writes without an outcome yet.
     var underWay: Set<WriteID> = []
     var unflushed: [Outgoing] = []
-    /// The objects that it knows of, as its watches have told.
+    /// The objects that the daemon knows from its watches.
     var known: [Kind: Set<ObjectKey>] = [:]
 
-    // MARK: The gossip, the beats and the LAN
+    // MARK: The gossip, the heartbeats and the LAN
 
     /// Its part in the gossip, once it knows its interfaces.
     var gossip: SWIM.Instance?
     var gossipEvents = Mailbox<SWIM.Event>()
     var rendezvous = Rendezvous(node: "", port: Daemon.port, families: [.ipv4], remembered: [:], at: .zero)
-    /// Whether it answers and announces nothing for now.
+    /// Whether ARP replies and announcements are suspended.
     var isMuted = false
-    /// Whether something keeps what it answers and announces from the network, without its knowing.
+    /// Whether something drops its ARP replies and announcements without its knowing.
     var isVoiceless = false
     var beats: Heartbeat.Instance?
     var beatEvents = Mailbox<Heartbeat.Event>()
-    /// Whether it takes no part in the gossip, since its name is another host's.
+    /// Whether it stays out of the gossip because of a duplicate node name.
     var isWithdrawn = false
     var isByRadio = false
     /// Whether it has a second interface without a gateway, such as a container's bridge.
@@ -122,7 +122,7 @@ final class Daemon {
     var prober = ARP.Prober()
     var dhcp = DHCP.Client()
     var dhcpEvents = Mailbox<DHCP.Client.Event>()
-    /// Its session with the router, once it is to have one, and what it tells there.
+    /// Its BGP session with the router, once one is configured, and the routes that it advertises.
     var speaker: BGP.Session?
     var speakerEvents = Mailbox<BGP.Event>()
     var peering: Peering?
@@ -137,14 +137,14 @@ final class Daemon {
     var mapper: MapperShell?
     /// Whether it has taken over from the process before it.
     var hasInherited = false
-    /// What it answers for, and since when.
+    /// The addresses that it announces, and since when.
     var claims: [ScopedAddress: Instant] = [:]
 
     // MARK: The process
 
     var frozenUntil: Instant?
-    /// Since when it was away last, frozen or without its cable; nil where it knew of nobody else, or answered nothing
-    /// anyway. And since when it is back, until it has heard something that was sent since.
+    /// When it last froze or lost its link; nil if it knew no peer, or was not announcing anyway. And when it came
+    /// back, until it receives something that was sent since.
     var awaySince: Instant?
     var backSince: Instant?
     /// Since when it runs, unless it is frozen.
@@ -158,18 +158,18 @@ final class Daemon {
 
     // MARK: What outlives the process
 
-    /// What it keeps on its disk.
+    /// The state saved on disk.
     var saved: Saved?
     var savedForwards = SavedForwards()
     var remembered: [String: SocketAddress] = [:]
     var filePools: Pools?
     var keptClients: [ARP.Client] = []
-    /// What it leaves to the process that follows.
+    /// The state handed over to the next process.
     var handover: RestartHandover?
     var bypassHandover: [UInt8]?
     var isLinkUp = true
     var linkUpSince = Instant.zero
-    /// What it has been told about its link; nil before.
+    /// The link state last reported to the daemon; nil before the first report.
     var knowsLinkIsUp: Bool?
 
     init(_ index: Int) {
@@ -199,7 +199,7 @@ final class Daemon {
     var isLeaving: Bool { balancer?.state.lifecycle.departure != nil }
     var hardwareAddress: MACAddress { MACAddress(rawValue: UInt64(index + 1)) }
     var address: IPAddress { Self.address(of: index) }
-    /// Where its gossip listens.
+    /// The address at which its gossip listens.
     var gossipAddress: SocketAddress { SocketAddress(address, port: Self.port) }
 
     static func address(of index: Int) -> IPAddress {
@@ -219,7 +219,7 @@ final class Daemon {
         ] + (hasBridge ? [Model.Link(bridge)] : [])
     }
 
-    /// Notes what the daemon is told.
+    /// Records the link state and the objects that `event` reports to the daemon.
     func learn(_ event: Balancer.Event) {
         if case .links(let links) = event { knowsLinkIsUp = links.first?.interface.isUp }
         guard let subject = event.subject else { return }
@@ -235,7 +235,7 @@ final class Daemon {
         if socket.count < Self.socketLimit { socket.append(datagram) }
     }
 
-    /// Takes what waits in the socket.
+    /// Removes and returns the datagrams in the socket.
     func emptySocket() -> [Datagram] {
         defer { socket = [] }
         return socket

@@ -2,12 +2,12 @@ import TestTier
 import Testing
 import Wire
 
-/// What the death of one node costs in an otherwise healthy cluster, and what no death costs.
+/// What the death of one node costs in an otherwise healthy cluster, and that nothing moves without one.
 @Suite(.slow) struct FailoverTests {
-    /// From an owner's death to the first answers of others.
+    /// From an owner's death until other nodes announce its addresses.
     static let aim = Duration.milliseconds(300)
 
-    /// An owner dies at some moment: its addresses are answered for again within the aim, 99 of 100 times.
+    /// An owner dies at a random moment: its addresses are announced again within `aim`, 99 times out of 100.
     @Test(arguments: [0, 5]) func aDeadOwnerIsReplacedInTime(lossPercent: Int) {
         let count = Sample.deaths.count
         let times = (0..<count).compactMap { seed in
@@ -18,7 +18,7 @@ import Wire
         #expect(Self.isInTime(times), "\(Self.distribution(times))")
     }
 
-    /// The same just after another node was cut off for a moment: it takes over again as soon as it knows who has what.
+    /// The same just after another node was briefly cut off: that node can take over as soon as it has resynced.
     @Test func aDeadOwnerIsReplacedInTimeAfterAReturn() {
         let count = Sample.deathsAfterReturns.count
         let times = (0..<count).compactMap { Trial.timeToReplaceAnOwnerAfterAReturn(seed: $0, .fair) }.sorted()
@@ -28,7 +28,7 @@ import Wire
     }
 
     /// The same just after an owner's cable was pulled, without the API server.
-    @Test func aDeadOwnerIsReplacedInTimeAfterACable() {
+    @Test func aDeadOwnerIsReplacedInTimeAfterALinkLoss() {
         let count = Sample.deathsAfterCables.count
         let times = (0..<count).compactMap { Trial.timeToReplaceAnOwnerAfterACable(seed: $0, .fair) }.sorted()
         #expect(times.count * 10 >= Int(count) * 6, "only \(times.count) of \(count) runs had an owner")
@@ -36,9 +36,9 @@ import Wire
         #expect(Self.isInTime(times), "\(Self.distribution(times))")
     }
 
-    /// An owner goes: clients of each kind know the new one within the aim, though they ask nothing. So the table that
-    /// they are told from was with the new owner before.
-    @Test(arguments: Trial.Departure.allCases) func eachKindOfClientIsToldInTime(_ departure: Trial.Departure) {
+    /// An owner goes away: clients of each kind learn the new one within `aim` without sending a request. So the new
+    /// owner had the client table beforehand.
+    @Test(arguments: Trial.Departure.allCases) func eachKindOfClientIsUpdatedInTime(_ departure: Trial.Departure) {
         let count = Sample.clients.count
         let times = (0..<count).compactMap { Trial.timeToTellClients(seed: $0, departure, .fair) }.sorted()
         #expect(times.count * 10 >= Int(count) * 7, "only \(times.count) of \(count) runs had a client")
@@ -46,7 +46,7 @@ import Wire
         #expect(Self.isInTime(times), "\(Self.distribution(times))")
     }
 
-    /// An owner's daemon stops: somebody answers for each of its addresses all the time.
+    /// An owner's daemon stops: some node announces each of its addresses at all times.
     @Test func aStopLeavesNoGap() {
         let count = Sample.stops.count
         let gaps = (0..<count).compactMap { Trial.gapOfAStop(seed: $0, .fair) }
@@ -59,9 +59,9 @@ import Wire
         #expect(Trial.changeAtReturn(seed: seed, .fair) == nil)
     }
 
-    /// A node that is cut off from all and comes back takes nothing from anybody, nor has others do so: what it has
-    /// come to believe of them meanwhile does not count.
-    @Test(arguments: Seeds.batches(of: .cuts), [0, 5]) func whoWasCutOffTakesNothing(seeds: Seeds, lossPercent: Int) {
+    /// A node that is isolated and comes back takes no address from another, nor causes others to: what it concluded
+    /// about its peers meanwhile does not count.
+    @Test(arguments: Seeds.batches(of: .cuts), [0, 5]) func aCutOffNodeTakesNothing(seeds: Seeds, lossPercent: Int) {
         for seed in seeds.numbers {
             let again = Seeds.command(for: seed, test: #function, suite: "FailoverTests")
             let finding = Trial.whatOneThatWasCutOffTakes(seed: seed, lossPercent == 0 ? .fair : .drizzle)
@@ -77,9 +77,9 @@ import Wire
         }
     }
 
-    /// An owner that nobody can hear is replaced, though it beats: by and by, since it is asked for one address at a
-    /// time.
-    @Test(arguments: [0, 5]) func aSilentOwnerIsReplaced(lossPercent: Int) {
+    /// An owner whose ARP replies are lost is replaced although it sends heartbeats. That is gradual, since its
+    /// addresses are checked one at a time.
+    @Test(arguments: [0, 5]) func anOwnerWhoseRepliesAreLostIsReplaced(lossPercent: Int) {
         let count = Sample.silence.count
         let times = (0..<count).compactMap { seed in
             Trial.timeToReplaceASilentOwner(seed: seed, lossPercent == 0 ? .fair : .drizzle)
@@ -89,7 +89,7 @@ import Wire
         #expect(times.allSatisfy { $0 < .seconds(120) }, "\(Self.distribution(times))")
     }
 
-    /// Whether one in a hundred came late, or one at all.
+    /// Whether at most one run in a hundred, or a single one, was late.
     private static func isInTime(_ times: [Duration]) -> Bool {
         times.count { $0 > aim } * 100 <= max(times.count, 100)
     }

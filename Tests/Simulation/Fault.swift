@@ -15,14 +15,14 @@ enum Fault: CaseIterable {
     case unplug
     /// Nothing gets from one node to another; the way back stays.
     case cutOneWay
-    /// A firewall stands before a node's gossip; its beats are gossip's own messages and stay away too, those by
-    /// multicast do not.
+    /// A firewall blocks a node's gossip port. Heartbeats sent as gossip messages are blocked too; multicast ones are
+    /// not.
     case cutGossip
-    /// The switch does not pass on what a node sends to all, or what it is sent.
+    /// The switch drops a node's broadcasts, or the frames for that node.
     case cutLAN
     case isolate
     case split
-    /// Much is lost, for all.
+    /// Heavy packet loss for all nodes.
     case storm
 
     /// Those that leave the host and the network as they are.

@@ -182,7 +182,7 @@ extension World {
         }
     }
 
-    /// After a long peace, the router has exactly the forwards that the Lease calls open, and all are wanted.
+    /// Long after the last fault, the router has exactly the forwards that the Lease lists as open, and all are wanted.
     mutating func checkOpenForwards() {
         guard let forwards = natRouter?.forwards(at: now), let leader = daemons.first(where: \.isLeader),
             let situation = leader.balancer.map({ Situation($0.view, isAllowed: true) })

@@ -30,8 +30,8 @@ import Wire
         run(seeds, hasCluster: false)
     }
 
-    /// A check fails while all nodes are well: another node has the address within moments, and some node answers all
-    /// the time.
+    /// A check fails while all nodes are healthy: another node has the address within moments, and some node announces
+    /// it at all times.
     @Test(.long) func anOwnerWhoseCheckFailsIsReplacedWithoutAGap() {
         var runCount = 0
         for seed in UInt64(0)..<50 {
@@ -63,7 +63,7 @@ import Wire
 }
 
 extension World {
-    /// The nodes that answer for the host address.
+    /// The nodes that announce the host address.
     fileprivate var hostOwners: [Daemon] {
         daemons.filter { $0.claims.keys.contains { $0.address == Self.hostAddress } }
     }

@@ -8,9 +8,9 @@ import Wire
 enum HostFault: CaseIterable {
     /// The owner's daemon is frozen for up to 14 s, twice.
     case stall
-    /// It is killed, and restarted at once or after seconds.
+    /// The owner's daemon is killed, and restarted at once or after seconds.
     case crash
-    /// It never comes back, or keeps crashing.
+    /// The owner's daemon never comes back, or keeps crashing.
     case deadDaemon, crashLoop
     case powerCut
     /// Two faults in close succession.
@@ -72,7 +72,7 @@ enum HostFault: CaseIterable {
                 ? "a daemon that keeps crashing keeps \(address)" : nil
         case .powerCut:
             world.cutPower(owner, for: .seconds(60))
-            // Without a third node, the inquiry takes longer.
+            // Without a third node, the probe round takes longer.
             let limit = Duration.milliseconds(others.count > 1 ? 235 : 280)
             return world.lateness(ofFailover: address, from: owner, within: .zero...limit)
         case .powerCutInAStall:

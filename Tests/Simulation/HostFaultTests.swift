@@ -3,7 +3,7 @@ import Testing
 /// Addresses fail over quickly when a host is gone, and not at all when it is not.
 @Suite struct HostFaultTests {
     @Test(arguments: Seeds.batches(of: .hostFaults), HostFault.allCases)
-    func theVerdictServesTheClients(seeds: Seeds, fault: HostFault) {
+    func onlyALostHostCausesAQuickFailover(seeds: Seeds, fault: HostFault) {
         for seed in seeds.numbers {
             guard let harm = fault.harm(seed: seed) else { continue }
             Issue.record("\(harm). Again: \(Seeds.command(for: seed, test: #function, suite: "HostFaultTests"))")

@@ -5,7 +5,7 @@ import Wire
 @testable import Balancer
 @testable import Membership
 
-/// A node answers only while it carries on what it attracts, where another does.
+/// A node announces an address only while it can forward the traffic, provided that another node can.
 @Suite struct KubeProxyTests {
     /// Beside all other faults kube-proxies die and come back, and are missing at boots.
     @Test(arguments: Seeds.batches(of: .kubeProxies)) func theRulesHoldWhereKubeProxiesDie(seeds: Seeds) {
@@ -22,8 +22,8 @@ import Wire
         }
     }
 
-    /// An owner's kube-proxy dies, and what it told the kernel stays: others have the addresses within seconds, and
-    /// somebody answers for each of them all the time.
+    /// An owner's kube-proxy dies and its rules stay in the kernel: other nodes have the addresses within seconds, and
+    /// some node announces each at all times.
     @Test(.long) func anOwnerWithoutKubeProxyIsReplacedWithoutAGap() {
         var runCount = 0
         for seed in UInt64(0)..<50 {
@@ -49,6 +49,6 @@ import Wire
 }
 
 extension World {
-    /// The addresses that are answered for.
+    /// The addresses that are announced.
     fileprivate var claimed: Set<IPAddress> { Set(daemons.flatMap { $0.claims.keys.map(\.address) }) }
 }

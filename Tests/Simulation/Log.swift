@@ -1,7 +1,7 @@
 import Foundation
 import Wire
 
-/// What happens in a run, for the eyes of whoever looks into it: with `SIM_LOG` set, on standard output.
+/// The log of a run, for debugging. Printed to standard output if `SIM_LOG` is set.
 enum Log {
     private static let isOn = ProcessInfo.processInfo.environment["SIM_LOG"] != nil
 

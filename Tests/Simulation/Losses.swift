@@ -3,13 +3,13 @@ import Wire
 /// What does not get from one node to another while the way back is open: a firewall that drops what comes in, a
 /// network card that receives nothing, a switch that forgets a port.
 struct Losses: CustomStringConvertible {
-    /// By what the nodes can know of each other.
+    /// The channels by which nodes learn of each other.
     enum Channel: CaseIterable {
-        /// UDP at the gossip's port: its pings and news, the direct messages and the beats.
+        /// UDP at the gossip's port: pings, updates, direct messages and heartbeats.
         case datagrams
-        /// TCP at the same port: the gossip's exchanges of state, and pings that got no answer by UDP.
+        /// TCP at the same port: the gossip's state exchanges, and pings that got no reply by UDP.
         case streams
-        /// ARP: announcements, questions and answers.
+        /// ARP: announcements, requests and replies.
         case arp
     }
 
@@ -46,8 +46,8 @@ struct Losses: CustomStringConvertible {
         for channel in channels where from != to { lost.insert(Way(from: from, to: to, channel: channel)) }
     }
 
-    /// What a seed draws for `count` nodes: one hears nobody, or nobody hears it; one does not hear another, or neither
-    /// hears the other; or each is deaf to some others.
+    /// Random losses for `count` nodes: one hears nobody, or nobody hears it; one does not hear another, or neither
+    /// hears the other; or each does not hear some others.
     static func drawn(count: Int, using rng: inout PRNG) -> Losses {
         var losses = Losses()
         let channels: [[Channel]] = [[.datagrams], [.datagrams, .streams], [.arp], Channel.allCases]
@@ -59,7 +59,7 @@ struct Losses: CustomStringConvertible {
         case 2: for peer in 0..<count { losses.lose(lost, from: one, to: peer) }
         case 3: losses.lose(lost, from: one, to: other)
         case 4:
-            // All but ARP: else nothing is left by which one of two could learn that the other does not hear it.
+            // ARP is spared: without it, a node could not learn that the other does not hear it.
             let some = lost == Channel.allCases ? [.datagrams, .streams] : lost
             for from in 0..<count {
                 for to in 0..<count where Int.random(in: 0..<3, using: &rng) == 0 {

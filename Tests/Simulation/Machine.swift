@@ -7,7 +7,7 @@ final class Machine {
     /// A shutdown that is under way.
     struct Shutdown {
         var since: Instant
-        /// Whether its daemon was able to tell the others.
+        /// Whether its daemon was able to notify the other nodes.
         var isAnnounced: Bool
         var hasStoppedPods = false
     }

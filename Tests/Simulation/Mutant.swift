@@ -10,13 +10,13 @@ import Wire
 struct Mutant: CustomTestStringConvertible {
     /// Where the bug shows.
     enum Place: Equatable {
-        /// A rule is broken in the turmoil or after it.
+        /// A rule is broken during the random faults or after them.
         case turmoil
         /// A dead owner is not replaced in time.
         case failover
         /// An address changes its owner though nothing is wrong.
         case calm
-        /// An address is answered for by nobody while its owner stops.
+        /// No node announces an address while its owner stops.
         case handOver
         /// An address changes its owner when a node returns.
         case homecoming
@@ -72,7 +72,7 @@ struct Mutant: CustomTestStringConvertible {
             $0.mutations.balancer = .abandonsLeases
         },
         Mutant(name: "a daemon that may not read the ConfigMap serves nothing") {
-            // So only the restart of all daemons shows it.
+            // Without faults, only the restart of all daemons shows it.
             $0.weather = .fair
             $0.restartsAll = true
             $0.mutations.balancer = .needsConfigMap
@@ -124,7 +124,7 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "a node with a stale view and a current one take an address from each other") {
             $0.useRollouts(.fair)
-            // Then the number of moves is the only rule about stale views that holds before the peace.
+            // Then the number of moves is the only rule about stale views that holds before the faults end.
             $0.weather?.hasAPIFaults = true
             $0.mutations.balancer = .trustsOwnView
         },
@@ -190,14 +190,14 @@ struct Mutant: CustomTestStringConvertible {
             scenario.mutations.beatTiming.limitThousandths = 1_050
             // A false alarm alone moves nothing.
             scenario.mutations.balancer = .ignoresStalls
-            // Otherwise the limit would soon grow with the lost beats.
+            // Otherwise the limit would soon grow with the lost heartbeats.
             scenario.mutations.beatTiming.longestLimit = scenario.mutations.beatTiming.limit
             scenario.mutations.beatTiming.inquiryCount = 1
             scenario.mutations.beatTiming.directCount = 1
         },
     ]
 
-    /// The first seed that finds it, and what that finds: what is found without the bug does not count.
+    /// The first seed that exposes the bug, and the violation. One that also occurs without the bug does not count.
     func find() -> (seed: UInt64, finding: String)? {
         var scenario = Scenario()
         scenario.weather = .rough

@@ -18,7 +18,7 @@ struct NATRouter {
     }
 
     let kind: Kind
-    /// Of the requests, and of the replies.
+    /// The share of requests, and of replies, that is lost.
     let lossPercent: Int
     /// Until then requests wait in its sockets.
     var hungUntil = Instant.zero

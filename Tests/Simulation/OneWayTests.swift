@@ -14,8 +14,8 @@ import Wire
         }
     }
 
-    /// Neither the pings of a dead node nor the memory of an owner's beats keep the deaf node from finding out.
-    @Test(arguments: Seeds.batches(of: .closedPorts)) func everyNodeNamesAClosedPort(seeds: Seeds) {
+    /// Neither the pings of a dead node nor an owner's past heartbeats keep the blocked node from noticing.
+    @Test(arguments: Seeds.batches(of: .closedPorts)) func everyNodeReportsAClosedPort(seeds: Seeds) {
         for seed in seeds.numbers {
             let time = Trial.timeToNameAClosedPort(seed: seed)
             let again = Seeds.command(for: seed, test: #function, suite: "OneWayTests")

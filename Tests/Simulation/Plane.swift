@@ -22,7 +22,7 @@ struct Plane {
         stormUntil = max(stormUntil, instant)
     }
 
-    /// All is well from now on.
+    /// Ends all cuts and storms.
     mutating func heal(at now: Instant) {
         cutUntil = cutUntil.map { min($0, now) }
         stormUntil = min(stormUntil, now)

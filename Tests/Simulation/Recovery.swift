@@ -15,7 +15,7 @@ struct Recovery {
 
     private var pods: [Visitor: Replica] = [:]
 
-    /// Notes what the clients have before the fault.
+    /// Records what the clients have before the fault.
     init(_ world: inout World) {
         for service in 0..<World.podServiceCount where world.scenario.hasAffinity {
             for visitor in (0..<Self.visitorCount).map({ Visitor(service: service, number: $0) }) {

@@ -7,7 +7,7 @@ import Wire
 /// The only pod of a lost node is evicted in time, no other fault evicts one, no taint is left, and no app stays down
 /// unreported.
 @Suite(.slow) struct ReschedulingTests {
-    /// Faults that look like a lost node. In each, a single guard stands in the way.
+    /// Faults that look like a lost node. In each, a single guard prevents the taint.
     enum FalseAlarm: CaseIterable {
         case onlyProgramsAreSilent, kubeletRenews, leaderIsCutOff, mostNodesVanish, shortOutages
 
@@ -45,7 +45,7 @@ import Wire
 
     @Test(
         arguments: zip(FalseAlarm.allCases, [ReschedulingRun.Blindness.replies, .renewals, .ownIsolation, .majority]))
-    func withoutItsGuardItWouldTaint(alarm: FalseAlarm, blindness: ReschedulingRun.Blindness) {
+    func aFalseAlarmTaintsANodeWithoutItsGuard(alarm: FalseAlarm, blindness: ReschedulingRun.Blindness) {
         let count = alarm.run(seed: 1, with: blindness).taintCount
         #expect(count > 0)
     }
@@ -125,13 +125,13 @@ import Wire
         }
     }
 
-    @Test func withoutTheStoredRecordsItWouldStayDown() {
+    @Test func anAppStaysDownWithoutTheStoredRecords() {
         let (run, app) = withoutRegistry(seed: 1, misses: 0, blindness: .records)
         let node = run.deployments.node(of: app)
         #expect(node == nil)
     }
 
-    @Test(arguments: Seeds.batches(of: .lostNodes)) func afterTenEvictionsItIsReportedUntilItStarts(seeds: Seeds) {
+    @Test(arguments: Seeds.batches(of: .lostNodes)) func anAppIsReportedAsStuckAfterTenEvictions(seeds: Seeds) {
         for seed in seeds.numbers {
             var (run, app) = withoutRegistry(seed: seed, misses: 99)
             let (count, reported) = (run.deployments.placements[app]?.count, run.records.map(\.status?.knownState))

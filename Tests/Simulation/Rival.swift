@@ -2,24 +2,24 @@ import Wire
 
 @testable import ARP
 
-/// A host beside the client that takes addresses of the pool as RFC 5227 says, while the daemons look for free ones: it
-/// probes, gives way to whoever has the address or probes for it too, and else announces and keeps it.
+/// A host beside the client that takes addresses of the pool as in RFC 5227, while the daemons probe for free ones. It
+/// probes, yields to any host that has the address or probes for it too, and otherwise announces and keeps it.
 struct Rival {
     private static let interfaceIndex: UInt32 = 1
 
     private var prober = Prober()
     /// The addresses that it has taken, and when.
     private(set) var takenAt: [IPv4Address: Instant] = [:]
-    /// Of the last timer.
+    /// The generation of the last timer.
     private var generation = 0
 
     init() {
-        // Nothing is under way: it cannot but take note of this.
+        // No probe is running, so this yields no directives.
         var rng = PRNG(seed: 0)
         _ = prober.handle(.interfaces([Self.interfaceIndex: Client.squatter]), at: .zero, using: &rng)
     }
 
-    /// What is to be done about an event, in order: frames to be sent to all, and the instant to be woken at.
+    /// Handles an event. Returns the frames to broadcast, in order, and the next timer.
     mutating func handle(
         _ event: Prober.Event, at now: Instant, using rng: inout PRNG
     ) -> (frames: [EthernetFrame], wake: (at: Instant, generation: Int)?) {
@@ -42,14 +42,14 @@ struct Rival {
         return (frames, wake)
     }
 
-    /// The same once `address` is to be taken.
+    /// Starts probing for `address`, in order to take it.
     mutating func take(
         _ address: IPv4Address, at now: Instant, using rng: inout PRNG
     ) -> (frames: [EthernetFrame], wake: (at: Instant, generation: Int)?) {
         handle(.probe(ScopedAddress(.v4(address), on: Self.interfaceIndex)), at: now, using: &rng)
     }
 
-    /// The same for a frame that has come.
+    /// Handles a received frame.
     mutating func receive(
         _ frame: EthernetFrame, at now: Instant, using rng: inout PRNG
     ) -> (frames: [EthernetFrame], wake: (at: Instant, generation: Int)?) {
@@ -58,7 +58,7 @@ struct Rival {
         return handle(.received(writer.bytes[...], on: Self.interfaceIndex), at: now, using: &rng)
     }
 
-    /// The same for its timer; nothing where another was set since.
+    /// Handles a timer, unless a later one has been set.
     mutating func ring(
         _ generation: Int, at now: Instant, using rng: inout PRNG
     ) -> (frames: [EthernetFrame], wake: (at: Instant, generation: Int)?) {
@@ -68,7 +68,7 @@ struct Rival {
 }
 
 extension World {
-    /// The rival sets out to take `address`.
+    /// Makes the competing host probe for `address`.
     mutating func race(for address: IPv4Address) {
         rival = rival ?? Rival()
         Log.line("the rival probes for \(address)", at: now)
@@ -77,12 +77,12 @@ extension World {
 
     mutating func ringRival(_ generation: Int) { carryOut(rival?.ring(generation, at: now, using: &rng)) }
 
-    /// A frame has come to where the rival is.
+    /// Delivers a frame to the competing host.
     mutating func receiveAtRival(_ frame: EthernetFrame) { carryOut(rival?.receive(frame, at: now, using: &rng)) }
 
     private mutating func carryOut(_ result: (frames: [EthernetFrame], wake: (at: Instant, generation: Int)?)?) {
-        guard let result, let rival else { return }
-        client.squatted.formUnion(rival.takenAt.keys)
+        guard let result, let host = rival else { return }
+        client.squatted.formUnion(host.takenAt.keys)
         if let wake = result.wake { schedule.add(.rival(wake.generation), at: max(wake.at, now)) }
         for frame in result.frames {
             for daemon in daemons where lan.carries(from: daemons.count, to: daemon.index, at: now) && !isLost(lan) {

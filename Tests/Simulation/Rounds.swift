@@ -3,9 +3,9 @@ import Wire
 @testable import Balancer
 @testable import Membership
 
-/// One fault after another in an otherwise healthy cluster, as the failover benchmark makes them: an owner falls away,
-/// others take over, it comes back, and all settles. In the later rounds the API server is only there for as long as a
-/// new daemon needs it.
+/// One fault after another in an otherwise healthy cluster, as in the failover benchmark: an owner fails, others take
+/// over, it comes back, and the cluster converges. In the later rounds the API server is only up for as long as a new
+/// daemon needs it.
 struct Rounds {
     /// What may happen to an owner.
     enum Fault: CaseIterable {
@@ -17,7 +17,7 @@ struct Rounds {
         case upgraded
     }
 
-    /// How long it took until all that an owner had was answered for by others.
+    /// How long it took until other nodes announced all of an owner's addresses.
     struct Sample {
         var fault: Fault
         var hasServer: Bool
@@ -25,7 +25,7 @@ struct Rounds {
         var at: Instant
     }
 
-    /// What comes late is still seen for so long.
+    /// How long to keep running, to catch late effects.
     private static let after = Duration.milliseconds(150)
     private static let takeoverLimit = Duration.seconds(15)
     private static let settleLimit = Duration.seconds(60)
@@ -102,7 +102,7 @@ struct Rounds {
             world.start(index)
         case .stopped:
             if !hasServer { setServer(true) }
-            // It ends by itself, and is started again.
+            // The daemon exits by itself, and is started again.
             if !world.daemons[index].isAlive { world.start(index) }
         case .upgraded: break
         case .cut: heal()
@@ -145,7 +145,7 @@ struct Rounds {
 }
 
 extension World {
-    /// The addresses that nodes but the one of this index answer for.
+    /// The addresses announced by nodes other than the one with this index.
     func addressesAnswered(without index: Int) -> Set<IPAddress> {
         Set(
             daemons.filter { $0.index != index && $0.isAwake && $0.isLinkUp && !$0.isMuted }.flatMap {

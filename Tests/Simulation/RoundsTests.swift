@@ -2,11 +2,11 @@ import TestTier
 import Testing
 import Wire
 
-/// One fault after another, each on the traces that the one before has left.
+/// One fault after another, each in the state that the previous one has left.
 @Suite(.long) struct RoundsTests {
-    /// A node that has just begun, or is just back, comes forward as soon as any other, or is not waited for. After a
-    /// planned stop nothing is lost meanwhile: there the next in the order may have to take its turn, which comes
-    /// after the time that the first has for fetching the connections.
+    /// A node that has just started or returned claims an address as fast as any other, or is not waited for. After a
+    /// planned stop the next node in the order may have to take over, after the time that the first has for fetching
+    /// the connections; nothing is lost meanwhile.
     @Test(arguments: [3, 7]) func everyDeadOwnerIsReplacedInTime(nodes: Int) {
         let count = max(Sample.rounds.count / 25, 1)
         let seeds = Seeds.number("SIM_SEED").map { $0..<($0 + 1) } ?? 0..<count

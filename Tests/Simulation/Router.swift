@@ -3,8 +3,8 @@ import Wire
 
 @testable import Balancer
 
-/// The router of the LAN, which speaks BGP with each node: what each has told it, and keeps over the restart of a
-/// daemon that has asked for that (RFC 4724 section 4.2).
+/// The LAN's router, a BGP peer of each node. It holds each node's routes, and keeps them over the restart of a daemon
+/// that has asked for that (RFC 4724 section 4.2).
 struct Router {
     /// One node, as the router knows it.
     struct Neighbor {
@@ -26,7 +26,7 @@ struct Router {
             table = table.filter { !$0.value }
         }
 
-        /// Takes what the session has met.
+        /// Updates the routes after a report of the session.
         mutating func note(_ report: BGP.Report, at now: Instant) {
             switch report {
             case .down(.disconnected), .down(.replaced):
@@ -38,7 +38,7 @@ struct Router {
             }
         }
 
-        /// Keeps what comes of routes on the connection `id`.
+        /// Applies the UPDATE messages received on the connection `id`.
         mutating func listen(_ bytes: ArraySlice<UInt8>, on id: Int) {
             decoders[id, default: StreamDecoder()].append(bytes)
             while let message = (try? decoders[id]?.next(Codec())).flatMap({ $0 }) {
@@ -52,7 +52,7 @@ struct Router {
 
     static let address = IPAddress.v4(Client.gateway)
     static let asn: UInt32 = 64_513
-    /// What lbd asks for.
+    /// The restart time that lbd asks for.
     private static let restartTime = Duration.seconds(120)
 
     var neighbors: [Neighbor]
@@ -75,7 +75,7 @@ struct Router {
 /// A TCP connection between a daemon and the router: what is sent on it arrives, in order, for as long as both ends are
 /// there, however often it has to be sent again.
 struct RouterStream {
-    /// What comes on it.
+    /// What arrives on the connection.
     enum News {
         case bytes(ArraySlice<UInt8>)
         case end
@@ -83,9 +83,9 @@ struct RouterStream {
 
     let node: Int
     let process: Int
-    /// The daemon's number of it.
+    /// The daemon's ID for the connection.
     let id: Int
-    /// The router's; nil until it has taken it.
+    /// The router's ID; nil until it has accepted the connection.
     var routerID: Int?
     var toRouter: [News] = []
     var toNode: [News] = []

@@ -76,6 +76,6 @@ struct Sample {
     /// 25 of them are one series of thirty rounds.
     static let rounds = Sample(few: 25, many: 50)
 
-    /// How long nothing is to happen without reason, in each of eight clusters; or as long as `SIM_MINUTES` says.
+    /// How long no address may move in each of eight healthy clusters, unless `SIM_MINUTES` overrides it.
     static let calmMinutes = Seeds.number("SIM_MINUTES") ?? (isLarge ? 10 : 1)
 }

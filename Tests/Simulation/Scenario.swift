@@ -5,7 +5,7 @@ import Wire
 
 /// What a run is made of, besides its seed.
 struct Scenario {
-    /// The figures of leadership that all daemons use.
+    /// The Lease timing that all daemons use.
     var timing = LeaseTiming()
     /// What is wrong with the daemons, on purpose.
     var mutations: Mutations = .nothing
@@ -47,7 +47,7 @@ struct Scenario {
     var restartsAll = false
     /// Whether there is an API server. Without one the nodes have the host address alone.
     var hasCluster = true
-    /// Whether addresses are looked for before they are given.
+    /// Whether addresses are probed before they are assigned.
     var probes = true
     /// What goes wrong, and how often; nil where the seed draws that.
     var weather: Weather?
@@ -55,8 +55,7 @@ struct Scenario {
     var nodeCounts = 3...5
     /// How long faults happen.
     var turmoil = Duration.seconds(25)
-    /// How long none happen afterwards, before all has to be well: eight seconds of it to find out that an address is
-    /// free.
+    /// The time without faults before the final checks. Eight seconds of it go to finding out that an address is free.
     var peace = Duration.seconds(38)
 
     /// Has the addresses leased, and waits until a lease that nobody renews has expired.

@@ -1,7 +1,7 @@
 import Wire
 
-/// What is to happen, by time and then in the order of its planning: a binary heap of the times, and what they are for
-/// beside it, so that only small things are moved about.
+/// The pending events, ordered by time and then by insertion. The binary heap holds only the times; the events are
+/// stored beside it, so that only small values move.
 struct Schedule {
     typealias Happening = World.Happening
 

@@ -7,7 +7,7 @@ import Testing
 /// What the environment says: `SIM_SEED` is the one seed to run; `SIM_SEEDS` how many each test is to run, from its own
 /// first one or from `SIM_FROM`; without it each has its `Sample`.
 struct Seeds: CustomTestStringConvertible {
-    /// Each test case runs so many.
+    /// The number of seeds per test case.
     private static let batch: UInt64 = 25
     private static let environment = ProcessInfo.processInfo.environment
 
@@ -32,7 +32,7 @@ struct Seeds: CustomTestStringConvertible {
         environment[name].flatMap { UInt64($0) }
     }
 
-    /// What runs the seed of a test again.
+    /// The command that reruns one seed of a test.
     static func command(for seed: UInt64, test: String, suite: String = "SimulationTests") -> String {
         "SIM_SEED=\(seed) make test ONLY='Simulation.\(suite)/\(test.prefix { $0 != "(" })'"
     }

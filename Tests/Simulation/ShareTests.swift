@@ -7,7 +7,7 @@ import Wire
 
 /// Addresses whose clients are shared out among the nodes.
 @Suite(.slow) struct ShareTests {
-    /// Whatever goes wrong: afterwards each client is told a node that can carry it, and no other takes it for its own.
+    /// After any faults, each client points to a node that can serve it, and no other node counts it as its own.
     @Test(arguments: Seeds.batches(of: .shares)) func theRulesHoldWithShares(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasShares = true
@@ -28,8 +28,8 @@ import Wire
         case death, cable, isolation, freeze, stop, restart
     }
 
-    /// Nodes go and come back in turn, owners or not, while the clients ask nothing. Those of the node are elsewhere in
-    /// time, and no other ever believes something else than before.
+    /// Nodes, owners or not, leave and return in turn while the clients send no requests. The clients of that node move
+    /// in time, and no other client's ARP entry changes.
     @Test(arguments: Seeds.batches(of: .carriers)) func onlyTheClientsOfALostNodeMove(seeds: Seeds) {
         var scenario = Scenario()
         (scenario.hasShares, scenario.weather) = (true, .fair)
@@ -50,13 +50,13 @@ import Wire
 extension World {
     fileprivate var beliefs: [[IPv4Address: MACAddress]] { clients.map(\.beliefs) }
 
-    /// The addresses that are answered for.
+    /// The addresses that are announced.
     private var served: [IPAddress] { Set(daemons.flatMap { $0.claims.keys.map(\.address) }).sorted() }
 
     /// Each client asks for each address, and a second passes.
     fileprivate mutating func askForShares() {
         areClientsQuiet = true
-        // Linux heeds no answer just after another.
+        // Linux ignores a reply just after another.
         pass(.milliseconds(1_100))
         for case .v4(let address) in served {
             for index in clients.indices { sendToNodes(clients[index].ask(for: address)) }
@@ -92,7 +92,7 @@ extension World {
         checkCarriers()
     }
 
-    /// Lets time pass in which each client has to go on believing what it does in `kept`.
+    /// Lets time pass, during which each client must keep its ARP entries in `kept`.
     private mutating func keep(_ kept: [[IPv4Address: MACAddress]], for time: Duration, after what: String) {
         func hasMoved(_ world: World) -> Bool {
             zip(world.clients, kept).contains { client, kept in
@@ -105,7 +105,7 @@ extension World {
         now = max(now, end)
     }
 
-    /// Each client believes in one node that has a way to the pods, and that node alone takes the client for its own.
+    /// Each client points to one node that can reach the pods, and only that node counts the client as its own.
     fileprivate mutating func checkCarriers(without absent: Int? = nil) {
         let tables = daemons.map { $0.announcer.clients(at: now) }
         for address in served {

@@ -17,7 +17,7 @@ enum ShortOutage: CaseIterable {
     case twoCables
     /// Of all nodes, for up to 10 s.
     case wholeSwitch
-    /// k3s restarts on the node of a Service's only pod: kube-proxy is silent, and no other node reaches the pod.
+    /// k3s restarts on the node of a Service's only pod: kube-proxy does not reply, and no other node reaches the pod.
     case restartOfK3s
     /// The owner's pod of a Service with session affinity is no longer listed.
     case lostPodWithAffinity

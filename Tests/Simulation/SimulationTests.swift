@@ -43,7 +43,7 @@ import Wire
         run(seeds, scenario)
     }
 
-    /// The router's DHCP server gives the addresses, as after `lbd enroll --dhcp`: whichever node leads renews them.
+    /// The router's DHCP server gives the addresses, as after `lbd enroll --dhcp`: the current leader renews them.
     @Test(arguments: Seeds.batches(of: .leased))
     func theRulesHoldWithAddressesFromTheRouter(seeds: Seeds) {
         var scenario = Scenario()
@@ -53,7 +53,7 @@ import Wire
 
     /// Addresses are announced to a router by BGP: after all faults it reaches each by all nodes that can serve it.
     @Test(arguments: Seeds.batches(of: .routed))
-    func theRouterKnowsWhatCanBeReached(seeds: Seeds) {
+    func theRouterHasARouteToEachServingNode(seeds: Seeds) {
         var scenario = Scenario()
         scenario.hasRouter = true
         // A session that has failed again and again is tried each 30 s.

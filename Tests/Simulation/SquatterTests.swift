@@ -7,10 +7,10 @@ import Wire
 
 /// A host that is no node has addresses of the pool.
 @Suite(.long) struct SquatterTests {
-    /// No Service gets them, from the first daemon on, over changes of leaders and whatever else happens in `scenario`.
-    /// Where packets get lost, all three probes for an address or their answers do so once in a thousand times, and
-    /// these are ten a run.
-    @Test(arguments: [0, 5]) func whatASquatterHasNoServiceGets(lossPercent: Int) {
+    /// No Service gets them, from the first daemon on, through leader changes and whatever else happens in `scenario`.
+    /// With packet loss, all three probes for an address or their replies are lost once in a thousand times, and a run
+    /// probes ten addresses.
+    @Test(arguments: [0, 5]) func noServiceGetsAnAddressOfAnotherHost(lossPercent: Int) {
         let count = Sample.squatters.count
         var servedCount = 0
         var taken: [String] = []
@@ -20,7 +20,7 @@ import Wire
             world.client.squatted = squatted
             for _ in 0..<4 {
                 world.pass(until: world.now.advanced(by: .seconds(20))) { !$0.assigned.isDisjoint(with: squatted) }
-                // Whoever leads next has to find out for himself.
+                // The next leader has to find that out again.
                 if let leader = world.daemons.first(where: { $0.isLeader }) {
                     world.end(leader.index, startsAgainWithin: .seconds(5))
                 }
@@ -34,10 +34,10 @@ import Wire
         #expect(servedCount * 10 >= Int(count) * 9, "only \(servedCount) of \(count) runs gave an address")
     }
 
-    /// A host probes for addresses while the daemons do: what it has taken no Service gets after that. What a Service
-    /// has without anybody to answer for it, for want of an endpoint, it may take; and so what becomes known on both
-    /// sides within a moment.
-    @Test func whatAHostHasTakenInARaceNoServiceGets() {
+    /// A host probes for addresses while the daemons do: no Service gets an address after the host has taken it. The
+    /// host may take an address that no node announces for lack of an endpoint, or one that both sides take at nearly
+    /// the same moment.
+    @Test func noServiceGetsAnAddressThatAHostWonInARace() {
         var takenCount = 0
         for seed in 0..<Sample.races.count {
             var world = World(seed: seed, scenario(.fair))
@@ -70,7 +70,7 @@ import Wire
 }
 
 extension World {
-    /// Notes the addresses that Services have got by now. Always false.
+    /// Records when each address was first assigned to a Service. Always returns false.
     fileprivate func noteAssigned(in givenAt: inout [IPv4Address: Instant]) -> Bool {
         for address in assigned where givenAt[address] == nil { givenAt[address] = now }
         return false

@@ -4,13 +4,13 @@ import Wire
 
 /// What the nodes send each other, counted as their network cards would: encrypted, headers included.
 struct Traffic {
-    /// What it is sent for.
+    /// What a packet is sent for.
     enum Purpose: CaseIterable {
-        /// The beats on the LAN, and what is asked about those that are missing.
+        /// The heartbeats on the LAN, and the probes after missed ones.
         case beats
         /// Memberlist's protocol.
         case gossip
-        /// What the Balancers tell each other.
+        /// The direct messages between the Balancers.
         case direct
     }
 

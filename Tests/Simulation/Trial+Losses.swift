@@ -3,10 +3,10 @@ import Wire
 @testable import Balancer
 
 extension Trial {
-    /// How long no node may answer for an address after a loss begins or ends.
+    /// How long an address may go unannounced after a loss begins or ends.
     private static let silenceLimit = Duration.seconds(5)
-    /// How long two nodes may answer that could know of each other. Where nothing but the Leases is left, the next
-    /// renewal shows it, after ten seconds; a kernel may answer for a dead daemon for eight.
+    /// How long two nodes that could know of each other may both announce. If only the Leases are left, the next
+    /// renewal shows it, after ten seconds; a kernel may reply for a dead daemon for eight.
     private static let contestLimit = Duration.seconds(14)
 
     /// What is wrong with an address, and since when.
@@ -15,9 +15,9 @@ extension Trial {
         var since: Instant
     }
 
-    /// Loses something one way in an otherwise healthy group for a minute, and lets all be well again: what is wrong
-    /// for too long with which address; nil for nothing. Two thirds of the seeds have a cluster, half of them no API
-    /// server by then; the others are hosts with one address.
+    /// Causes one-way loss in an otherwise healthy group for a minute, then ends it. Returns which address had a
+    /// problem for too long, or nil. Two thirds of the seeds have a cluster, half of those without an API server by
+    /// then; the others are hosts with one address.
     static func whatOneWayLossesBreak(seed: UInt64) -> String? {
         var scenario = Scenario()
         scenario.weather = .fair
@@ -44,8 +44,8 @@ extension Trial {
         return (during ?? firstLastingFault(in: &world, for: .seconds(30))).map { "\(subject): \($0)" }
     }
 
-    /// Of four nodes one dies whose link has been poor, and just then another ceases to get datagrams: how long it takes
-    /// until the status of each live node names the port, two minutes where one does not.
+    /// One of four nodes dies after a poor link, and just then another stops receiving datagrams. Returns the time
+    /// until each live node's status names the port; two minutes if one never does.
     static func timeToNameAClosedPort(seed: UInt64) -> Duration {
         var scenario = Scenario()
         scenario.weather = .fair
@@ -75,10 +75,10 @@ extension Trial {
             world.pass(.milliseconds(100))
             for address in world.addressesToAnswer {
                 let owners = world.owners(of: address)
-                let areStrangers = owners.allSatisfy { one in
+                let areDisconnected = owners.allSatisfy { one in
                     owners.allSatisfy { $0 == one || !world.losses.connects($0, one) }
                 }
-                guard owners.isEmpty || !areStrangers else {
+                guard owners.isEmpty || !areDisconnected else {
                     faults[address] = nil
                     continue
                 }
@@ -97,12 +97,12 @@ extension Trial {
 }
 
 extension World {
-    /// The addresses that a client is to find at a node.
+    /// The addresses that some node must announce.
     fileprivate var addressesToAnswer: [IPAddress] {
         scenario.hasCluster ? server.services.values.flatMap(\.ingressAddresses) : [Self.hostAddress]
     }
 
-    /// The nodes that answer for `address`, by index.
+    /// The nodes that announce `address`, by index.
     fileprivate func owners(of address: IPAddress) -> [Int] {
         daemons.filter { daemon in
             daemon.isAwake && daemon.isLinkUp && !daemon.isMuted

@@ -5,8 +5,8 @@ import Wire
 
 /// A run in which one thing happens, or nothing, in an otherwise healthy cluster of three to seven nodes.
 enum Trial {
-    /// Kills an owner at some moment: how long it takes until all its addresses are answered for by others, a minute
-    /// where they are not. nil where nobody owns anything.
+    /// Kills an owner at a random moment. Returns the time until other nodes announce all its addresses, at most a
+    /// minute; nil if there is no owner.
     static func timeToReplaceAnOwner(seed: UInt64, _ weather: Weather, _ mutations: Mutations = .nothing) -> Duration? {
         var world = world(seed: seed, weather, mutations)
         guard let owner = world.anOwner else { return nil }
@@ -19,8 +19,8 @@ enum Trial {
         return death.duration(to: world.now)
     }
 
-    /// Cuts a node off for a moment, and kills another, an owner, just after the first is back: how long it takes until
-    /// all addresses of that one are answered for, a minute where they are not. nil where nobody else owns anything.
+    /// Briefly cuts a node off, and kills another, an owner, just after the first is back. Returns the time until all
+    /// its addresses are announced again, at most a minute; nil if no other node is an owner.
     static func timeToReplaceAnOwnerAfterAReturn(seed: UInt64, _ weather: Weather) -> Duration? {
         var world = world(seed: seed, weather, .nothing)
         let index = Int.random(in: world.daemons.indices, using: &world.rng)
@@ -66,9 +66,8 @@ enum Trial {
         case stop
     }
 
-    /// An owner goes at some moment, and its clients ask nothing more: how long it takes until each of them believes
-    /// that those addresses are where they are answered for, a minute where one does not. nil where no client uses an
-    /// address of an owner.
+    /// An owner goes away at a random moment, and its clients send no more requests. Returns the time until all their
+    /// ARP caches have the new owners, at most a minute; nil if no client uses an address of the owner.
     static func timeToTellClients(seed: UInt64, _ departure: Departure, _ weather: Weather) -> Duration? {
         var world = world(seed: seed, weather, .nothing)
         guard let owner = world.anOwner else { return nil }
@@ -85,8 +84,8 @@ enum Trial {
         return moment.duration(to: world.now)
     }
 
-    /// Stops an owner's daemon at some moment, which starts again soon: for how long some of its addresses are answered
-    /// for by nobody. nil where nobody owns anything.
+    /// Stops an owner's daemon at a random moment; it restarts soon. Returns for how long some of its addresses are not
+    /// announced; nil if there is no owner.
     static func gapOfAStop(seed: UInt64, _ weather: Weather, _ mutations: Mutations = .nothing) -> Duration? {
         var world = world(seed: seed, weather, mutations)
         guard let owner = world.anOwner else { return nil }
@@ -97,9 +96,9 @@ enum Trial {
         while true {
             world.pass(until: end) { !addresses.isSubset(of: $0.answered) }
             guard !addresses.isSubset(of: world.answered) else { return gap }
-            let silent = world.now
+            let gapStart = world.now
             world.pass(until: end) { addresses.isSubset(of: $0.answered) }
-            gap += silent.duration(to: world.now)
+            gap += gapStart.duration(to: world.now)
         }
     }
 
@@ -125,8 +124,8 @@ enum Trial {
         return change ?? (world.requests.resetCount > 0 ? "connections were reset" : nil)
     }
 
-    /// Cuts a node off from all others and from the router for some time: what it takes that was another's, or what has
-    /// two owners or none after that. nil where it takes nothing.
+    /// Cuts a node off from all others and from the router for a while. Returns which address of another node has
+    /// moved, or which has two owners or none afterwards; nil if there is none.
     static func whatOneThatWasCutOffTakes(
         seed: UInt64, _ weather: Weather, _ mutations: Mutations = .nothing
     ) -> String? {
@@ -200,8 +199,8 @@ enum Trial {
         return world.firstChange(within: .seconds(3))
     }
 
-    /// Something keeps what an owner answers from the network, and its beats go on: how long it takes until others
-    /// answer for all that it had, ten minutes where they do not. nil where nobody owns anything.
+    /// Drops an owner's ARP replies and announcements while its heartbeats go on. Returns the time until other nodes
+    /// announce all its addresses, at most ten minutes; nil if there is no owner.
     static func timeToReplaceASilentOwner(seed: UInt64, _ weather: Weather) -> Duration? {
         var world = world(seed: seed, weather, .nothing)
         guard let owner = world.daemons.filter({ !$0.claims.isEmpty }).randomElement(using: &world.rng) else {
@@ -229,7 +228,7 @@ enum Trial {
 }
 
 extension World {
-    /// One of the nodes that answer for something.
+    /// A random node that announces an address.
     fileprivate var anOwner: Daemon? {
         mutating get { daemons.filter { !$0.claims.isEmpty }.randomElement(using: &rng) }
     }
@@ -243,21 +242,21 @@ extension World {
         return "an owner has changed after \(Double(now.nanoseconds) / 1e9) s"
     }
 
-    /// The addresses that are answered for.
+    /// The addresses that are announced.
     fileprivate var answered: Set<IPAddress> {
         Set(daemons.filter { $0.isAwake && $0.isLinkUp && !$0.isMuted }.flatMap { $0.claims.keys.map(\.address) })
     }
 
-    /// Whether each client believes that the addresses are where another node than before answers for them.
+    /// Whether each client's ARP cache points to a node that announces the address now and is not leaving.
     fileprivate func areClientsRight(about addresses: Set<IPAddress>) -> Bool {
         let owners = daemons.filter { $0.isAwake && $0.isLinkUp && !$0.isMuted && !$0.isLeaving }
         return addresses.allSatisfy { address in
-            let stations = owners.filter { $0.claims.keys.contains { $0.address == address } }.map(\.hardwareAddress)
-            return clients.allSatisfy { client in client.belief(of: address).map(stations.contains) ?? false }
+            let macs = owners.filter { $0.claims.keys.contains { $0.address == address } }.map(\.hardwareAddress)
+            return clients.allSatisfy { client in client.belief(of: address).map(macs.contains) ?? false }
         }
     }
 
-    /// Which nodes answer for which addresses.
+    /// The nodes that announce each address.
     fileprivate var owners: [IPAddress: [String]] {
         var owners: [IPAddress: [String]] = [:]
         for daemon in daemons {

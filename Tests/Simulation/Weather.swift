@@ -3,36 +3,36 @@ import Wire
 /// How much goes wrong in a run, and what: each seed draws its own, since faults that are always there hide what
 /// happens without them (swarm testing: Groce and others, 2012).
 struct Weather {
-    /// Of each packet to each receiver, by itself.
+    /// Applies to each packet and receiver independently.
     var lossPercent = 0
     var duplicationPercent = 0
-    /// How long a packet takes, at least and beyond that at most.
+    /// A packet's least delay, and the most that is added to it.
     var delay = Duration.microseconds(200)
     var jitter = Duration.microseconds(300)
-    /// So many are late and come after those that were sent behind them.
+    /// The share of packets that are late, and arrive after later ones.
     var stragglerPercent = 0
     var lateness = Duration.milliseconds(60)
-    /// Connections to the API server break, its answers are late or lost, watches lag and repeat themselves.
+    /// Whether connections to the API server break, its responses are late or lost, and watches lag and repeat events.
     var hasAPIFaults = false
-    /// The gossip goes by the very cable on which clients ask; else by a network of its own.
+    /// Whether the gossip uses the clients' cable, or else a network of its own.
     var isOneCable = true
     /// There is a router, which the nodes know.
     var hasGateway = true
-    /// Nodes that are on the network by radio: what they tell all, they tell each.
+    /// The share of wireless nodes, which send by unicast what others multicast.
     var radioPercent = 0
-    /// What happens to nodes, each as often as it is here.
+    /// The faults to draw from; one that is listed twice is twice as likely.
     var faults: [Fault] = []
-    /// Between two such things, at most.
+    /// The longest time between two faults.
     var troubleInterval = Duration.seconds(8)
     /// Services come and go.
     var hasChurn = false
-    /// So many of them want their traffic local, and go without an owner where their endpoints are not.
+    /// The share of Services with local traffic, which have no owner on nodes without their endpoints.
     var localTrafficPercent = 0
 
-    /// All is well.
+    /// No faults and no loss.
     static let fair = Weather()
 
-    /// 5 % loss and jitter, and nothing else: no reason for anything.
+    /// 5 % loss and jitter, and nothing else: no reason for an address to move.
     static let drizzle: Weather = {
         var weather = Weather()
         weather.lossPercent = 5
@@ -42,7 +42,7 @@ struct Weather {
         return weather
     }()
 
-    /// The API server and the nodes are at their worst; the networks carry all.
+    /// The worst faults of the API server and the nodes, but no packet loss.
     static let rough: Weather = {
         var weather = Weather()
         weather.hasAPIFaults = true
@@ -54,7 +54,7 @@ struct Weather {
         return weather
     }()
 
-    /// The network falls apart, and comes together again.
+    /// The network is partitioned, and heals again.
     static let divided: Weather = {
         var weather = Weather()
         weather.hasChurn = true
@@ -64,7 +64,7 @@ struct Weather {
 
     init() {}
 
-    /// What a seed draws.
+    /// Random conditions.
     init(using rng: inout PRNG) {
         lossPercent = [0, 0, 1, 5, 20].randomElement(using: &rng) ?? 0
         duplicationPercent = [0, 1, 10].randomElement(using: &rng) ?? 0

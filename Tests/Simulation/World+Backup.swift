@@ -22,7 +22,7 @@ extension World {
         func time(_ range: ClosedRange<Duration>) -> Duration {
             .nanoseconds(Int64.random(in: range.lowerBound.nanoseconds...range.upperBound.nanoseconds, using: &own))
         }
-        // All is over before the peace begins.
+        // The restore is over before the faults end.
         let latest = scenario.turmoil - Self.outage.upperBound
         guard latest > .seconds(4) else { return }
         let saved = now.advanced(by: time(.seconds(1)...(latest / 2)))

@@ -84,7 +84,7 @@ extension World {
     mutating func ringBypass(of daemon: Daemon) { bypass(.timer, by: daemon) }
 
     mutating func complete(_ completion: BypassShell.Completion, of daemon: Daemon) {
-        // Judged when it is due: a process that is frozen while it applies a plan cannot take that back.
+        // Checked when it is due: a process that is frozen while it applies a plan cannot take that back.
         if case .planned(let plan) = completion {
             checkResets(to: plan.overdue.subtracting(daemon.bypass?.overdue ?? []), by: daemon)
             daemon.bypass?.overdue = plan.overdue

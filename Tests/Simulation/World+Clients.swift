@@ -4,17 +4,16 @@ import Wire
 
 @testable import Discovery
 
-/// What the nodes tell each other about clients, as the Shell's `ClientKeeper` and `Gossip` do.
+/// The exchange of client tables between the nodes, as the Shell's `ClientTableSync` and `Gossip` do it.
 extension World {
-    /// Does something with a generator of its own, so that the rest of the run is the same without it.
+    /// Runs `body` with a separate random generator, so that the rest of the run is the same without it.
     mutating func aside(_ body: (inout World) -> Void) {
         swap(&rng, &clientRNG)
         body(&self)
         swap(&rng, &clientRNG)
     }
 
-    /// Whether a frame of a node's is for another client than the first, or tells a client by itself where an address
-    /// is.
+    /// Whether a node's frame is for a client other than the first, or is an unsolicited unicast update.
     func isAside(_ frame: EthernetFrame) -> Bool {
         guard !frame.destination.isMulticast else { return false }
         let packet = frame.packet
@@ -22,7 +21,7 @@ extension World {
         return isNotice || clients.dropFirst().contains { $0.hardwareAddress == frame.destination }
     }
 
-    /// Tells the other daemons of clients.
+    /// Sends these clients to the other daemons.
     mutating func share(_ clients: [ARP.Client], by daemon: Daemon) {
         aside { world in
             for part in ClientMessage.parts(of: clients) {
@@ -41,7 +40,7 @@ extension World {
         }
     }
 
-    /// Takes what another daemon tells or asks about clients.
+    /// Handles another daemon's client table, or its request for this one's.
     mutating func take(_ message: ClientMessage, from source: SocketAddress, by daemon: Daemon) {
         switch message {
         case .clients(let clients): respond(to: .clients(clients), by: daemon)

@@ -5,7 +5,7 @@ import Wire
 
 /// The API server, and the daemons' connections to it.
 extension World {
-    /// Within so long a write comes into effect, or never; its sender does not wait any longer either.
+    /// A write takes effect within this time or never; its sender waits no longer either.
     static let requestTimeout = Duration.seconds(5)
 
     /// What the daemons watch.
@@ -70,7 +70,7 @@ extension World {
         tell(.change(.synced(kind)), of: kind, to: daemon)
     }
 
-    /// Has the watch of `kind` tell `event`, after what it tells already.
+    /// Queues `event` on the watch of `kind`, behind its pending events.
     private mutating func tell(_ event: Event, of kind: Kind, to daemon: Daemon) {
         let at = max(now.advanced(by: latency()), daemon.lastTold[kind] ?? now)
         daemon.lastTold[kind] = at
@@ -80,7 +80,7 @@ extension World {
         plan(.tellAgain(daemon.index, process: daemon.process, stream: stream, event), within: .seconds(3))
     }
 
-    /// Tells all watches of a change.
+    /// Sends a change to all watches.
     mutating func publish(_ event: Event) {
         guard let (kind, key, _) = event.subject else { return }
         if kind == .service || kind == .endpointSlice { history.changedAt[key] = now }

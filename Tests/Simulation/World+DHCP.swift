@@ -48,8 +48,8 @@ extension World {
         }
     }
 
-    /// After a peace that is longer than a lease: the router has leased the addresses of the Services, so that it gives
-    /// them to no other host, and no others.
+    /// More than a lease time after the last fault: the router has leased exactly the addresses of the Services, so
+    /// that it gives them to no other host.
     mutating func checkLeases() {
         guard let leased = dhcpServer?.leased(at: now) else { return }
         let used = Set(server.services.values.filter(\.isLoadBalancer).flatMap(\.ingressAddresses))

@@ -8,12 +8,12 @@ extension World {
     mutating func planFault() {
         guard !isPeaceful else { return }
         plan(.trouble, within: weather.troubleInterval)
-        // Leaders are where the harm is, and owners.
+        // Faults of leaders and owners do the most harm.
         let leader = daemons.firstIndex { $0.holdsLease }
         let owner = daemons.filter { !$0.claims.isEmpty }.randomElement(using: &rng)?.index
         let anyone = Int.random(in: daemons.indices, using: &rng)
         let index = [leader, owner, anyone].randomElement(using: &rng).flatMap { $0 } ?? anyone
-        // Then most of all when writes are on their way.
+        // They do so above all while writes are in flight.
         if weather.hasChurn, Bool.random(using: &rng) {
             for _ in 0..<4 where server.services.count < 14 { createService() }
         }
@@ -103,7 +103,7 @@ extension World {
         }
     }
 
-    /// From now on nothing goes wrong any more.
+    /// Ends all faults for the rest of the run.
     mutating func makePeace() {
         Log.line("peace", at: now)
         isPeaceful = true
@@ -146,7 +146,7 @@ extension World {
         case (4...6, let key?):
             for event in server.deleteService(key) { publish(event) }
         case (7, let key?):
-            // As `kubectl replace` does it: what lbd has noted is gone.
+            // Like `kubectl replace`, this removes lbd's annotations.
             change(key) { service in
                 service.annotations["metallb.io/note"] = "\(service.annotations.count)"
                 service.annotations[Service.poolAnnotation] = nil

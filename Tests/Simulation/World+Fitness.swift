@@ -58,7 +58,7 @@ extension World {
 
     // MARK: Moves
 
-    /// Judges that `daemon` begins to answer for `address`.
+    /// Checks the move when `daemon` begins to announce `address`.
     mutating func checkMove(of address: IPAddress, to daemon: Daemon) {
         let tenure = History.Tenure(owner: daemon.index, since: now, epoch: daemon.epoch(of: address))
         guard let last = history.tenures.updateValue(tenure, forKey: address), last.owner != daemon.index,
@@ -108,7 +108,7 @@ extension World {
 
     // MARK: Owners
 
-    /// Judges the owner of each address that one Service has for itself.
+    /// Checks the owner of each address that only one Service has.
     mutating func checkFitness() {
         guard let orderlySince else { return }
         let services = server.services.values.filter(\.isLoadBalancer).sorted { $0.metadata.key < $1.metadata.key }
@@ -181,7 +181,7 @@ extension World {
 }
 
 extension Daemon {
-    /// The epoch at which it has taken `address`; nil if its register names another node.
+    /// The epoch at which it has taken `address`; nil if its owner record names another node.
     func epoch(of address: IPAddress) -> UInt64? {
         balancer?.layer2.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
     }

@@ -21,7 +21,7 @@ final class MapperShell {
     }
 }
 
-/// Port forwarding: each daemon's feature, wired as `PortMapper` wires it, and its talk with the `NATRouter`.
+/// Port forwarding: each daemon's feature, wired as `PortMapper` wires it, and its exchanges with the `NATRouter`.
 extension World {
     enum ForwardStep {
         /// A round goes on.
@@ -88,7 +88,7 @@ extension World {
             case .dismiss: break
             case .run(let round):
                 let talk = ForwardStep.talk(daemon.index, process: daemon.process, MapperShell.Talk(round: round))
-                // Meanwhile it looks for another host at the address.
+                // Meanwhile it probes for another host at the address.
                 schedule.add(.forwards(talk), at: now.advanced(by: .milliseconds(round.isAnnounced ? 0 : 750)))
             }
         }

@@ -7,8 +7,8 @@ import Wire
 @testable import Balancer
 @testable import Discovery
 
-/// A connection between two members of the group: who has begun it, under which number of its own, and what it is told
-/// where nothing comes back.
+/// A connection between two gossip members: which one opened it, under which ID, and the event that it gets if there is
+/// no reply.
 struct GossipStream {
     var from: Int
     var process: Int
@@ -20,7 +20,7 @@ struct GossipStream {
 /// The gossip between the daemons: datagrams and connections between their ports, and the direct messages, which travel
 /// in the same datagrams. See the Shell's Gossip and SWIM's Transport.
 extension World {
-    /// What a connection may take, and a lost segment costs.
+    /// The timeout of a connection, and the delay that a lost segment causes.
     private static let streamTime = Duration.seconds(10)
     private static let retransmission = Duration.milliseconds(200)
 
@@ -44,7 +44,7 @@ extension World {
         gossip(daemon.rendezvous.join(), by: daemon)
     }
 
-    /// Takes what the Balancer has for the group.
+    /// Passes an event from the Balancer to the gossip.
     mutating func handOver(_ event: SWIM.Event, to daemon: Daemon) {
         daemon.rendezvous.keep(event)
         guard daemon.gossip != nil else {
@@ -61,7 +61,7 @@ extension World {
         deliver(.gossip(report), to: daemon)
     }
 
-    // MARK: The Instance
+    // MARK: The GossipProtocol
 
     mutating func gossip(_ event: SWIM.Event, by daemon: Daemon) {
         daemon.gossipEvents.append(event)
@@ -132,7 +132,7 @@ extension World {
         if daemon.frozenUntil == nil { readSocket(of: daemon) }
     }
 
-    /// Takes what waits at the port.
+    /// Reads the datagrams that wait at the port.
     mutating func readSocket(of daemon: Daemon) {
         for datagram in daemon.emptySocket() where daemon.isAlive { read(datagram, by: daemon) }
     }
@@ -165,7 +165,7 @@ extension World {
         }
     }
 
-    /// Takes a direct message, whose first byte is its kind.
+    /// Handles a direct message, whose first byte is its kind.
     private mutating func receiveDirectly(_ bytes: [UInt8], from source: SocketAddress, by daemon: Daemon) {
         if let packet = try? Heartbeat.Packet(bytes) {
             if let event = daemon.rendezvous.hear(packet.sender, at: source) { gossip(event, by: daemon) }
@@ -233,7 +233,7 @@ extension World {
         reply(connection.failure, on: stream)
     }
 
-    /// Tells the Instance what has come on a connection.
+    /// Delivers an event from a connection to the `GossipProtocol`.
     mutating func tell(_ event: SWIM.Event, to daemon: Daemon) {
         switch event {
         case .pushed, .pulled(.some, id: _), .pinged: daemon.backSince = nil

@@ -81,8 +81,8 @@ extension World {
             let outcome = isProbed ? connect(to: endpoint, from: daemon) : .accepted
             let end = now.advanced(by: outcome == .failed ? Leftovers.timeout : Self.kernelTime)
             schedule.add(.mover(daemon.index, process: daemon.process, .connected(endpoint, outcome)), at: end)
-        case .examine(let connections, _, let donor):
-            let checks = Connections.Message.pages(of: connections).map { Installation.Check(node: donor, entries: $0) }
+        case .examine(let connections, _, let owner):
+            let checks = Connections.Message.pages(of: connections).map { Installation.Check(node: owner, entries: $0) }
             finish(.installed(Installation(checks: checks)), of: daemon)
         case .check(_, for: let node): finish(.checked(areKnown: true, for: node), of: daemon)
         case .install(let connections, let participants, let mode):

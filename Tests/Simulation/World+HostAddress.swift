@@ -15,20 +15,20 @@ extension World {
         for index in daemons.indices { plan(.hostCheck(index, passes: true), within: .seconds(6)) }
     }
 
-    /// What happens to the program on the node of that index.
+    /// Makes the node's check pass or fail, and plans the next change.
     mutating func setHostCheck(_ index: Int, passes: Bool) {
         guard !isPeaceful else { return }
         put(passes, at: index)
         plan(.hostCheck(index, passes: !passes), within: passes ? .seconds(20) : .seconds(8))
     }
 
-    /// A daemon that begins finds the program as it is.
+    /// Reports the current result of the node's check to its daemon.
     mutating func tellHostCheck(of daemon: Daemon) {
         guard !hostChecks.isEmpty else { return }
         deliver(.checked(CheckResult(hostChecks[daemon.index] ? .passes : .fails), entry: 0), to: daemon)
     }
 
-    /// In peace all pass, but for one in half of the runs.
+    /// After the last fault all checks pass, except one in half of the runs.
     mutating func settleHostChecks(allPass: Bool = false) {
         guard !hostChecks.isEmpty else { return }
         let sick = !allPass && Bool.random(using: &rng) ? Int.random(in: daemons.indices, using: &rng) : nil
@@ -43,7 +43,7 @@ extension World {
         tellHostCheck(of: daemons[index])
     }
 
-    /// After a long peace: one node answers for the address, and its check passes.
+    /// Long after the last fault: one node announces the address, and its check passes.
     mutating func checkHostAddress() {
         guard scenario.hasHostAddress else { return }
         let owners = daemons.filter { $0.claims.keys.contains { $0.address == Self.hostAddress } }

@@ -13,20 +13,20 @@ extension World {
         for index in daemons.indices { plan(.kubeProxy(index, isHealthy: true), within: .seconds(6)) }
     }
 
-    /// What happens to the kube-proxy of the node of that index.
+    /// Sets the health of the node's kube-proxy, and plans the next change.
     mutating func setKubeProxy(_ index: Int, isHealthy: Bool) {
         guard !isPeaceful else { return }
         put(isHealthy, at: index)
         plan(.kubeProxy(index, isHealthy: !isHealthy), within: isHealthy ? .seconds(30) : .seconds(12))
     }
 
-    /// A daemon that begins finds its node's kube-proxy as it is.
+    /// Reports the current health of the node's kube-proxy to its daemon.
     mutating func tellKubeProxy(of daemon: Daemon) {
         guard !kubeProxies.isEmpty else { return }
         deliver(.kubeProxy(isHealthy: kubeProxies[daemon.index]), to: daemon)
     }
 
-    /// In peace all are healthy, but for one in half of the runs.
+    /// After the last fault all are healthy, except one in half of the runs.
     mutating func settleKubeProxies() {
         guard !kubeProxies.isEmpty else { return }
         let sick = Bool.random(using: &rng) ? Int.random(in: daemons.indices, using: &rng) : nil
@@ -41,7 +41,7 @@ extension World {
         tellKubeProxy(of: daemons[index])
     }
 
-    /// After a long peace: no node without kube-proxy answers for what another could.
+    /// Long after the last fault: no node without kube-proxy announces an address that a node with one could.
     mutating func checkKubeProxies() {
         for daemon in daemons where !kubeProxies[daemon.index] {
             for address in Set(daemon.claims.keys.map(\.address)).sorted() {

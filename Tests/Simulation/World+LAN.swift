@@ -7,11 +7,11 @@ import Wire
 @testable import Balancer
 @testable import Membership
 
-/// The LAN: the beats, and ARP between the nodes and the clients.
+/// The LAN: the heartbeats, and ARP between the nodes and the clients.
 extension World {
     private var clientIndex: Int { daemons.count }
 
-    // MARK: Beats
+    // MARK: Heartbeats
 
     mutating func startBeats(of daemon: Daemon, instance: UInt64) {
         daemon.beats = Heartbeat.Instance(
@@ -80,7 +80,7 @@ extension World {
     /// All that pools may hold.
     static var watched: [AddressRange] { Prefix("192.168.1.128/25").map { [$0.range] } ?? [] }
 
-    /// Lets a daemon look for addresses.
+    /// Lets a daemon probe addresses.
     mutating func probe(_ event: ARP.Prober.Event, by daemon: Daemon) {
         var reports: [Prober.Report] = []
         for directive in traced(daemon.prober.handle(event, at: now, using: &rng), of: daemon) {
@@ -106,13 +106,13 @@ extension World {
         return daemon.announcer.clients(at: now).prefix(1).map { ScopedAddress($0.id.host, on: Daemon.interfaceIndex) }
     }
 
-    /// Sends a frame of a node's to whom it is for. What is for all is of use to the client alone, and the questions to
-    /// the other nodes as well.
+    /// Sends a node's frame to its destination. Broadcasts matter only to the clients, except requests, which also go
+    /// to the other nodes.
     mutating func send(_ frame: EthernetFrame, by daemon: Daemon) {
         guard daemon.isLinkUp else { return }
-        let isQuestion = frame.packet.senderProtocolAddress != frame.packet.targetProtocolAddress
+        let isRequest = frame.packet.senderProtocolAddress != frame.packet.targetProtocolAddress
         for host in 0...clientIndex where host != daemon.index {
-            let isForIt = host == clientIndex || isQuestion || !losses.isEmpty
+            let isForIt = host == clientIndex || isRequest || !losses.isEmpty
             let macs = host == clientIndex ? clients.map(\.hardwareAddress) : [daemons[host].hardwareAddress]
             guard macs.contains(frame.destination) || frame.destination == .broadcast && isForIt,
                 lan.carries(from: daemon.index, to: host, at: now), !isLost(lan),
@@ -153,7 +153,7 @@ extension World {
         take(writer.bytes[...], by: daemon)
     }
 
-    /// A node's kernel answers for the node's own address, whatever its daemon does.
+    /// A node's kernel replies for the node's own address, whatever its daemon does.
     private mutating func answerAsKernel(_ frame: EthernetFrame, at daemon: Daemon) {
         let request = frame.packet
         guard request.operation == .request, daemon.address == .v4(request.targetProtocolAddress) else { return }
@@ -165,7 +165,7 @@ extension World {
             EthernetFrame(destination: frame.source, source: daemon.hardwareAddress, packet: reply), by: daemon)
     }
 
-    /// Takes a frame: each of the sockets hears what its filter lets through.
+    /// Passes a frame to each of the daemon's sockets whose filter accepts it.
     mutating func take(_ bytes: ArraySlice<UInt8>, by daemon: Daemon) {
         guard let frame = try? EthernetFrame(bytes) else { return }
         probe(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
@@ -175,8 +175,8 @@ extension World {
         }
     }
 
-    /// The clients ask who has an address. Once there is peace only for what the first knows nothing about: what it
-    /// believes wrongly then, the nodes are to set right.
+    /// The clients send ARP requests for an address. After the last fault they do so only if the first has no entry for
+    /// it: the nodes must correct wrong entries themselves.
     mutating func ask() {
         plan(.ask, within: isPeaceful ? .milliseconds(300) : .seconds(1))
         let asksForAll = !isPeaceful || !Checker.areAnnouncementsEnough
@@ -200,19 +200,19 @@ extension World {
 
     // MARK: Returns
 
-    /// A node does not hear the others from now on.
+    /// Records that a node no longer hears the others.
     mutating func noteAbsence(of daemon: Daemon) {
         let knowsOthers = daemon.balancer?.nodes.live.hasRegistrars(besides: daemon.name) ?? false
         daemon.awaySince = knowsOthers && !daemon.isMuted ? now : nil
     }
 
-    /// A node is back: until it has heard something that was sent since, it knows nothing new.
+    /// Records that a node is back. Its state is stale until it receives something that was sent since.
     mutating func noteReturn(of daemon: Daemon) {
         guard let since = daemon.awaySince, since.duration(to: now) > Checker.noticeableAbsence else { return }
         daemon.backSince = now
     }
 
-    /// Judges the answer of a node that was away to a request for an address that it had before.
+    /// Checks a returning node's reply to a request for an address that it had before.
     private mutating func checkReturn(of daemon: Daemon, telling frame: EthernetFrame) {
         guard let since = daemon.awaySince, let backSince = daemon.backSince,
             now < backSince.advanced(by: Checker.patience), daemon.isLinkUp, !daemon.isMuted,
@@ -231,7 +231,7 @@ extension World {
 
     // MARK: Owners
 
-    /// Judges the addresses that more than one node answers for.
+    /// Checks the addresses that more than one node announces.
     mutating func checkOwners() {
         for address in checker.contested {
             let owners = daemons.filter { daemon in
@@ -247,7 +247,7 @@ extension World {
         }
     }
 
-    /// Since when the two answer for `address`, hear each other and know the same of the cluster; nil where they do
+    /// Since when both nodes announce `address`, hear each other and have the same view of the cluster; nil if they do
     /// not.
     private func agreement(of first: Daemon, and second: Daemon, on address: IPAddress) -> Instant? {
         guard losses.isEmpty else { return nil }
@@ -256,7 +256,7 @@ extension World {
             lan.clearSince(between: first.index, and: second.index))
         let claim = ScopedAddress(address, on: Daemon.interfaceIndex)
         for daemon in [first, second] {
-            // What the API server tells has no say in an address of the hosts themselves.
+            // The API server has no influence on a host address.
             let informed = address == Self.hostAddress ? Instant.zero : informedSince(daemon)
             guard since <= now, let claimed = daemon.claims[claim], let informed else {
                 return nil
@@ -266,8 +266,8 @@ extension World {
         return since <= now ? since : nil
     }
 
-    /// Since when the node's watches have told all that there was to tell of the cluster; nil where one is not open.
-    /// The Leases do not count: that nodes live is to be known without them.
+    /// Since when the node's watches have delivered all changes; nil if one is not open. The Leases do not count: nodes
+    /// must detect that others are alive without them.
     private func informedSince(_ daemon: Daemon) -> Instant? {
         let kinds = kinds.filter { $0 != .lease }
         guard daemon.openStreams.isSuperset(of: kinds) else { return nil }

@@ -3,12 +3,12 @@ import Wire
 
 @testable import Balancer
 
-/// Where MetalLB's controller stands.
+/// The state of MetalLB's controller.
 enum MetalLBState {
     case absent
     /// Its Pod runs, and it lists the Services.
     case starting
-    /// It gives vacant Services their addresses.
+    /// The controller assigns addresses to Services without one.
     case atWork
 }
 

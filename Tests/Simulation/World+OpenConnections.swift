@@ -23,7 +23,7 @@ final class OpenConnection: CustomStringConvertible {
     var description: String { "the connection to \(entry.destination) through pi\(gateway + 1) to \(pod)" }
 }
 
-/// Connections that stay open. A client may send at any instant, so each is judged after every event.
+/// Connections that stay open. A client may send at any instant, so each is checked after every event.
 extension World {
     enum Fate { case answered, lost, reset }
 
@@ -68,7 +68,7 @@ extension World {
     /// The load balancer's address of the Service with this number.
     func address(of service: Int) -> IPAddress? { server.services[Self.key(of: service)]?.ingressAddresses.first }
 
-    /// Judges what would become of a segment of each connection now.
+    /// Records what would happen to a segment of each connection now.
     func sendSegments() {
         for connection in connections where connection.resetAt == nil {
             switch fate(of: connection) {

@@ -137,7 +137,7 @@ extension World {
         }
     }
 
-    /// In peace all hosts boot, also those that are still shutting down.
+    /// After the last fault all hosts boot, also those that are still shutting down.
     mutating func settleHosts() {
         for index in machines.indices {
             for seconds in [0, 3, 9] { schedule.add(.pods(.powerOn(index)), at: now.advanced(by: .seconds(seconds))) }

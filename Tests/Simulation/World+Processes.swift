@@ -28,7 +28,7 @@ extension World {
         settings.followsPods = scenario.hasCluster
         settings.election.failsBack = scenario.failsBack
         daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
-        // So do some with thousands of addresses.
+        // Low limits make small clusters defer work, as those with thousands of addresses do.
         if instance.isMultiple(of: 2) { daemon.balancer?.layer2.announcer.backlog.pacer.limit = 1 }
         if instance.isMultiple(of: 3) { daemon.balancer?.allocation.allocator.pacer.limit = 2 }
         daemon.isAlive = true
@@ -53,7 +53,7 @@ extension World {
     /// The process is gone, by its own will or not; what it had sent is still on its way.
     mutating func end(_ index: Int, startsAgainWithin pause: Duration) {
         history.disturbedAt = now
-        // What is under way in it comes to nothing.
+        // The work in progress is lost.
         daemons[index].balancer = nil
         daemons[index].isAlive = false
         daemons[index].gossip = nil
@@ -138,7 +138,7 @@ extension World {
         case .balancer:
             deliver(.timer, to: daemon)
         case .beats:
-            // Nobody is to be blamed for a beat that was not read.
+            // A heartbeat that waits in the socket must not count as missed.
             readSocket(of: daemon)
             beat(.timer, by: daemon)
         case .gossip:

@@ -12,10 +12,10 @@ struct Requests {
 }
 
 /// The rules of the bypass. A request may go to any target of its route, or else to any address that kube-proxy has
-/// heard of as ready, so all of them are judged each time.
+/// heard of as ready, so all of them are checked each time.
 extension World {
     /// How long a daemon may take to notice that a host or a pod has gone or returned. The slowest case is a host
-    /// without heartbeats: a second until it is asked, and two questions.
+    /// without heartbeats: a second until it is probed, and two probes.
     var patience: Duration { weather.lossPercent == 0 ? .seconds(2) : .seconds(4) }
 
     /// How much longer it may take if only the gossip watches that host, because no heartbeat was due.
@@ -129,8 +129,8 @@ extension World {
         return noticedAt <= host.onSince
     }
 
-    /// Without packet loss, no node counts as failed unless its host or this one has had a fault. Whatever happens to
-    /// a daemon is none.
+    /// Without packet loss, no node counts as failed unless its host or this one has had a fault. Faults of a daemon do
+    /// not count.
     mutating func checkEvidence(against failed: Set<String>, at daemon: Daemon) {
         guard weather.lossPercent == 0, machines[daemon.index].downSince == nil else { return }
         for (other, host) in zip(daemons, machines) where failed.contains(other.name) {
@@ -140,11 +140,11 @@ extension World {
         }
     }
 
-    /// No connection is reset to a pod that has been serving for longer than a question takes.
+    /// No connection is reset to a pod that has been serving for longer than a probe takes.
     mutating func checkResets(to addresses: Set<IPAddress>, by daemon: Daemon) {
         for pod in replicas where addresses.contains(pod.address.address) {
             requests.resetCount += 1
-            // A daemon that takes an overdue failure over resets again before it has asked the host.
+            // A daemon that takes an overdue failure over resets again before it has probed the host.
             guard let living = livingSince(pod, for: daemon), !daemon.hasInherited else { continue }
             let since = max(living, lan.openSince(between: daemon.index, and: pod.node))
             checker.require(
@@ -153,7 +153,7 @@ extension World {
         }
     }
 
-    /// After a long peace no table is left, and no node counts as failed.
+    /// Long after the last fault no table is left, and no node counts as failed.
     mutating func checkTables() {
         for (daemon, machine) in zip(daemons, machines) {
             checker.require(machine.table.routes.isEmpty, "\(daemon.name) still has a table", at: now)

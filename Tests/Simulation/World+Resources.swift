@@ -14,7 +14,7 @@ enum ResourceStep {
 /// MetalLB's custom resources in place of the ConfigMap. They come late, go, and are back within the minute for which
 /// lbd waits: no Service may lose its address.
 extension World {
-    /// How long an object may be gone. What a daemon hears late, it also hears the end of late.
+    /// How long an object may be gone. A daemon that sees the deletion late also sees the recreation late.
     private static let longestAbsence = Duration.seconds(25)
 
     /// The pools that the resources describe when all are there.

@@ -18,7 +18,7 @@ enum Edit: CaseIterable {
 /// A step towards the restart of all daemons.
 enum RestartStep {
     case edit(Edit)
-    /// What is served is noted.
+    /// The served addresses are recorded.
     case begins
     /// A daemon ends by this fault. After a reboot, the next one inherits nothing.
     case ends(Int, Fault, isReboot: Bool)
@@ -34,7 +34,7 @@ extension World {
         func time(_ from: Duration, _ to: Duration) -> Duration {
             .nanoseconds(Int64.random(in: from.nanoseconds...to.nanoseconds, using: &own))
         }
-        // Little is served before the first probes have ended, and all is over before the peace begins.
+        // Little is served before the first probes have ended, and the restart is over before the faults end.
         let begin = time(scenario.turmoil / 2, scenario.turmoil - .seconds(1))
         let span = [Duration.zero, scenario.turmoil - begin].randomElement(using: &own) ?? .zero
         for edit in Edit.allCases where Int.random(in: 0..<3, using: &own) == 0 {
@@ -99,8 +99,8 @@ extension World {
         }
     }
 
-    /// After a long peace: each Service that was served before the restart has its addresses, and they are served if it
-    /// has an endpoint. A late write that gives an address twice may cost either Service its address.
+    /// Long after the last fault: each Service that was served before the restart has its addresses, served if it has
+    /// an endpoint. A late write that gives an address twice may cost either Service its address.
     mutating func checkRestart() {
         guard checker.firstDuplicate == nil else { return }
         for (key, addresses) in servedBeforeRestart.sorted(by: { $0.key < $1.key }) {

@@ -21,7 +21,7 @@ enum RolloutStep {
 /// A node does not reach the API server, although it reaches the other nodes.
 struct APIOutage {
     var since: Instant
-    /// Whether its packets are dropped, so that its watches stay open and tell nothing. Otherwise they are refused.
+    /// Whether its packets are dropped, so that its watches stay open without events. Otherwise they are refused.
     var isSilent: Bool
 }
 

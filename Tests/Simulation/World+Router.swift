@@ -4,7 +4,7 @@ import Wire
 
 @testable import Balancer
 
-/// The sessions between the daemons and the router, as the Shell's Peers and BGP's Transport have them.
+/// The sessions between the daemons and the router, as the Shell's `BGPSessions` and BGP's `Transport` run them.
 extension World {
     /// What happens between them.
     enum Routing {
@@ -38,8 +38,8 @@ extension World {
     // MARK: The daemon
 
     /// Does what the Balancer asks for.
-    mutating func speak(_ speaking: Speaking, by daemon: Daemon) {
-        switch speaking {
+    mutating func speak(_ directive: Speaking, by daemon: Daemon) {
+        switch directive {
         case .with(let peerings):
             guard let peering = peerings.first, daemon.speaker == nil else { return }
             daemon.peering = peering
@@ -193,7 +193,7 @@ extension World {
 
     // MARK: The router
 
-    /// Tells the router's session with a node; returns whether it has taken the connection `number`.
+    /// Delivers an event to the router's session with a node. Returns whether it accepted the connection `number`.
     @discardableResult
     private mutating func hear(_ event: BGP.Event, at index: Int, over number: Int? = nil) -> Bool {
         var events = [event]
@@ -231,17 +231,17 @@ extension World {
         routerStreams.first { $1.node == index && $1.routerID == id }?.key
     }
 
-    // MARK: What is to be so
+    // MARK: Checks
 
-    /// After a long peace the router reaches each address by every node that can serve it, and by no other.
+    /// Long after the last fault the router reaches each address by every node that can serve it, and by no other.
     mutating func checkRoutes() {
         guard var router else { return }
         for index in router.neighbors.indices { router.neighbors[index].expire(at: now) }
         let allocated = Set(server.services.values.filter(\.isLoadBalancer).flatMap(\.ingressAddresses))
         for address in allocated.sorted() {
             let holders = server.services.values.filter { $0.ingressAddresses.contains(address) }
-            // One that several Services share is to lead to where all of them can be served; where there is no such
-            // place, to where any can whose traffic is local.
+            // A shared address must lead to the nodes that can serve all its Services; if there are none, to those that
+            // can serve any of them with local traffic.
             let places = holders.map { servingNodes(of: $0) }.filter { !$0.isEmpty }
             let common = places.dropFirst().reduce(places.first ?? []) { $0.intersection($1) }
             let local = holders.filter(\.isTrafficLocal).reduce(into: Set<Int>()) { $0.formUnion(servingNodes(of: $1)) }

@@ -12,9 +12,9 @@ import Wire
 struct World {
     /// What may happen. Indirect, since the largest cases would be copied along with each timer.
     indirect enum Happening {
-        /// A watch tells, or a write's outcome comes back.
+        /// A watch event or a write's outcome arrives.
         case tell(Int, process: Int, stream: (Kind, Int)?, Balancer.Event)
-        /// A version of an object that was told before comes again, as when a list overtakes a watch.
+        /// An object version that was delivered before arrives again, as when a list overtakes a watch.
         case tellAgain(Int, process: Int, stream: (Kind, Int), Balancer.Event)
         case flush(Int, process: Int, Daemon.Outgoing)
         case arrive(Int, process: Int, Daemon.Outgoing, isAnswered: Bool)
@@ -62,7 +62,7 @@ struct World {
         case restart(RestartStep)
     }
 
-    /// More than any run takes: so many, and so many for each second.
+    /// More steps than any run takes: a base, and an allowance per second.
     private static let maximumSteps = (least: 5_000_000, perSecond: 2_000)
 
     let scenario: Scenario
@@ -75,20 +75,20 @@ struct World {
     var gossipPlane: Plane
     /// The clients are its last host.
     var lan: Plane
-    /// What is lost one way, in the tests of that; and since when nothing is any more.
+    /// The one-way losses, in the tests that have them; and when the last of them ended.
     var losses = Losses() { didSet { if losses.isEmpty { losslessSince = now } } }
     private(set) var losslessSince = Instant.zero
     var streams: [Int: GossipStream] = [:]
     var lastStream = 0
     var clients: [Client]
-    /// The one that heeds all that is announced.
+    /// The first client, which accepts every announcement.
     var client: Client {
         get { clients[0] }
         set { clients[0] = newValue }
     }
-    /// Whether they do not ask any more.
+    /// Whether the clients have stopped sending requests.
     var areClientsQuiet = false
-    /// For what goes to and from the other clients, and is told about them: the rest of a run is the same without.
+    /// For the other clients' frames and the messages about them, so that the rest of a run is the same without them.
     var clientRNG = PRNG(seed: 0)
     /// A host that takes addresses of the pool while the daemons run; nil while there is none.
     var rival: Rival?
@@ -216,7 +216,7 @@ struct World {
         now = max(now, end)
     }
 
-    /// Lets time pass until something is so, or to the `end`.
+    /// Lets time pass until the condition holds, or until `end`.
     mutating func pass(until end: Instant, or isSo: (World) -> Bool) {
         while checker.violation == nil, let next = schedule.nextInstant, next <= end {
             guard let (at, happening) = schedule.next() else { return }
@@ -252,7 +252,7 @@ struct World {
         percent > 0 && !isPeaceful && Int.random(in: 0..<100, using: &rng) < percent
     }
 
-    /// The same for what the API server and the way to it do wrong.
+    /// The same for faults of the API server and the path to it.
     mutating func apiChance(_ percent: Int) -> Bool {
         weather.hasAPIFaults && chance(percent)
     }

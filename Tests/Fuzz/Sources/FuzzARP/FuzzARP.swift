@@ -16,7 +16,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     for start in stride(from: 0, to: bytes.count, by: frameLimit) {
         let frame = bytes[start..<min(start + frameLimit, bytes.count)]
         let directives = announcer.handle(.received(frame, on: 2), at: .zero, using: &rng)
-        // It may also ask for a wake-up, to tell other nodes of the asker.
+        // It may also ask for a wake-up, to tell other nodes about the client.
         check(directives.filter { if case .wake = $0 { false } else { true } }, after: frame)
     }
     return 0
@@ -27,8 +27,8 @@ private let pool: UInt32 = 0x0A4D_0400
 private let pool6: UInt64 = 0xFD00_004D_0000_0000
 private let frameLimit = 96
 
-/// At most one frame is sent, and only after a whole question. A frame that reads is written as it came, but for
-/// options of neighbour discovery that are not kept.
+/// At most one frame is sent, and only after a complete request. A frame that parses is encoded as it came, except for
+/// neighbour discovery options that are not kept.
 private func check(_ directives: [Announcer.Directive], after bytes: ArraySlice<UInt8>) {
     precondition(directives.count <= 1, "more than one answer")
     let received = try? Frame(bytes)

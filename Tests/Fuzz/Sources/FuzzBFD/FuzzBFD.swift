@@ -1,8 +1,8 @@
 import BGP
 import Wire
 
-/// What libFuzzer calls with each input. The first byte says whether there is a key; then come datagrams, each behind
-/// its length. What is for a session is made to be: its number is put into those that have another.
+/// What libFuzzer calls with each input. The first byte says whether there is a key; then come datagrams, each after
+/// its length. A nonzero Your Discriminator is replaced by the session's, so that the packet reaches it.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))

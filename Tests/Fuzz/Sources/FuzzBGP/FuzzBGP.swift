@@ -1,8 +1,8 @@
 import BGP
 import Wire
 
-/// What libFuzzer calls with each input. The first byte says how a peer is: of two octets or four, of the own AS or
-/// not, established or about to be; and into how long pieces its bytes, the rest, are cut.
+/// What libFuzzer calls with each input. The first byte selects the peer (two or four octets, the own AS or another,
+/// established or about to be) and the size of the chunks in which the rest arrives.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -21,7 +21,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     return 0
 }
 
-/// The messages of a connection up to what cannot be read.
+/// The messages of a connection, up to the first that cannot be parsed.
 private func read(
     _ bytes: ArraySlice<UInt8>, _ codec: Codec, pieceBytes: Int
 ) -> (messages: [Message], error: BGPError?) {
@@ -40,7 +40,7 @@ private func read(
     return (messages, nil)
 }
 
-/// What can be read can be written, and read again as the same.
+/// Whatever parses can be encoded, and parses again to the same value.
 private func check(_ message: Message, _ codec: Codec) {
     do throws(BGPError) {
         let bytes = codec.encode(message)
@@ -49,7 +49,7 @@ private func check(_ message: Message, _ codec: Codec) {
         if case .notification = message, bytes.count == Message.maximumBytes { return }
         precondition(read == message, "it is written otherwise than it was read")
     } catch {
-        // An OPEN may have grown by what its capabilities are put into.
+        // An OPEN may have grown by the parameters that wrap its capabilities.
         guard case .badMessageLength = error else { preconditionFailure("what was read cannot be written: \(error)") }
     }
 }

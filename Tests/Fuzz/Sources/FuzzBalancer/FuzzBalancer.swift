@@ -8,8 +8,8 @@ import Wire
 @testable import Model
 @testable import SWIM
 
-/// What libFuzzer calls with each input, which is what a daemon tells another: a direct message, what it says about
-/// itself, or the registers that it adds to the state that members exchange. Their first bytes tell them apart.
+/// What libFuzzer calls with each input, which is what one daemon sends another: a direct message, its gossip metadata,
+/// or the owner records in the state that members exchange. Their first bytes tell them apart.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -24,7 +24,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     }
     checkMetadata(bytes)
     if bytes.starts(with: stateMark) { checkRegisters(Array(bytes.dropFirst(stateMark.count))) }
-    // A member that says nothing about itself does not hear of registers: with it, they do not count.
+    // A member without metadata gets no owner records, and its own do not count.
     guard !bytes.isEmpty else { return 0 }
     var daemon = Daemon()
     daemon.hear(bytes)
@@ -38,7 +38,7 @@ private func checkMetadata(_ bytes: [UInt8]) {
     guard let metadata = Metadata(bytes) else { return }
     let written = metadata.bytes
     precondition(written.count <= 512, "metadata that are too long")
-    // Addresses may be written longer than they came, also because of a silent kube-proxy, and then some have to go.
+    // Addresses may be encoded longer than they came, also due to an unresponsive kube-proxy; then some are dropped.
     let isWhole = metadata.presence.groupText.utf8.count <= bytes.count - 17
     precondition(!isWhole || Metadata(written) == metadata, "metadata are written otherwise than they were read")
 }
@@ -49,8 +49,8 @@ private func checkFinding(_ bytes: [UInt8]) {
     precondition(readFinding(finding.bytes) == finding, "a finding is written otherwise than it was read")
 }
 
-/// What can be read is written so that it is read again as the same, in one piece or in many. Those who hear it end
-/// with the same registers, whatever comes to them first, and find by the digests that they do.
+/// Whatever parses is encoded so that it parses to the same, in one piece or in many. Receivers end with the same owner
+/// records in any order of arrival, and their digests agree.
 private func checkRegisters(_ bytes: [UInt8]) {
     guard let entries = read(bytes) else { return }
     for maximumBytes in [Int.max, DirectMessage.maximumRegisterBytes] {
@@ -93,12 +93,12 @@ private func merged(_ entries: Registers.Entries) -> Registers {
     return registers
 }
 
-/// How often each register is there.
+/// How often each owner record occurs.
 private func counts(_ entries: Registers.Entries) -> [IPAddress: [Register: Int]] {
     entries.reduce(into: [:]) { counts, entry in counts[entry.address, default: [:]][entry.register, default: 0] += 1 }
 }
 
-/// The digests, which are counted on, are those of the registers.
+/// The incrementally updated digests match the owner records.
 private func checkDigests(_ registers: Registers) {
     precondition(registers.digests == merged(registers.all).digests, "a digest is of something else")
 }
@@ -147,8 +147,8 @@ private struct Daemon {
         return events + [Kind.pod, .service, .endpointSlice, .node, .lease, .configMap].map { .change(.synced($0)) }
     }
 
-    /// Whatever it is told, in whatever way, it tells nothing that others cannot read, and answers for nothing that it
-    /// has heard to be another's.
+    /// Whatever the daemon receives, by any path, it sends nothing that others cannot parse, and announces no address
+    /// that it knows to be another node's.
     mutating func hear(_ bytes: [UInt8]) {
         let (second, third) = (Self.member("pi2", metadata), Self.member("pi3", bytes))
         for event in [

@@ -1,9 +1,8 @@
 import ARP
 import Wire
 
-/// What libFuzzer calls with each input: what another node tells about clients, or the file of an earlier daemon. A
-/// message that is read is written as it came, and a node that owns 10.77.4.10 sends what follows from it to single
-/// hosts.
+/// What libFuzzer calls with each input: another node's message about clients, or the file of an earlier daemon. A
+/// message that parses is encoded as it came, and a node that owns 10.77.4.10 sends the resulting updates by unicast.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))

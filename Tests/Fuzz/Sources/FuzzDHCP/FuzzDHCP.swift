@@ -1,8 +1,8 @@
 import DHCP
 import Wire
 
-/// What libFuzzer calls with each input: a frame, which a survey under way on the interface 2 gets as it came, and
-/// again as an answer to its first client. A client that gets and keeps a lease hears both too.
+/// What libFuzzer calls with each input: a frame, which a running survey on interface 2 gets as it came, and again as a
+/// reply to its first client. A client that gets and keeps a lease receives both too.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -37,7 +37,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     preconditionFailure("it does not end")
 }
 
-/// Whatever a server says to each question, the client asks on at its pace and takes no address of the node's own.
+/// Whatever a server replies, the client keeps its request rate and never takes one of the node's own addresses.
 private func lease(_ bytes: [UInt8]) {
     var rng = PRNG(seed: 1)
     var client = Client()

@@ -1,8 +1,7 @@
 import Heartbeat
 import Wire
 
-/// What libFuzzer calls with each input: a packet as another daemon sends it. What can be read has one form on the
-/// wire.
+/// What libFuzzer calls with each input: a packet as another daemon sends it. Whatever parses has only one encoding.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))

@@ -44,7 +44,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     return 0
 }
 
-/// A Client that is led to where the input belongs.
+/// A Client that is driven to the state in which it expects the input.
 private struct Talk {
     private var client: Client
     private var rng = PRNG(seed: 1)

@@ -2,7 +2,7 @@ import SWIM
 import Wire
 
 /// What libFuzzer calls with each input. The first byte says what the rest is: a datagram, or the bytes of a connection
-/// and into how long pieces they are cut; with a key or without.
+/// and their chunk size; with a key or without.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
@@ -32,7 +32,7 @@ private let codecs = [
 /// No secret depends on it.
 private let nonce = Array(repeating: UInt8(0), count: 12)
 
-/// What the first message of a connection is, or why there is none.
+/// The first message of a connection, or why there is none.
 private func read(
     _ bytes: ArraySlice<UInt8>, _ codec: Codec, pieceBytes: Int
 ) -> Result<StreamMessage?, SWIMError> {
@@ -49,7 +49,7 @@ private func read(
     }
 }
 
-/// What can be read can be written, and read again as the same. A member that hears it sends nothing that is too long.
+/// Whatever parses is encoded and parses again to the same. A member that receives it sends nothing that is too long.
 private func check(_ messages: [Message]) {
     guard !messages.isEmpty else { return }
     for codec in codecs {

@@ -1,8 +1,8 @@
 import Varlink
 import Wire
 
-/// What libFuzzer calls with each input. The first byte says into how long pieces the rest is cut: the stream of bytes
-/// that a client sends, to a server with one method of its own. Then the client is done.
+/// What libFuzzer calls with each input. The first byte is the chunk size for the rest: the bytes that a client sends
+/// to a server with one method of its own. Then the client is done.
 @_cdecl("LLVMFuzzerTestOneInput")
 public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))

@@ -5,16 +5,16 @@ import Wire
 
 @testable import Balancer
 
-/// What nodes are and bear is not as it should be, while all else goes wrong as ever: after that each address has one
-/// owner.
-@Suite(.slow) struct BearerTests {
+/// Hosts have a duplicate node name or leftover addresses on an interface, on top of the usual faults. Afterwards each
+/// address has one owner.
+@Suite(.slow) struct HostSetupTests {
     private func run(_ seeds: Seeds, test: String = #function, plant: (inout World) -> Void) {
         for seed in seeds.numbers {
             var scenario = Scenario()
             // A Lease that nobody renews any more counts for a while.
             scenario.peace = .seconds(98)
             var world = World(seed: seed, scenario)
-            // What a Service wants to have served on certain nodes only, those may not be able to answer for.
+            // A Service with local traffic allows only certain nodes, which may be unable to announce it.
             world.weather.localTrafficPercent = 0
             for (_, var service) in world.server.services.sorted(by: { $0.key < $1.key }) where service.isTrafficLocal {
                 service.isTrafficLocal = false
@@ -23,18 +23,18 @@ import Wire
             plant(&world)
             world.run()
             if let violation = world.checker.violation {
-                Issue.record("\(violation). Again: \(Seeds.command(for: seed, test: test, suite: "BearerTests"))")
+                Issue.record("\(violation). Again: \(Seeds.command(for: seed, test: test, suite: "HostSetupTests"))")
             }
         }
     }
 
-    /// Their cards were written from one image. The Node has the address of one of them.
-    @Test(arguments: Seeds.batches(of: .namesakes)) func ofTwoHostsWithOneNameOneAnswers(seeds: Seeds) {
+    /// Their SD cards were written from one image. The Node has the address of one of them.
+    @Test(arguments: Seeds.batches(of: .namesakes)) func onlyOneOfTwoHostsWithOneNameAnnounces(seeds: Seeds) {
         run(seeds) { $0.giveTwoHostsOneName() }
     }
 
-    /// By kube-vip or keepalived.
-    @Test(arguments: Seeds.batches(of: .leftovers)) func whatIsLeftOnANodeIsAnsweredForByIt(seeds: Seeds) {
+    /// The addresses were left by kube-vip or keepalived.
+    @Test(arguments: Seeds.batches(of: .leftovers)) func aLeftoverAddressIsAnnouncedByItsNode(seeds: Seeds) {
         run(seeds) { world in
             let daemon = world.daemons[Int.random(in: world.daemons.indices, using: &world.rng)]
             daemon.interfaceAddresses += ["192.168.1.129/32", "192.168.1.130/32"].compactMap { Prefix($0) }
@@ -43,7 +43,7 @@ import Wire
 }
 
 extension World {
-    /// The last host has the name of the first; its own Node is there all the same.
+    /// Gives the last host the name of the first; its own Node still exists.
     fileprivate mutating func giveTwoHostsOneName() {
         guard let first = daemons.first, let last = daemons.last, first !== last else { return }
         last.name = first.name
@@ -52,7 +52,7 @@ extension World {
         for key in server.services.keys.sorted() { putEndpoints(key) }
     }
 
-    /// Has a daemon vanish from the gossip, or take part in it again.
+    /// Removes a daemon from the gossip, or lets it rejoin.
     mutating func withdraw(_ isWithdrawn: Bool, _ daemon: Daemon) {
         daemon.isWithdrawn = isWithdrawn
         guard isWithdrawn else { return linksChanged(of: daemon) }
