@@ -9,7 +9,7 @@ private struct Sent {
 }
 
 extension Driver {
-    /// Runs the announcer's timer until `end`, exactly when it asks for it; gives the gratuitous requests sent.
+    /// Fires the announcer's timer whenever it is due until `end`; returns the gratuitous requests sent.
     fileprivate mutating func run(
         after directives: [Announcer.Directive], until end: Instant, wakeups: inout Int
     ) -> [Sent] {
@@ -38,7 +38,7 @@ extension Driver {
         return run(after: directives, until: end, wakeups: &wakeups)
     }
 
-    /// Takes the first `count` addresses from 10.77.0.0 on interface 2; the directives of all, the last wake last.
+    /// Takes the first `count` addresses from 10.77.0.0 on interface 2; returns all directives in order.
     fileprivate mutating func take(_ count: UInt32) -> [Announcer.Directive] {
         (0..<count).flatMap { handle(.take(.v4(IPv4Address(rawValue: 0x0A4D_0000 + $0)), on: 2)) }
     }
@@ -84,7 +84,7 @@ extension Driver {
         #expect(driver.run(after: [.wake(at: milliseconds(1800))], until: milliseconds(20_000)).count == 4)
     }
 
-    @Test func allIsAnnouncedAnewWhereThatIsAsked() {
+    @Test func allAddressesAreAnnouncedAgainOnRequest() {
         var driver = Driver(refreshInterval: .zero)
         #expect(driver.handle(.announceAll) == [])
         _ = driver.run(after: driver.handle(.take(.v4(address(4, 10)), on: 2)), until: milliseconds(20_000))
@@ -128,7 +128,7 @@ extension Driver {
         #expect((57...71).contains(times.count))
     }
 
-    @Test func manyAddressesAreFirstAnnouncedInABurstAndThenAtTheirPace() {
+    @Test func manyAddressesAreAnnouncedInABurstAndThenRateLimited() {
         var driver = Driver(refreshInterval: .zero)
         let taken = driver.take(500)
         var wakeups = 0
@@ -143,7 +143,7 @@ extension Driver {
             #expect(each.count == 5)
             #expect(zip(each, each.dropFirst()).allSatisfy { $0.duration(to: $1) >= .milliseconds(1100) })
         }
-        // In no second more than a burst of each kind and both paces allow.
+        // No second has more frames than the two bursts and rate limits allow.
         for (index, first) in sent.enumerated() {
             let second = first.at.advanced(by: .seconds(1))
             let frames = 2 * sent[index...].prefix { $0.at < second }.count
@@ -161,7 +161,7 @@ extension Driver {
         #expect(driver.handle(.take(.v4(address(9, 9)), on: 2)).starts(with: round(address(9, 9))))
     }
 
-    @Test func refreshesAreSpreadAndKeepToTheirPace() {
+    @Test func refreshesAreSpreadAndRateLimited() {
         var driver = Driver(refreshInterval: .seconds(60))
         let taken = driver.take(2000)
         let sent = driver.run(after: taken, until: milliseconds(300_000)).filter { $0.at > milliseconds(120_000) }
@@ -169,7 +169,7 @@ extension Driver {
             let second = first.at.advanced(by: .seconds(1))
             #expect(2 * sent[index...].prefix { $0.at < second }.count <= 100)
         }
-        // 2000 addresses at 25 a second: everyone has its turn about each 80 s.
+        // 2000 addresses at 25 a second: each is refreshed about every 80 s.
         #expect(Set(sent.map(\.address)).count == 2000)
         #expect((4000...4600).contains(sent.count))
     }
@@ -193,7 +193,7 @@ extension Driver {
         #expect(run() == run())
     }
 
-    @Test func takingAndReleasingInTurnKeepsToThePace() {
+    @Test func takingAndReleasingInTurnIsRateLimited() {
         var driver = Driver(refreshInterval: .zero)
         var sent = 0
         for _ in 0..<1000 {

@@ -4,7 +4,7 @@ import Wire
 @testable import ARP
 
 @Suite struct AnnouncementsTests {
-    @Test func everyAddressGetsItsTurnHoweverOftenAllBeginAnew() {
+    @Test func everyAddressIsAnnouncedHoweverOftenTheRoundsRestart() {
         let addresses = (0..<500).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + $0)) }
         var announcements = Announcements()
         for address in addresses { announcements.claim(address, at: .zero) }

@@ -18,7 +18,7 @@ struct Driver {
         announcer.handle(event, at: now, using: &rng)
     }
 
-    /// What is sent for a frame that came in.
+    /// The frames sent in response to a received one.
     mutating func receive(_ frame: [UInt8], on index: UInt32 = 2) -> [Announcer.Directive] {
         handle(.received(frame[...], on: index)).filter { if case .send = $0 { true } else { false } }
     }
@@ -26,7 +26,7 @@ struct Driver {
 
 func milliseconds(_ count: Int64) -> Instant { .zero.advanced(by: .milliseconds(count)) }
 
-/// What announces `address` at `hardwareAddress` on an interface.
+/// The gratuitous request and reply that announce `address` at `hardwareAddress` on an interface.
 func round(
     _ address: IPv4Address, _ hardwareAddress: MACAddress = mac(0x0C), on index: UInt32 = 2
 ) -> [Announcer.Directive] {
@@ -57,7 +57,7 @@ private func request(_ offset: Int = 38, _ change: [UInt8] = [10, 77, 4, 10]) ->
         return driver
     }
 
-    @Test func aRequestForATakenAddressIsAnsweredToTheAskerAlone() throws {
+    @Test func aRequestForATakenAddressGetsAUnicastReply() throws {
         var driver = Self.owner
         let directives = driver.receive(request())
         guard case .send(.arp(let frame), on: 2) = directives.first else {
@@ -87,7 +87,7 @@ private func request(_ offset: Int = 38, _ change: [UInt8] = [10, 77, 4, 10]) ->
         #expect(driver.receive(Capture.probe) == [.send(.arp(reply), on: 2)])
     }
 
-    @Test func whatIsNoProperRequestForUsIsDroppedAndCounted() {
+    @Test func invalidOrUnrelatedFramesAreDroppedAndCounted() {
         let cases: [([UInt8], KeyPath<Announcer, UInt64>?)] = [
             (Array(request().prefix(41)), \.droppedCount),
             (request(12, [8, 0]), \.droppedCount),
@@ -130,7 +130,7 @@ private func request(_ offset: Int = 38, _ change: [UInt8] = [10, 77, 4, 10]) ->
         #expect(driver.receive(request(), on: 4) == [])
     }
 
-    @Test func aReleasedAddressIsSilentAtOnceAndForGood() {
+    @Test func aReleaseStopsRepliesAndAnnouncementsAtOnce() {
         var driver = Self.owner
         #expect(driver.announcer.hasClaims(on: 2))
         #expect(driver.handle(.release(.v4(address(4, 10)), on: 2)) == [])

@@ -9,7 +9,7 @@ private func phone(_ low: UInt32, believing belief: MACAddress, heardAt: Instant
     return Client(id, at: mac(0x0900 | UInt64(low)), heardAt: heardAt, belief: belief, toldAt: heardAt)
 }
 
-/// Its question for 10.77.4.10, to all or to one node.
+/// The phone's ARP request for 10.77.4.10, broadcast or sent to one node.
 private func question(of low: UInt32, to destination: MACAddress = .broadcast) -> [UInt8] {
     let own = phone(low, believing: .zero)
     return written(
@@ -21,7 +21,7 @@ private func question(of low: UInt32, to destination: MACAddress = .broadcast) -
                 targetProtocolAddress: address(4, 10))))
 }
 
-/// Its answer to the node at 02:00:0a:4d:00:0c that says it has 10.77.4.10.
+/// The phone's ARP reply to the node at 02:00:0a:4d:00:0c that announces 10.77.4.10.
 private func answer(of low: UInt32) -> [UInt8] {
     let own = phone(low, believing: .zero)
     return written(
@@ -34,8 +34,8 @@ private func answer(of low: UInt32) -> [UInt8] {
 }
 
 extension Driver {
-    /// Runs the announcer's timer until `end`, exactly when it asks for it. Gives which phones are sent frames, and
-    /// when, and the clients that other nodes are told of.
+    /// Fires the announcer's timer whenever it is due until `end`. Returns which phones are sent frames, and when, and
+    /// the clients that are published to other nodes.
     fileprivate mutating func run(
         after directives: [Announcer.Directive], until end: Instant
     ) -> (told: [(phone: UInt64, at: Instant)], shared: [[Client]]) {
@@ -60,7 +60,7 @@ extension Driver {
 }
 
 extension Frame {
-    /// The last byte of the phone that this is sent to alone.
+    /// The last byte of the phone that this frame is unicast to.
     fileprivate var phone: UInt64? {
         guard case .arp(let frame) = self, frame.destination.rawValue >> 8 & 0xFF == 9 else { return nil }
         return frame.destination.rawValue & 0xFF
@@ -70,8 +70,8 @@ extension Frame {
 @Suite struct ClientTests {
     private static let ours: IPAddress = .v4(address(4, 10))
 
-    /// The announcement to all comes first, and then each client is told by itself: three times, unless it answers.
-    @Test func eachClientIsToldAfterATakeover() {
+    /// The broadcast announcement comes first; then each client gets a unicast update, three times unless it replies.
+    @Test func eachClientGetsAUnicastUpdateAfterATakeover() {
         var driver = Driver(refreshInterval: .zero)
         // The loopback interface.
         _ = driver.handle(.interface(1, .zero))
@@ -103,8 +103,8 @@ extension Frame {
                 targetHardwareAddress: station, targetProtocolAddress: target))
     }
 
-    /// What moves an address, and whom the owner tells then.
-    @Test func whoBelievesAnotherNodeIsTold() {
+    /// The events that move an address, and the clients that the owner then updates.
+    @Test func onlyClientsWithAStaleMACAddressAreUpdated() {
         let cases: [(String, [Announcer.Event], told: Set<UInt64>)] = [
             ("nothing moves", [], []),
             ("the bond below the interface has changed", [.announceAll], []),
@@ -129,7 +129,7 @@ extension Frame {
     }
 
     /// The daemon after a restart takes its addresses before it knows its interfaces.
-    @Test func aRestartTellsNobody() {
+    @Test func aRestartUpdatesOnlyStaleClients() {
         var driver = Driver(refreshInterval: .zero)
         driver.announcer = Announcer(refreshInterval: .zero)
         _ = driver.handle(.clients([phone(1, believing: mac(0x0C)), phone(2, believing: mac(0x0B))]))
@@ -138,8 +138,8 @@ extension Frame {
         #expect(Set(told.map(\.phone)) == [2])
     }
 
-    /// A burst of questions is one message, and who asks again is no news within an hour.
-    @Test func theOthersHearOfNewClients() {
+    /// A burst of requests is published in one message, and a repeated request is not published within an hour.
+    @Test func newClientsArePublishedToPeers() {
         var driver = Driver(refreshInterval: .zero)
         _ = driver.run(after: driver.handle(.take(Self.ours, on: 2)), until: milliseconds(10_000))
         driver.now = milliseconds(10_000)
@@ -167,8 +167,8 @@ extension Frame {
         #expect(driver.announcer.clients(at: .zero) == [phone(8, believing: mac(0x0C))])
     }
 
-    /// 10 addresses with 30 clients each are told within 0.2 s, the latest clients first.
-    @Test func threeHundredAreToldInTime() {
+    /// 10 addresses with 30 clients each are updated within 0.2 s, the latest clients first.
+    @Test func threeHundredClientsAreUpdatedInTime() {
         var driver = Driver(refreshInterval: .zero)
         var clients: [Client] = []
         for low in UInt32(0)..<10 {
@@ -187,8 +187,8 @@ extension Frame {
         #expect(firstRound.last.map { $0.at <= milliseconds(190) } == true)
     }
 
-    /// The pace bears a WiFi: after the first 320 rounds, 500 frames a second.
-    @Test func thousandsAreToldSlowly() {
+    /// The rate limit suits WiFi: after the first 320 rounds, 500 frames a second.
+    @Test func updatesToThousandsOfClientsAreRateLimited() {
         var driver = Driver(refreshInterval: .zero)
         let clients = (0..<UInt32(4000)).map { number in
             let id = Client.ID(of: Self.ours, host: .v4(IPv4Address(rawValue: 0x0A4E_0001 + number)))
@@ -201,7 +201,7 @@ extension Frame {
         #expect((10_500...10_640).contains(told.count { $0.at <= milliseconds(20_000) }))
     }
 
-    /// Those that asked last are kept, and nobody for longer than a week.
+    /// The most recent clients are kept, and none for longer than a week.
     @Test func theTableIsLimited() {
         var driver = Driver(refreshInterval: .zero)
         let clients = (0..<5000).map { number in
@@ -215,7 +215,7 @@ extension Frame {
         #expect(driver.announcer.clients(at: milliseconds(8 * 86_400_000)) == [])
     }
 
-    @Test func aClientOfIPv6IsToldByItself() {
+    @Test func anIPv6ClientGetsAUnicastAdvertisement() {
         var driver = Driver(refreshInterval: .zero)
         let id = Client.ID(of: .v6(address6(0x0C)), host: .v6(address6(0x0B)))
         _ = driver.handle(.clients([Client(id, at: mac(0x0B), heardAt: .zero, belief: mac(0x0A), toldAt: .zero)]))
@@ -247,7 +247,7 @@ extension Frame {
         06 fd00004d00000000000000000000000c fd00004d00000000000000000000000b 02000a4d000b 000000000000 00001388 00000000
         """)
 
-    @Test func messagesAreThese() throws {
+    @Test func messagesEncodeAndDecode() throws {
         let now = milliseconds(5_000)
         #expect(ClientMessage.clients(Self.clients).bytes(at: now) == Self.bytesOfClients)
         #expect(try ClientMessage(Self.bytesOfClients, at: now) == .clients(Self.clients))
@@ -255,7 +255,7 @@ extension Frame {
         #expect(try ClientMessage([11, 1], at: now) == .wanted)
     }
 
-    @Test func whatIsNoMessageIsRefused() {
+    @Test func aMalformedMessageIsRefused() {
         func changed(_ offset: Int, _ replacement: [UInt8]) -> [UInt8] {
             var message = Self.bytesOfClients
             message.replaceSubrange(offset..<offset + replacement.count, with: replacement)

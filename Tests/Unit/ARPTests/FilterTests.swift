@@ -21,7 +21,7 @@ private func accepts(_ filter: Filter, _ target: UInt32) throws -> Bool {
 }
 
 @Suite struct FilterTests {
-    @Test func theProgramForOneRangeIsThis() {
+    @Test func oneRangeGivesTheExpectedProgram() {
         let expected: [(UInt16, UInt8, UInt8, UInt32)] = [
             (0x28, 0, 0, 12), (0x15, 0, 10, 0x0806), (0x20, 0, 0, 14), (0x15, 0, 8, 0x0001_0800), (0x20, 0, 0, 18),
             (0x15, 3, 0, 0x0604_0001), (0x15, 0, 5, 0x0604_0002), (0x20, 0, 0, 0), (0x15, 3, 0, 0xFFFF_FFFF),
@@ -45,7 +45,7 @@ private func accepts(_ filter: Filter, _ target: UInt32) throws -> Bool {
         for (target, passes) in expected { #expect(try accepts(filter, target) == passes) }
     }
 
-    /// A client that was told of an address answers the address.
+    /// A client replies to the address that its unicast update was about.
     @Test func repliesToTheRangesPass() throws {
         #expect(try BPFMachine.run(filter("10.77.0.0/24").instructions, on: Capture.reply) == 42)
         #expect(try BPFMachine.run(filter("10.78.0.0/24").instructions, on: Capture.reply) == 0)

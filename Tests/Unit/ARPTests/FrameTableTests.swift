@@ -26,7 +26,7 @@ private let table: [String: [UInt8]] = {
     private static let addresses = ["192.168.2.200", "fd00:2::1000"].compactMap { IPAddress($0) }
     private static let others = ["192.168.2.201", "fd00:2::1001"].compactMap { IPAddress($0) }
 
-    /// What an announcer sends that has the addresses, of what was asked by `frames`.
+    /// What an announcer that owns the addresses sends: its announcements, or its replies to `frames` if there are any.
     private func announced(asked frames: [Frame] = []) -> [[UInt8]] {
         var announcer = Announcer(refreshInterval: .zero)
         var rng = PRNG(seed: 1)
@@ -51,18 +51,18 @@ private let table: [String: [UInt8]] = {
         #expect(Set(table.values).count == table.count)
     }
 
-    @Test func announcements() throws {
+    @Test func announcementsMatchTheTable() throws {
         let expected = try named("arp-announcement-request", "arp-announcement-reply", "ndp-announcement")
         #expect(announced() == expected)
     }
 
-    @Test func answers() throws {
+    @Test func repliesMatchTheTable() throws {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let prefixes = ["192.168.2.50/24", "fd00:2::50/64"].compactMap { Prefix($0) }
         let station = Resolver.Station(asker, addresses: prefixes)
         let questions = Self.addresses.compactMap { Frame.question(who: $0, from: station) }
         #expect(try announced(asked: questions) == named("arp-reply", "ndp-answer"))
-        // To this node alone, and by one who has no address yet.
+        // A unicast solicitation, and a probe from a host that has no address yet.
         let sixth = try #require(IPv6Address("fd00:2::1000"))
         let alone = NeighborFrame(
             destination: Self.own, source: asker, sourceAddress: try #require(IPv6Address("fd00:2::50")),
@@ -72,7 +72,7 @@ private let table: [String: [UInt8]] = {
         #expect(try announced(asked: [.ndp(alone), probe]) == named("ndp-answer", "ndp-announcement"))
     }
 
-    @Test func notices() throws {
+    @Test func unicastUpdatesMatchTheTable() throws {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let hosts = ["192.168.2.50", "fd00:2::50"].compactMap { IPAddress($0) }
         let sent = zip(Self.addresses, hosts).flatMap { address, host in
@@ -83,7 +83,7 @@ private let table: [String: [UInt8]] = {
         #expect(try sent.map { written($0) } == named("arp-notice-request", "arp-notice-reply", "ndp-notice"))
     }
 
-    @Test func probes() throws {
+    @Test func probesMatchTheTable() throws {
         var prober = Prober()
         var rng = PRNG(seed: 1)
         var now = Instant.zero
@@ -100,7 +100,7 @@ private let table: [String: [UInt8]] = {
         #expect(try sent == named("arp-probe", "ndp-probe"))
     }
 
-    @Test func questions() throws {
+    @Test func requestsMatchTheTable() throws {
         var resolver = Resolver()
         let prefixes = ["192.168.2.11/24", "fe80::c0ff:fea8:20b/64", "fd00:2::11/64"].compactMap { Prefix($0) }
         _ = resolver.handle(.interfaces([2: Resolver.Station(Self.own, addresses: prefixes)]), at: .zero)

@@ -33,7 +33,7 @@ import Wire
     }
 
     @Test(.slow, arguments: Flood.allCases, [true, false])
-    func aQuestionForASharedAddressTakesNoSearch(flood: Flood, isOwner: Bool) {
+    func aRequestForASharedAddressDoesNotScanTheTable(flood: Flood, isOwner: Bool) {
         var driver = node(isOwner: isOwner)
         var answers = 0
         for number in 1...Self.count {
@@ -43,12 +43,12 @@ import Wire
         }
         let clients = driver.announcer.clients
         #expect(answers == (isOwner ? Int(Self.count) : 0))
-        // Making room takes eight for each client, shared or not.
+        // Eviction visits eight entries per client, whether the address is shared or not.
         #expect(clients.visitCount <= 9 * Int(Self.count))
         #expect(clients.all(at: driver.now).count <= Clients.limit && clients.stationCount <= 2 * Clients.limit)
     }
 
-    @Test func aHostThatKeepsAskingKeepsItsCarrier() {
+    @Test func aHostThatKeepsAskingKeepsItsShareNode() {
         var driver = Driver()
         _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B)])))
         _ = driver.handle(.take(.v4(Self.target), on: 2))

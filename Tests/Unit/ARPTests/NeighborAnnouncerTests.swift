@@ -26,7 +26,7 @@ import Wire
     }
 
     /// Neighbour unreachability detection. With the Ethernet address, which costs nothing: the asker may have another.
-    @Test func aSolicitationToTheAddressAloneIsAnsweredToTheAskerAlone() {
+    @Test func aUnicastSolicitationGetsAUnicastReply() {
         var driver = Self.owner
         #expect(
             answer(driver.receive(NeighborCapture.unicastSolicitation))
@@ -48,7 +48,7 @@ import Wire
                     """))
     }
 
-    @Test func whatIsTakenIsAnnouncedToAllFiveTimes() {
+    @Test func aTakenAddressIsAnnouncedToAllFiveTimes() {
         var driver = Driver(refreshInterval: .zero)
         var times: [Instant] = []
         var directives = driver.handle(.take(.v6(address6(0x0D)), on: 2))
@@ -80,7 +80,7 @@ import Wire
         #expect(driver.announcer.tallies.values.map(\.gratuitous).reduce(0, +) == 5)
     }
 
-    @Test func onlyWhatIsTakenIsAnsweredFor() {
+    @Test func onlySolicitationsForTakenAddressesGetAReply() {
         var driver = Self.owner
         _ = driver.handle(.release(.v6(address6(0x0C)), on: 2))
         #expect(driver.receive(NeighborCapture.solicitation) == [])
@@ -88,19 +88,19 @@ import Wire
         #expect(driver.announcer.listens(on: 2, for: .ipv6) && !driver.announcer.listens(on: 2, for: .ipv4))
     }
 
-    @Test func anAdvertisementIsNoQuestion() {
+    @Test func anAdvertisementGetsNoReply() {
         var driver = Self.owner
         #expect(driver.receive(NeighborCapture.advertisement) == [])
     }
 
-    @Test func whoUsesTheAddressItselfIsNotAnswered() {
+    @Test func aSolicitationFromATakenAddressIsAConflict() {
         var driver = Driver()
         for low in [0x0B, 0x0C] as [UInt64] { _ = driver.handle(.take(.v6(address6(low)), on: 2)) }
         #expect(driver.receive(NeighborCapture.solicitation) == [])
         #expect(driver.announcer.conflictCount == 1)
     }
 
-    @Test func whatWasSentToAnotherHostIsNotAnswered() {
+    @Test func aSolicitationToAnotherHostGetsNoReply() {
         var driver = Self.owner
         var frame = NeighborCapture.solicitation
         frame.replaceSubrange(0..<6, with: [2, 0, 0x0A, 0x4D, 0, 0x0E])

@@ -15,7 +15,7 @@ import Wire
         return writer.bytes
     }
 
-    /// `frame` with one byte changed and the right checksum all the same, so that the byte itself is what is judged.
+    /// `frame` with one byte changed and the checksum corrected, so that only that byte can make it invalid.
     private func changed(_ frame: [UInt8], _ offset: Int, _ byte: UInt8) -> [UInt8] {
         var frame = frame
         frame[offset] = byte
@@ -51,7 +51,7 @@ import Wire
         #expect(written(expected) == NeighborCapture.advertisement)
     }
 
-    @Test func whatIsOptionalMayBeMissing() throws {
+    @Test func theTargetMACAddressIsOptional() throws {
         let frame = try NeighborFrame(NeighborCapture.bareAdvertisement[...])
         guard case .advertisement(let message) = frame.message else {
             Issue.record("another message: \(frame)")
@@ -62,7 +62,7 @@ import Wire
         #expect(written(frame) == NeighborCapture.bareAdvertisement)
     }
 
-    @Test func anOptionThatIsNotKnownIsPassedOver() throws {
+    @Test func anUnknownOptionIsSkipped() throws {
         let frame = try NeighborFrame(NeighborCapture.probe[...])
         #expect(frame.sourceAddress == .unspecified)
         #expect(
@@ -104,20 +104,20 @@ import Wire
             // the rest.
             (22, 0xFF), (62, 0xFF), (79, 0), (79, 2),
         ] as [(Int, UInt8)])
-    func whatIsNotValidIsRefused(offset: Int, byte: UInt8) throws {
+    func anInvalidFieldIsRefused(offset: Int, byte: UInt8) throws {
         _ = try NeighborFrame(changed(NeighborCapture.solicitation, 53, 0x0C)[...])
         #expect(throws: WireError.self) {
             try NeighborFrame(changed(NeighborCapture.solicitation, offset, byte)[...])
         }
     }
 
-    @Test func aProbeIsToTheGroupAndTellsNoEthernetAddress() {
+    @Test func aProbeMustGoToTheGroupWithoutASourceMACOption() {
         // To all nodes; with the option of a source.
         #expect(throws: WireError.self) { try NeighborFrame(changed(NeighborCapture.probe, 53, 0x0E)[...]) }
         #expect(throws: WireError.self) { try NeighborFrame(changed(NeighborCapture.probe, 78, 1)[...]) }
     }
 
-    @Test func anAnswerToAllIsNoneToSomebody() {
+    @Test func aMulticastAdvertisementMustNotBeSolicited() {
         var frame = NeighborCapture.advertisement
         frame.replaceSubrange(38..<54, with: bytes("ff020000000000000000000000000001"))
         #expect(throws: WireError.self) { try NeighborFrame(changed(frame, 58, 0x60)[...]) }

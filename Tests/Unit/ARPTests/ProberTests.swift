@@ -55,7 +55,7 @@ private struct Host: Clocked {
 
     // MARK: What is sent
 
-    @Test func threeProbesAndThenItIsFree() {
+    @Test func anAddressIsFreeAfterThreeUnansweredProbes() {
         var host = Host()
         host.handle(.probe(Self.probe))
         #expect(host.prober.isProbing(on: 2) && !host.prober.isProbing(on: 3))
@@ -82,7 +82,7 @@ private struct Host: Clocked {
     }
 
     /// The capture's frame has a nonce besides, which is optional.
-    @Test func inIPv6TheGroupIsAskedFromNoAddress() throws {
+    @Test func anIPv6ProbeGoesToTheGroupFromTheUnspecifiedAddress() throws {
         var host = Host()
         host.handle(.probe(Self.probe6))
         host.pass(.seconds(8))
@@ -98,7 +98,7 @@ private struct Host: Clocked {
 
     /// 160 addresses are probed ahead; if there are more, Services wait.
     @Test(arguments: [(count: 160, burst: 5), (count: 500, burst: 20)])
-    func manyKeepTheirOrderAndThePace(count: Int, burst: Int) {
+    func manyProbesKeepTheirOrderAndTheRateLimit(count: Int, burst: Int) {
         var host = Host()
         let probes = (0..<count).map { ScopedAddress(.v4(address(5, 0).advanced(by: $0)), on: 2) }
         for probe in probes { host.handle(.probe(probe)) }
@@ -121,7 +121,7 @@ private struct Host: Clocked {
         #expect(early.reports.count > 20)
     }
 
-    @Test func whatIsUnderWayIsNotBegunAnewAndMoreThanTheLimitFails() {
+    @Test func aRunningProbeIsNotRestartedAndProbesOverTheLimitFail() {
         var host = Host()
         host.handle(.probe(Self.probe))
         host.handle(.probe(Self.probe))
@@ -129,7 +129,7 @@ private struct Host: Clocked {
         #expect(host.reports == [.failed(ScopedAddress(.v4(address(8, 0).advanced(by: 1_023)), on: 2))])
     }
 
-    @Test func whatCannotBeSentHasFailed() {
+    @Test func aProbeThatCannotBeSentFails() {
         var host = Host()
         host.handle(.probe(ScopedAddress(Self.probe.address, on: 9)))
         #expect(host.reports == [.failed(ScopedAddress(Self.probe.address, on: 9))])
@@ -146,7 +146,7 @@ private struct Host: Clocked {
         #expect(other.reports == [.failed(Self.probe)])
     }
 
-    // MARK: What is heard
+    // MARK: What is received
 
     /// A frame of 02:00:0a:4d:00:01's, or of another one's, for 10.77.4.10.
     private func arp(
@@ -167,7 +167,7 @@ private struct Host: Clocked {
         return host.reports
     }
 
-    @Test func whoeverNamesItAsHisOwnHasIt() {
+    @Test func aFrameFromTheProbedAddressMeansItIsInUse() {
         let (wanted, other) = (address(4, 10), address(0, 1))
         #expect(reports(hearing: arp(.reply, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
         #expect(reports(hearing: arp(.request, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
@@ -178,20 +178,20 @@ private struct Host: Clocked {
     }
 
     /// Two hosts are about to take it at the same time.
-    @Test func whoProbesForItTooCounts() {
+    @Test func aSimultaneousProbeMeansTheAddressIsInUse() {
         #expect(reports(hearing: Capture.probe[...]) == [.used(Self.probe, by: mac(1))])
         let reply = arp(.reply, sender: .unspecified, target: address(4, 10))
         #expect(reports(hearing: reply).isEmpty, "a reply without a sender says nothing")
     }
 
     /// Two interfaces on one network, and a switch that returns what it gets.
-    @Test func whatThisNodeSendsIsNobodyElse() {
+    @Test func thisNodesOwnFramesAreIgnored() {
         for last in [0x0B, 0x0C] as [UInt8] { #expect(reports(hearing: expected(last)[...]).isEmpty) }
         let group = arp(.reply, sender: address(4, 10), target: address(0, 1), .broadcast)
         #expect(reports(hearing: group).isEmpty)
     }
 
-    @Test func inIPv6AnAdvertisementOrAProbeTells() throws {
+    @Test func anIPv6AdvertisementOrProbeMeansTheAddressIsInUse() throws {
         #expect(reports(hearing: NeighborCapture.probe[...]).isEmpty, "it is this node's own")
         var probe = NeighborCapture.probe
         probe[11] = 0x0E
@@ -205,7 +205,7 @@ private struct Host: Clocked {
 
     // MARK: What is watched
 
-    @Test func whoeverIsSeenAtAWatchedAddressIsTold() {
+    @Test func aHostSeenAtAWatchedAddressIsReported() {
         var host = Host()
         let frame = arp(.request, sender: address(4, 10), target: address(0, 1))
         host.handle(.received(frame, on: 2))
@@ -213,7 +213,7 @@ private struct Host: Clocked {
         host.handle(.watch(["10.77.4.0/24"].compactMap(range)))
         host.handle(.received(frame, on: 2))
         #expect(host.reports == [.seen(Self.probe, by: mac(1))])
-        // Not for each frame; and of each station.
+        // Reported per MAC address, not per frame.
         host.pass(.milliseconds(900))
         host.handle(.received(frame, on: 2))
         #expect(host.reports.count == 1)
@@ -231,8 +231,8 @@ private struct Host: Clocked {
     }
 
     /// As `arping -D` does, and any host before it takes an address (RFC 5227 section 1.1, RFC 4862 section 5.4.2): the
-    /// owner's answer tells it to leave the address alone.
-    @Test func whoeverOnlyAsksWhetherAnAddressIsFreeDoesNotHaveIt() {
+    /// owner's reply tells it to leave the address alone.
+    @Test func aProbeForAWatchedAddressIsNotReported() {
         var host = Host()
         host.handle(.watch(["10.77.4.0/24", "fd00::/16"].compactMap(range)))
         var probe6 = NeighborCapture.probe
@@ -241,7 +241,7 @@ private struct Host: Clocked {
         #expect(host.reports.isEmpty)
     }
 
-    @Test func whatIsProbedIsToldAsThat() {
+    @Test func aWatchedAddressThatIsProbedIsReportedOnlyAsUsed() {
         var host = Host()
         host.handle(.watch(["10.77.4.0/24"].compactMap(range)))
         host.handle(.probe(Self.probe))
@@ -249,7 +249,7 @@ private struct Host: Clocked {
         #expect(host.reports == [.used(Self.probe, by: mac(1))])
     }
 
-    @Test func onceItIsKnownNothingMoreIsSent() {
+    @Test func probingStopsOnceTheAddressIsFoundInUse() {
         var host = Host()
         host.handle(.probe(Self.probe))
         host.pass(.seconds(1))
@@ -262,7 +262,7 @@ private struct Host: Clocked {
         #expect(host.reports.last == .free(Self.probe))
     }
 
-    @Test func nonsenseIsDropped() {
+    @Test func truncatedFramesAreDropped() {
         for length in 0..<42 { #expect(reports(hearing: Capture.probe.prefix(length)).isEmpty) }
     }
 }
@@ -283,7 +283,7 @@ extension IPv4Address {
         return count > 0 && count >= UInt32(frame.count)
     }
 
-    @Test func whoHasAnAddressOfThePoolsOrIsAboutToTakeOne() throws {
+    @Test func framesFromAndProbesForPoolAddressesPass() throws {
         #expect(try accepts(.ipv4, Capture.request), "its sender is 10.77.0.11")
         #expect(try accepts(.ipv4, Capture.request, in: ["10.77.0.0-10.77.0.11"]))
         #expect(try !accepts(.ipv4, Capture.request, in: ["10.77.0.1/32"]), "its target is no matter")
@@ -295,7 +295,7 @@ extension IPv4Address {
         #expect(try !accepts(.ipv4, Capture.probe, in: []))
     }
 
-    @Test func thatOfIPv6() throws {
+    @Test func neighborMessagesForPoolAddressesPass() throws {
         for frame in [NeighborCapture.solicitation, NeighborCapture.advertisement, NeighborCapture.probe] {
             #expect(try accepts(.ipv6, frame))
             #expect(try !accepts(.ipv6, frame, in: ["fd00:4d::10/126"]))
@@ -308,7 +308,7 @@ extension IPv4Address {
         }
     }
 
-    @Test func whoIsOnlyAboutToTakeOneWakesNobodyWhoDoesNotProbe() throws {
+    @Test func probesAreDroppedUnlessThisNodeProbes() throws {
         #expect(try accepts(.ipv4, Capture.request, seekers: false))
         #expect(try accepts(.ipv4, Capture.request, in: ["10.77.0.0-10.77.0.11"], seekers: false))
         #expect(try accepts(.ipv6, NeighborCapture.advertisement, seekers: false))
@@ -328,7 +328,7 @@ extension IPv4Address {
         for length in 0..<32 { #expect(try !accepts(.ipv4, Array(Capture.request.prefix(length)))) }
     }
 
-    @Test func withManyRangesSomeMorePassAndNeverLess() throws {
+    @Test func withManyRangesExtraFramesMayPassButNoneIsLost() throws {
         let many = (0..<200).map { "10.\($0).0.1-10.\($0).0.2" } + ["10.77.0.11/32", "10.77.4.10/32"]
         #expect(try accepts(.ipv4, Capture.request, in: many))
         #expect(try accepts(.ipv4, Capture.probe, in: many))

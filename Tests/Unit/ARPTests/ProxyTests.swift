@@ -3,7 +3,7 @@ import Wire
 
 @testable import ARP
 
-/// The node 02:00:00:00:00:01 answers for 10.77.4.1, whose owner 02:00:00:00:00:02 is stalled.
+/// The node 02:00:00:00:00:01 is the ARP proxy for 10.77.4.1, whose owner 02:00:00:00:00:02 is stalled.
 @Suite struct ProxyTests {
     private static let (own, owner) = (MACAddress(rawValue: 0x0200_0000_0001), MACAddress(rawValue: 0x0200_0000_0002))
     private static let asker = MACAddress(rawValue: 0x0200_0000_0064)

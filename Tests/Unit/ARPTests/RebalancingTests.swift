@@ -34,7 +34,7 @@ private struct Home {
 
     static func station(_ host: UInt32) -> MACAddress { mac(0x0900 | UInt64(host)) }
 
-    /// The hosts that are not with the carrier that the hash prefers.
+    /// The hosts that are not with the share node that the hash prefers.
     var misplaced: [UInt32] {
         Self.hosts.filter { beliefs[Self.station($0)] != share.preferredCarrier(of: Self.station($0)) }
     }
@@ -81,13 +81,13 @@ private struct Home {
     }
 }
 
-/// Clients without a connection go to the carrier that the hash prefers.
+/// Clients without a connection go to the share node that the hash prefers.
 @Suite struct RebalancingTests {
     private func open(from source: IPv4Address, path: Sender.Path = .direct) -> Sender {
         Sender(.v4(source), path: path, isActive: true, isTranslated: true)
     }
 
-    @Test(arguments: [0, 1]) func idleClientsSpreadOnceTheCarriersHaveSettledAndThenNothingIsDue(carrier: Int) {
+    @Test(arguments: [0, 1]) func idleClientsSpreadAfterTheWarmUpAndThenNothingIsDue(carrier: Int) {
         var home = Home(on: carrier)
         home.pass(29)
         #expect(Set(home.beliefs.values) == [Home.stations[carrier]] && home.readCount == 0)
@@ -144,7 +144,7 @@ private struct Home {
         #expect(home.misplaced == [host])
     }
 
-    @Test func onlyTheCarrierCanGiveAClientUp() throws {
+    @Test func onlyItsShareNodeCanGiveAClientUp() throws {
         var home = Home(on: 1)
         home.senders = []
         home.pass(40)
@@ -173,7 +173,7 @@ private struct Home {
     }
 
     /// Release 0.3 merges a report like any other client.
-    @Test func aReportIsOutdatedForTheTable() {
+    @Test func theTableTreatsAnIdleReportAsExpired() {
         let id = Client.ID(of: Home.shared, host: Home.past.address)
         let client = Client(id, at: Home.station(1), heardAt: .zero, belief: Home.stations[1], toldAt: .zero)
         var clients = Clients()

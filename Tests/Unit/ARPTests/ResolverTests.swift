@@ -36,7 +36,7 @@ private struct Host: Clocked {
 @Suite struct ResolverTests {
     private static let gateway = ScopedAddress(.v4(address(0, 1)), on: 2)
 
-    @Test func aQuestionIsWhatAHostAsks() {
+    @Test func aRequestIsTheSameAsAKernels() {
         var host = Host()
         host.handle(.ask(Self.gateway))
         #expect(host.sent.map(written) == [Capture.request])
@@ -52,8 +52,8 @@ private struct Host: Clocked {
         #expect(host.sent.map(written) == [expected])
     }
 
-    /// Of several addresses that of the asked one's network, else the first.
-    @Test func itAsksFromTheNearestAddress() {
+    /// Of several addresses, the one in the target's subnet is used, else the first.
+    @Test func requestsAreSentFromTheAddressInTheTargetsSubnet() {
         var host = Host("10.1.0.1/24,10.77.0.11/24")
         host.handle(.ask(Self.gateway))
         host.handle(.ask(ScopedAddress(.v4(IPv4Address(rawValue: 0x0A02_0001)), on: 2)))
@@ -63,7 +63,7 @@ private struct Host: Clocked {
         #expect(senders == [address(0, 11), IPv4Address(rawValue: 0x0A01_0001)])
     }
 
-    @Test func anAnswerIsToldAtOnceAndEndsTheAsking() {
+    @Test func aReplyIsReportedAtOnceAndStopsTheRequests() {
         var host = Host()
         host.handle(.ask(Self.gateway))
         host.pass(.milliseconds(1))
@@ -76,7 +76,7 @@ private struct Host: Clocked {
         #expect(!host.resolver.isAsking(on: 2))
     }
 
-    @Test func allStationsThatAnswerAreTold() {
+    @Test func allMACAddressesThatReplyAreReported() {
         var host = Host()
         host.handle(.ask(Self.gateway))
         var other = Capture.reply
@@ -87,7 +87,7 @@ private struct Host: Clocked {
         #expect(host.reports.last == .ended(Self.gateway, answers: [mac(1), mac(0x0C)]))
     }
 
-    @Test func whereNobodyAnswersItIsAskedAFewTimes() {
+    @Test func anUnansweredRequestIsRepeatedAFewTimes() {
         var host = Host()
         host.handle(.ask(Self.gateway))
         host.handle(.ask(Self.gateway))
@@ -99,8 +99,8 @@ private struct Host: Clocked {
         #expect(host.sent.count == Resolver.requestCount + 1)
     }
 
-    /// What cannot be asked says nothing about the other.
-    @Test func whatCannotBeAskedHasFailed() {
+    /// A request that cannot be sent says nothing about the target.
+    @Test func aRequestThatCannotBeSentFails() {
         var host = Host()
         host.handle(.ask(ScopedAddress(.v4(address(0, 1)), on: 3)))
         host.isBroken = true
@@ -109,7 +109,7 @@ private struct Host: Clocked {
         #expect(Set(host.reports) == [.failed(ScopedAddress(.v4(address(0, 1)), on: 3)), .failed(Self.gateway)])
     }
 
-    @Test func whatIsNoAnswerToThisNodeIsDropped() {
+    @Test func framesOtherThanRepliesToThisNodeAreDropped() {
         var host = Host("10.77.4.1/24")
         host.handle(.ask(Self.gateway))
         host.handle(.ask(ScopedAddress(.v4(address(4, 11)), on: 2)))
@@ -129,7 +129,7 @@ private struct Host: Clocked {
         #expect(host.reports.count == 1)
     }
 
-    @Test func thereAreNoMoreThanAFewQuestionsAtOnce() {
+    @Test func concurrentQueriesAreLimited() {
         var host = Host()
         for low in 0..<UInt32(Resolver.questionLimit) { host.handle(.ask(ScopedAddress(.v4(address(4, low)), on: 2))) }
         #expect(host.reports.isEmpty)
@@ -167,10 +167,10 @@ private struct Host: Clocked {
 
     private static let neighbour = ScopedAddress(.v6(address6(0x0C)), on: 2)
 
-    /// What the host of `NeighborCapture` is, with an address of a network that is farther.
+    /// The addresses of the host in `NeighborCapture`, the link-local one first.
     private static let ownAddresses = "fe80::aff:fe4d:b/64,fd00:4d::b/64"
 
-    @Test func aQuestionOfIPv6IsWhatAHostAsks() {
+    @Test func aSolicitationIsTheSameAsAKernels() {
         var host = Host("10.77.0.11/24,\(Self.ownAddresses)")
         host.handle(.ask(Self.neighbour))
         #expect(host.sent.map(written) == [NeighborCapture.solicitation])
@@ -180,8 +180,8 @@ private struct Host: Clocked {
         #expect(host.reports == [.ended(Self.neighbour, answers: [])])
     }
 
-    /// Its answer would go to all, as what is not asked for does.
-    @Test func whoHasNoAddressOfIPv6CannotAsk() {
+    /// The reply would be multicast, like an unsolicited advertisement.
+    @Test func anIPv6QueryFailsWithoutAnIPv6Address() {
         var host = Host()
         host.handle(.ask(Self.neighbour))
         host.pass(.seconds(1))
@@ -189,8 +189,8 @@ private struct Host: Clocked {
         #expect(host.reports == [.failed(Self.neighbour)])
     }
 
-    /// Where the link-local address is the only one, it asks from that.
-    @Test func itAsksFromALinkLocalAddressWhereThereIsNoOther() {
+    /// The link-local address is the source only if the interface has no other.
+    @Test func theLinkLocalAddressIsTheSourceIfThereIsNoOther() {
         var host = Host("fe80::aff:fe4d:b/64")
         host.handle(.ask(Self.neighbour))
         guard case .ndp(let frame)? = host.sent.first else { return #expect(Bool(false), "nothing is asked") }
@@ -199,7 +199,7 @@ private struct Host: Clocked {
 
     /// With the option that tells the Ethernet address, or without.
     @Test(arguments: [NeighborCapture.advertisement, NeighborCapture.bareAdvertisement])
-    func anAdvertisementToTheAskerIsAnAnswer(frame: [UInt8]) {
+    func anAdvertisementToThisNodeIsAReply(frame: [UInt8]) {
         var host = Host(Self.ownAddresses)
         host.handle(.ask(Self.neighbour))
         host.handle(.received(frame[...], on: 2))
@@ -209,7 +209,7 @@ private struct Host: Clocked {
         #expect(host.reports.last == .ended(Self.neighbour, answers: [mac(0x0C)]))
     }
 
-    @Test func whatIsNoAnswerOfIPv6IsDropped() throws {
+    @Test func ipv6FramesOtherThanRepliesToThisNodeAreDropped() throws {
         func heard(_ change: (inout NeighborFrame) -> Void) throws -> Int {
             var frame = try NeighborFrame(NeighborCapture.advertisement[...])
             change(&frame)
@@ -223,7 +223,7 @@ private struct Host: Clocked {
                 NeighborAdvertisement(flags: flags, target: address6(low), targetHardwareAddress: mac(0x0C)))
         }
         #expect(try heard { _ in } == 1)
-        // Told to all, or to another, or about another address; not asked for; not told but asked.
+        // Sent to all, to another host, or about another address; unsolicited; a solicitation.
         #expect(try heard { $0.destination = MACAddress(rawValue: 0x3333_0000_0001) } == 0)
         #expect(try heard { $0.destination = mac(0x0D) } == 0)
         #expect(try heard { $0.message = advertised([.solicited, .override], 0x0D) } == 0)

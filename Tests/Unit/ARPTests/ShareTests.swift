@@ -20,7 +20,7 @@ import Wire
         return written(EthernetFrame(destination: node, source: station, packet: packet))
     }
 
-    /// What the frames among `directives` tell, by their destination.
+    /// The MAC address that each frame among `directives` announces, by the frame's destination.
     private func told(_ directives: [Announcer.Directive]) -> [MACAddress: MACAddress] {
         var told: [MACAddress: MACAddress] = [:]
         for case .send(.arp(let frame), _) in directives {
@@ -51,7 +51,7 @@ import Wire
         return driver
     }
 
-    @Test func onlyTheClientsOfALostCarrierMoveAndNoneMovesBack() {
+    @Test func onlyTheClientsOfALostShareNodeMoveAndNoneMovesBack() {
         var driver = owner()
         let before = askAll(&driver)
         let loads = driver.announcer.loads(at: driver.now)[Self.shared] ?? [:]
@@ -73,7 +73,7 @@ import Wire
         #expect(told(after: .take(Self.shared, on: 2), by: &second) == askAll(&first))
     }
 
-    @Test func lateNewsOfAFormerOwnerMoveNobody() {
+    @Test func lateUpdatesFromAPreviousOwnerMoveNoClient() {
         var driver = owner()
         let before = askAll(&driver)
         driver.now = driver.now.advanced(by: .seconds(3))
@@ -84,7 +84,7 @@ import Wire
         #expect(askAll(&driver) == before)
     }
 
-    @Test func whoAsksOneCarrierIsAnsweredByIt() {
+    @Test func aShareNodeRepliesToUnicastRequestsItself() {
         var driver = Driver()
         _ = driver.handle(carriers(0x0B, 0x0C))
         let answers = told(Self.hosts.flatMap { driver.receive(question(of: $0, to: mac(0x0C))) })
@@ -93,7 +93,7 @@ import Wire
         #expect(driver.receive(question(of: 1, to: mac(0x0C))).isEmpty)
     }
 
-    @Test(arguments: [0x0B, 0x0D, 0x0E] as [UInt64]) func aNodeThatChecksTheOwnerHearsTheOwner(node: UInt64) {
+    @Test(arguments: [0x0B, 0x0D, 0x0E] as [UInt64]) func aNodeThatChecksTheOwnerGetsTheOwnersMAC(node: UInt64) {
         var driver = owner()
         #expect(told(driver.receive(question(of: 1, at: mac(node)))) == [mac(node): mac(0x0C)])
     }

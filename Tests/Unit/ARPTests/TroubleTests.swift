@@ -4,7 +4,7 @@ import Wire
 
 @testable import ARP
 
-/// What is told of an interface with more than one error.
+/// Which error is reported for an interface that has more than one.
 @Suite struct TroubleTests {
     private let refused = Errno(1, "open a packet socket")
     private let full = Errno(105, "join a group")
@@ -25,7 +25,7 @@ import Wire
         #expect(troubles.byInterface == [2: full])
     }
 
-    @Test func aPortIsToldOfBeforeAGroup() {
+    @Test func aPortErrorIsReportedBeforeAGroupError() {
         let troubles: [Trouble: Errno] = [
             .group(of: IPv6Address(high: 0xFD00 << 48, low: 1), interfaceIndex: 2): full,
             .port(PortID(interfaceIndex: 2, family: .ipv6)): refused,

@@ -340,7 +340,7 @@ private struct Group {
         #expect(connection().overlap == connection().retired)
     }
 
-    @Test func aSupersededConnectionOnlyExpiresOnTheDonor() {
+    @Test func aSupersededConnectionOnlyExpiresOnThePreviousOwner() {
         let requests = Installation(superseded: [connection()]).requests(donor: "old")
         #expect(requests.map(\.node) == ["old"] && requests.map(\.body) == [.expire([connection()])])
     }

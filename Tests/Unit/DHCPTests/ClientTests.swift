@@ -131,7 +131,7 @@ private struct Talk: Clocked {
         #expect(request.destination == .broadcast && request.source == own)
     }
 
-    /// The node that asks is not the one that answers for the address: it must hear the answers.
+    /// The node that asks is not the one that announces the address: it must receive the replies.
     @Test func aLeaseIsRenewedByBroadcast() throws {
         var talk = try Talk.bound()
         talk.pass(.seconds(1_600))

@@ -17,7 +17,7 @@ import Wire
         Member(name: name, address: try #require(SocketAddress(address)), status: status)
     }
 
-    /// One of ours.
+    /// A member that runs lbd.
     private func daemon(_ name: String, _ address: String, _ status: Member.Status = .alive) throws -> Member {
         Member(
             name: name, address: try #require(SocketAddress(address)), metadata: Member.mark + [1], status: status)
@@ -29,7 +29,7 @@ import Wire
         book.seeds(own: Set(own.compactMap { IPAddress($0) })).map(\.description)
     }
 
-    @Test func membersAreLookedForInAllThreePlaces() throws {
+    @Test func seedsComeFromSettingsSavedMembersAndNodes() throws {
         var book = book(
             configured: ["10.0.0.5:7950", "10.0.0.1:7946"], remembered: ["c": "10.0.0.3:7946", "b": "10.0.0.2:7946"])
         book.update(node: "b", addresses("10.0.0.2", "fd00::2"))
@@ -41,16 +41,16 @@ import Wire
     }
 
     @Test(arguments: [(AddressFamily.ipv4, "10.0.0.2:7946"), (.ipv6, "[fd00::2]:7946")])
-    func nodesAreLookedForWhereThisOneCanReachThem(_ family: AddressFamily, _ seed: String) {
+    func onlyAddressesOfUsableFamiliesAreSeeds(_ family: AddressFamily, _ seed: String) {
         var book = book(families: [family])
         book.update(node: "b", addresses("10.0.0.2", "fd00::2"))
         #expect(seeds(book) == [seed])
     }
 
-    @Test func whoIsThereIsNotLookedFor() throws {
+    @Test func aLiveMemberIsNotASeed() throws {
         var book = book(configured: ["10.0.0.5:7950"], remembered: ["c": "10.0.0.3:7946"])
         book.update(node: "d", addresses("10.0.0.4"))
-        // By its name where it listens elsewhere than its Node says.
+        // Matched by name, since it listens at another address than its Node has.
         book.update(try member("d", "10.9.9.4:7946"), at: .zero)
         book.update(try member("c", "10.0.0.3:7946"), at: .zero)
         #expect(seeds(book) == ["10.0.0.5:7950"], "what is configured bears no name")
@@ -61,7 +61,7 @@ import Wire
         #expect(seeds(book) == ["10.0.0.3:7946", "10.0.0.5:7950", "10.9.9.4:7946"])
     }
 
-    @Test func anotherPortOfThisHostIsLookedFor() {
+    @Test func anotherPortOfThisHostIsASeed() {
         let book = book(configured: ["10.0.0.1:7946", "10.0.0.1:7950"])
         #expect(seeds(book, own: "10.0.0.1") == ["10.0.0.1:7950"])
     }
@@ -78,7 +78,7 @@ import Wire
         #expect(book.remembered.keys.sorted() == ["c"])
     }
 
-    @Test func noMoreAreRememberedThanThereMayBe() throws {
+    @Test func rememberedMembersAreLimited() throws {
         var book = book()
         for number in 0..<100 { book.update(try member("n\(number)", "10.0.0.\(number):7946"), at: .zero) }
         #expect(book.remembered.count == PeerBook.maximumRemembered)
@@ -86,7 +86,7 @@ import Wire
         #expect(book.remembered["n0"]?.description == "10.1.1.1:7946")
     }
 
-    @Test func thereIsALimit() {
+    @Test func seedsAreLimited() {
         var book = book()
         for number in 0..<1_000 {
             book.update(node: "n\(number)", addresses("10.0.\(number / 250).\(number % 250)"))
@@ -94,8 +94,8 @@ import Wire
         #expect(seeds(book).count == PeerBook.maximumSeeds)
     }
 
-    /// A daemon that has just begun answers those that it hears before they are members of its group.
-    @Test func whoIsHeardCanBeAnswered() throws {
+    /// A daemon that has just started replies to senders before they are gossip members.
+    @Test func aSenderCanBeReachedBeforeItIsAMember() throws {
         var book = book()
         #expect(book.address(of: "b") == nil)
         #expect(book.hear("b", at: try #require(SocketAddress("10.0.0.2:7946"))))
@@ -109,8 +109,8 @@ import Wire
         #expect(book.address(of: "b") == nil)
     }
 
-    /// After a restart the group has yet to tell where the others are.
-    @Test func whoWasAMemberBeforeABootIsFoundThere() throws {
+    /// After a restart, gossip has not yet reported the addresses of the others.
+    @Test func aMemberFromBeforeABootIsReachedAtItsSavedAddress() throws {
         var book = book(remembered: ["b": "10.0.0.2:7950"])
         book.update(node: "c", addresses("10.0.0.3"))
         let before = try #require(SocketAddress("10.0.0.2:7950"))
@@ -122,8 +122,8 @@ import Wire
         #expect(book.addressesToReach(at: .zero) == [])
     }
 
-    /// Whoever was only cut off is to hear it at once when that is over, also where each is sent its own beats.
-    @Test func theDeadAreBeatenForAnHour() throws {
+    /// A node that was only cut off must get a heartbeat as soon as it is back, also where heartbeats go by unicast.
+    @Test func deadMembersGetHeartbeatsForAnHour() throws {
         var book = book()
         let there = try #require(SocketAddress("10.0.0.2:7946"))
         let hour = Instant.zero.advanced(by: .seconds(3600))
@@ -133,7 +133,7 @@ import Wire
         book.update(try daemon("b", "10.0.0.2:7946", .dead), at: .zero)
         book.update(try member("c", "10.0.0.3:7946", .dead), at: .zero)
         #expect(book.addressesOfOurs == [] && book.addressesToReach(at: .zero) == [there])
-        // The gossip forgets it sooner, and may tell it again meanwhile.
+        // Gossip forgets it sooner, and may report it again meanwhile.
         book.update(try daemon("b", "10.0.0.2:7946", .dead), at: .zero.advanced(by: .seconds(20)))
         book.forget("b")
         #expect(book.addressesToReach(at: hour.advanced(by: .seconds(-1))) == [there])
@@ -144,7 +144,7 @@ import Wire
         #expect(book.addressesToReach(at: .zero) == [])
     }
 
-    @Test func notEverybodyIsRemembered() throws {
+    @Test func senderAddressesAreLimited() throws {
         var book = book()
         for number in 0..<(PeerBook.maximumRemembered + 10) {
             _ = book.hear("n\(number)", at: try #require(SocketAddress("10.0.0.2:\(1000 + number)")))

@@ -35,7 +35,7 @@ import Wire
     private let b = SocketAddress(.v4(IPv4Address(rawValue: 0x0A00_0002)), port: 7946)
     private let c = SocketAddress(.v4(IPv4Address(rawValue: 0x0A00_0003)), port: 7946)
 
-    @Test func theGroupIsToldOnlyWhatIsNew() {
+    @Test func aJoinIsSentOnlyWhenTheSeedsChange() {
         var rendezvous = rendezvous()
         #expect(rendezvous.join() == .join([]))
         #expect(rendezvous.follow(node("b", at: "10.0.0.2")) == .join([b]))
@@ -47,8 +47,8 @@ import Wire
         #expect(rendezvous.join() == .join([c]), "a new port is told all")
     }
 
-    /// It looks for other speakers alone, and would take every address.
-    @Test func aSpeakerThatStartsIsLookedForAtOnce() {
+    /// A speaker only looks for other speakers, and would take every address.
+    @Test func aSpeakerThatStartsIsContactedAtOnce() {
         var rendezvous = rendezvous()
         _ = rendezvous.follow(node("b", at: "10.0.0.2"))
         let metadata = ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "speaker"))
@@ -61,7 +61,7 @@ import Wire
         #expect(rendezvous.follow(.upserted(.pod(pod))) == .received([], from: b))
     }
 
-    @Test func aNewPortIsToldWhatTheOldOneKnew() {
+    @Test func aNewPortGetsTheCachedGossipState() {
         var rendezvous = rendezvous()
         #expect(rendezvous.introduction() == [.userState([])])
         rendezvous.keep(.metadata([1]))
@@ -70,7 +70,7 @@ import Wire
         #expect(rendezvous.introduction() == [.metadata([1]), .userState([2])])
     }
 
-    @Test func beatsGoByMulticastWhereThatReachesAll() {
+    @Test func heartbeatsGoByMulticastWhereThatReachesAll() {
         var rendezvous = rendezvous()
         _ = rendezvous.follow(.changed(daemon("b", b)), at: .zero)
         rendezvous.follow([link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isWireless: true)])
@@ -82,8 +82,8 @@ import Wire
         #expect(rendezvous.destinations(for: .unreached("b"), at: .zero) == [], "it gets its own for the network")
     }
 
-    /// The group's address is of IPv4.
-    @Test func whereMembersMayHaveOnlyIPv6EachGetsItsOwn() {
+    /// The multicast group is an IPv4 address.
+    @Test func heartbeatsGoByUnicastWhereMembersMayHaveOnlyIPv6() {
         var rendezvous = rendezvous([.ipv4, .ipv6])
         _ = rendezvous.follow(.changed(daemon("b", b)), at: .zero)
         rendezvous.follow([link(1, "10.0.0.1/24", "fd00::1/64")])
@@ -112,7 +112,7 @@ import Wire
         #expect(rendezvous.takeUnasked() == [])
     }
 
-    @Test func beatsAreHeardOnLinksOfThisHost() {
+    @Test func heartbeatsAreReceivedOnUsableLinksOnly() {
         var rendezvous = rendezvous()
         rendezvous.follow([link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isExcluded: true), link(3)])
         #expect(rendezvous.listening == [1])
@@ -120,7 +120,7 @@ import Wire
     }
 
     /// A Lease's list of addresses may also have words.
-    @Test func theAddressesOfALeaseAreOfTheGroup() throws {
+    @Test func theAddressesOfALeaseCountAsClusterHosts() throws {
         var rendezvous = rendezvous()
         var lease = Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "kube-system", name: "lbd-node-b")))
         lease.addresses = "10.0.5.2/24,new,10.0.6.2/24"

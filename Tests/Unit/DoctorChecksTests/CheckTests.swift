@@ -126,7 +126,7 @@ import Wire
         #expect(pools([home], [eth0]).map(\.level) == [.error])
         let others = ["blackberry": [try #require(Prefix("192.168.7.2/24"))]]
         #expect(pools([home], [eth0], others: others).map(\.level) == [.hint])
-        // An interface that the settings name answers for addresses of other networks.
+        // An interface named in the settings also announces addresses of other networks.
         #expect(pools([home], [link(2, "eth0", "192.168.2.11/24", isNamed: true)]).map(\.level) == [.fine])
     }
 

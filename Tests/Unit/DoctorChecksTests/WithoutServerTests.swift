@@ -47,7 +47,7 @@ import Wire
         #expect(advice?.hasPrefix("k3s waits for its server") == true)
     }
 
-    @Test func aStartingServerNeedsPatience() {
+    @Test func aStartingServerIsOnlyAWarning() {
         for way in [ClusterCheck.Way.unauthorized(server: "a", problem: "Unauthorized"), .reached(server: "a")] {
             let findings = ClusterCheck.findings(way.whileStarting, certificateSecondsLeft: nil)
             #expect(findings.map(\.level) == [.warning] && findings[0].advice?.contains("enroll") == false)

@@ -5,8 +5,8 @@ import Wire
 
 @testable import Forwarding
 
-/// Two to five nodes with an `Instance` each, and clients that send through all of them. The seed chooses the pods,
-/// their policies, and one fault that comes and goes. Some messages are lost.
+/// Two to five nodes with a `DataPathChecker` each, and clients that send through all of them. The seed chooses the
+/// pods, their policies, and one fault that comes and goes. Some messages are lost.
 struct World {
     enum Fault: Equatable {
         /// These nodes' firewalls drop the overlay.

@@ -7,8 +7,8 @@ import Wire
 @Suite struct InstanceTests {
     static let names = ["pi1", "pi2", "pi3", "pi4", "pi5", "pi6", "pi7"]
 
-    /// An owner that dies is called silent by all others, at the promised time, from three to seven nodes.
-    @Test(arguments: [3, 5, 7]) func aDeathIsKnownInAFifthOfASecond(count: Int) {
+    /// All other nodes declare a dead owner unreachable within the promised time, with three to seven nodes.
+    @Test(arguments: [3, 5, 7]) func aDeathIsDetectedInAFifthOfASecond(count: Int) {
         var worst = Duration.zero
         for seed in 1...50 as ClosedRange<UInt64> {
             var network = Network(seed: seed, Array(Self.names.prefix(count)))
@@ -21,7 +21,7 @@ import Wire
             #expect(silences.count == count - 1, "seed \(seed)")
             for at in silences { worst = max(worst, death.duration(to: at)) }
         }
-        // One who asks and answers at once may be heard in the wrong order, and asks once more.
+        // If a peer's probe and its reply arrive out of order, one more probe is needed.
         #expect(worst <= .milliseconds(244))
         #expect(worst >= .milliseconds(203), "the test is to see the worst case")
     }
@@ -47,8 +47,8 @@ import Wire
         #expect(network.steady["pi2"]?["pi1"] == false)
     }
 
-    /// A switch or an access point drops multicast: the owner beats for each by itself, and its death is known as soon.
-    @Test func aDeathIsKnownAsSoonWhereMulticastIsDropped() {
+    /// A switch or an access point drops multicast: the owner falls back to unicast, and its death is detected as fast.
+    @Test func aDeathIsDetectedAsFastWithoutMulticast() {
         var worst = Duration.zero
         for seed in 1...50 as ClosedRange<UInt64> {
             var network = Network(seed: seed, Array(Self.names.prefix(3)))
@@ -68,7 +68,7 @@ import Wire
         #expect(worst <= .milliseconds(244))
     }
 
-    /// The nodes without addresses ask the owner about each other, and its answers must not hide its missing beats.
+    /// Nodes without addresses probe each other through the owner. Its replies must not hide its missing heartbeats.
     @Test(.slow, arguments: [3, 5, 7]) func allNodesChangeToUnicastWithinSeconds(count: Int) {
         let names = Array(Self.names.prefix(count))
         for seed in 1...20 as ClosedRange<UInt64> {
@@ -90,13 +90,13 @@ import Wire
         }
     }
 
-    /// Where multicast arrives, a beat is one packet.
-    @Test(.slow) func nobodyIsSentBeatsOfItsOwnWithoutNeed() {
+    /// Where multicast works, a heartbeat is one packet.
+    @Test(.slow) func unicastHeartbeatsAreSentOnlyWhileMulticastFails() {
         var network = Network(seed: 1, Array(Self.names))
         network.handle(.claims(count: 2), by: "pi1")
         network.run(for: .seconds(8))
         #expect((90...102).contains(network.packetCount))
-        // Once it does again, it is found out.
+        // The unicast fallback ends once multicast works again.
         network.carriesGroups = false
         network.run(for: .seconds(5))
         #expect(network.nodes["pi1"]?.instance.unreachedMembers(at: network.now).count == 6)
@@ -107,9 +107,9 @@ import Wire
         #expect((90...102).contains(network.packetCount))
     }
 
-    /// Silence that was a fault says nothing about the link: who is heard again is given no more time than before, and
-    /// neither are the others by a node that was cut off itself. A question more may be asked, of 25 ms.
-    @Test func aFaultThatIsOverCostsNoTime() {
+    /// An outage says nothing about the link's jitter: a node that is back gets no longer timeout, and a node that was
+    /// cut off itself gives its peers none either. One more probe, of 25 ms, may be needed.
+    @Test func aPastOutageDoesNotSlowDetection() {
         for isCutOff in [false, true] {
             var worst = Duration.zero
             for seed in 1...30 as ClosedRange<UInt64> {
@@ -131,8 +131,8 @@ import Wire
         }
     }
 
-    /// Beats that were not read at once count from when they came: what is due then does not depend on it.
-    @Test(arguments: [0, 30, 79] as [Int64]) func aBeatCountsFromWhenItCame(lateMilliseconds: Int64) {
+    /// A heartbeat that is read late counts from its arrival, so the deadline does not depend on the delay.
+    @Test(arguments: [0, 30, 79] as [Int64]) func aHeartbeatCountsFromItsArrival(lateMilliseconds: Int64) {
         let late = Duration.milliseconds(lateMilliseconds)
         var rng = PRNG(seed: 1)
         var instance = Instance(name: "pi2", instance: 2)
@@ -149,8 +149,8 @@ import Wire
         #expect(wake == Instant.zero.advanced(by: .milliseconds(1_600 + 192)))
     }
 
-    /// With nobody else to ask, the owner has more time to answer.
-    @Test func ofTwoNodesTheOtherTakesLonger() {
+    /// Without an indirect prober, the owner has more time to reply.
+    @Test func detectionTakesLongerWithTwoNodes() {
         var network = Network(seed: 1, ["pi1", "pi2"])
         network.handle(.claims(count: 1), by: "pi1")
         network.run(for: .seconds(1))
@@ -161,12 +161,12 @@ import Wire
         #expect(silences.count == 1 && silences[0] > .milliseconds(182) && silences[0] < .milliseconds(264))
     }
 
-    /// 5 % of all packets lost, each by itself, for a simulated day: questions are asked, and nobody is called silent.
-    @Test(.slow) func lossAloneSilencesNobody() {
+    /// 5 % of all packets are lost independently: probes are sent, but no node is declared unreachable.
+    @Test(.slow) func packetLossAloneMakesNoNodeUnreachable() {
         var network = Network(seed: 5, ["pi1", "pi2", "pi3"])
         network.lossPercent = 5
         for name in network.nodes.keys.sorted() { network.handle(.claims(count: 1), by: name) }
-        // A day has 3.2 million beats; an hour here, the day in the soak.
+        // A day has 3.2 million heartbeats; an hour here, the day in the soak.
         network.run(for: .seconds(3_600))
         #expect(network.told.filter { $0.report.isSilence }.isEmpty)
         let inquiries = network.nodes.values.reduce(0) { $0 + $1.instance.inquiryCount }
@@ -175,8 +175,8 @@ import Wire
         #expect(perSecond <= 3 * 14, "an owner sends a beat each 80 ms and little more")
     }
 
-    /// A link that works one way only: who does not hear the owner learns from others that it lives.
-    @Test func whoAloneDoesNotHearTheOwnerIsTold() {
+    /// A one-way link: the node that misses the owner's heartbeats learns from its peers that the owner is alive.
+    @Test func indirectProbesKeepAnOwnerAliveOverAOneWayLink() {
         var network = Network(seed: 2, ["pi1", "pi2", "pi3"])
         network.handle(.claims(count: 1), by: "pi1")
         network.run(for: .seconds(1))
@@ -186,8 +186,8 @@ import Wire
         #expect((network.nodes["pi2"]?.instance.inquiryCount ?? 0) > 10)
     }
 
-    /// A process that was stopped calls nobody silent, says that it was, and is called silent itself; then it is heard.
-    @Test func whoWasStoppedBlamesNobody() {
+    /// A stopped process blames no peer and reports its stall. Its peers declare it unreachable, then reachable again.
+    @Test func aStalledNodeDeclaresNoPeerUnreachable() {
         var network = Network(seed: 3, ["pi1", "pi2", "pi3"])
         for name in ["pi1", "pi2"] { network.handle(.claims(count: 1), by: name) }
         network.run(for: .seconds(1))
@@ -217,7 +217,7 @@ import Wire
         }
     }
 
-    /// Beats that come irregularly are given more time, within a bound: no false alarm, and a death is still found.
+    /// Irregular heartbeats get a longer, bounded timeout: no false alarm, and a death is still detected.
     @Test func aBadLinkIsGivenMoreTime() {
         var network = Network(seed: 4, ["pi1", "pi2", "pi3"])
         network.jitter = .milliseconds(300)
@@ -233,8 +233,8 @@ import Wire
         #expect(silences.allSatisfy { $0 < .seconds(4) }, "\(silences)")
     }
 
-    /// Who gives up its last address says so a few times and may then be silent.
-    @Test func whoAnswersForNothingIsNotMissed() {
+    /// A node that releases its last address says so a few times and may then stop its heartbeats.
+    @Test func aNodeWithoutAddressesMayStopItsHeartbeats() {
         var network = Network(seed: 6, ["pi1", "pi2", "pi3"])
         network.lossPercent = 20
         network.handle(.claims(count: 1), by: "pi1")
@@ -247,7 +247,7 @@ import Wire
         #expect(network.silences(of: "pi1").isEmpty)
     }
 
-    /// A restart is announced: the owner may be silent for so long and no longer.
+    /// A restart is announced: the owner may pause its heartbeats for that long and no longer.
     @Test func aRestartIsWaitedFor() {
         var network = Network(seed: 7, ["pi1", "pi2", "pi3"])
         network.handle(.claims(count: 1), by: "pi1")
@@ -262,7 +262,7 @@ import Wire
         #expect(network.overdue.isEmpty, "an announced silence gets no further grace")
     }
 
-    @Test func whetherANodeAnswersIsToldWhenItChanges() {
+    @Test func whetherANodeAnnouncesIsReportedWhenItChanges() {
         var network = Network(seed: 9, ["pi1", "pi2"])
         for count in [1, 2, 0, 1] as [Int] {
             network.handle(.claims(count: count), by: "pi1")
@@ -274,8 +274,8 @@ import Wire
         #expect(told == [true, false, true].map { .answering("pi1", $0) })
     }
 
-    /// What was recorded and is sent again keeps nobody alive, nor does a daemon of which gossip knows nothing.
-    @Test func recordedPacketsDoNotCount() {
+    /// Neither replayed packets nor those of a daemon that gossip does not know keep a node alive.
+    @Test func replayedPacketsDoNotCount() {
         var network = Network(seed: 8, ["pi1", "pi2"])
         network.handle(.claims(count: 1), by: "pi1")
         let beat = Beat(claimCount: 1, intervalMilliseconds: 75)
@@ -300,9 +300,9 @@ import Wire
         #expect(network.told.contains { $0.report == .replaced("pi1") } == isMember)
     }
 
-    /// Whom gossip does not call alive, after a cut perhaps, answers for addresses all the same where it beats: told
-    /// once a second, and taken back where gossip then names another daemon. What was recorded of it does not count.
-    @Test func aStrangerThatBeatsAnswers() {
+    /// A node that gossip does not list as alive, perhaps after a partition, counts as announcing while it sends
+    /// heartbeats: reported once a second, and retracted if gossip names another daemon. Replays do not count.
+    @Test func anUnknownSenderOfHeartbeatsCountsAsAnnouncing() {
         var network = Network(seed: 8, ["pi1", "pi2"])
         network.handle(.claims(count: 1), by: "pi1")
         network.run(for: .seconds(1))
@@ -326,8 +326,8 @@ import Wire
         #expect(network.told.count == 1)
     }
 
-    /// A node that is cut off notices that it hears nobody before it calls anybody silent; the others hear each other.
-    @Test(arguments: UInt64(1)...20) func whoHearsNobodySaysSoFirst(seed: UInt64) throws {
+    /// A node that is cut off reports its isolation before it declares a peer unreachable; the others stay in contact.
+    @Test(arguments: UInt64(1)...20) func aCutOffNodeReportsItsIsolationFirst(seed: UInt64) throws {
         var network = Network(seed: seed, ["pi1", "pi2", "pi3", "pi4"])
         for name in ["pi1", "pi2", "pi3"] { network.handle(.claims(count: 1), by: name) }
         network.run(for: .milliseconds(1_000 + Int64(seed) * 7))
@@ -340,7 +340,7 @@ import Wire
         #expect(first.report == .alone(true) && cut.duration(to: first.at) < .milliseconds(300))
         #expect(told.filter { $0.report == .alone(true) }.count == 1)
         #expect(Set(network.overdue.filter { $0.by == "pi1" }.map(\.report)) == [.overdue("pi2"), .overdue("pi3")])
-        // Somebody may be asked who has not been heard for a while; the answer comes at once.
+        // A peer that has sent nothing for a while may be probed; it replies at once.
         for name in others {
             let last = network.told.last { $0.by == name && [.alone(true), .alone(false)].contains($0.report) }
             #expect(last?.report != .alone(true))
@@ -350,7 +350,7 @@ import Wire
         #expect(network.told.contains { $0.by == "pi1" && $0.report == .alone(false) })
     }
 
-    /// One packet of a node without addresses still arrives after the cut, at any moment of the inquiries.
+    /// One packet of a node without addresses still arrives after the cut, at any moment of the probe rounds.
     @Test(arguments: Array(stride(from: Int64(0), through: 300, by: 10)))
     func aLatePacketDoesNotHideIsolation(delayMilliseconds: Int64) {
         var network = Network(seed: 1, ["pi1", "pi2", "pi3"])
@@ -382,15 +382,15 @@ import Wire
         return network
     }
 
-    /// The link is back after the last question was sent, and the claim arrives before the next beat.
-    @Test func aNewOwnerIsNotSilentBecauseTheLinkWasDown() {
+    /// The link is back after the last probe was sent, and the claim arrives before the next heartbeat.
+    @Test func aNewOwnerIsNotUnreachableBecauseTheLinkWasDown() {
         var network = newOwner(afterMilliseconds: 265)
         network.cuts = []
         network.run(for: .seconds(1))
         #expect(network.silences(of: "pi2").isEmpty)
     }
 
-    @Test(arguments: [Int64(0), 100, 265]) func isolationIsReportedBeforeANewOwnerIsSilent(delayMilliseconds: Int64) {
+    @Test(arguments: [Int64(0), 100, 265]) func isolationIsReportedBeforeANewOwnerIsLost(delayMilliseconds: Int64) {
         var network = newOwner(afterMilliseconds: delayMilliseconds)
         network.run(for: .seconds(1))
         let reports = network.told.filter { $0.by == "pi1" && $0.report != .lost("pi3") }.map(\.report)
@@ -398,8 +398,8 @@ import Wire
         #expect(network.silences(of: "pi2").count == 1)
     }
 
-    /// After a cut several nodes may have taken something: each is told of when its beat comes.
-    @Test func eachDifferenceIsToldOf() {
+    /// After a partition several nodes may have taken addresses: each mismatch is reported when its heartbeat arrives.
+    @Test func eachDigestMismatchIsReported() {
         var instance = Instance(name: "pi1", instance: 1)
         var rng = PRNG(seed: 1)
         func differences(_ sender: String, _ counter: UInt64, atMilliseconds time: Int64, digest: UInt64) -> [String] {
@@ -420,9 +420,9 @@ import Wire
         #expect(differences("pi2", 5, atMilliseconds: 200, digest: 9) == ["pi2"])
     }
 
-    /// An owner that dies before a node has heard it at all, which has just begun, is missed there too, as soon as by
-    /// the others.
-    @Test func whoDiesBeforeItIsHeardIsMissed() {
+    /// A node that has just started, and never got a heartbeat from an owner, detects that owner's death as fast as the
+    /// other nodes.
+    @Test func aDeathBeforeTheFirstHeartbeatIsDetected() {
         var network = Network(seed: 11, ["pi1", "pi2", "pi3"])
         network.handle(.claims(count: 1, digest: 7), by: "pi1")
         network.handle(.digests(["pi1": 7]), by: "pi2")
@@ -436,8 +436,8 @@ import Wire
         #expect(silences.count == 2 && silences.allSatisfy { death.duration(to: $0) <= .milliseconds(219) })
     }
 
-    /// One that only others believe to answer for something is asked, and not missed.
-    @Test func whoIsWronglyBelievedToAnswerIsNotMissed() {
+    /// A node that only its peers believe to own an address is probed, and not declared unreachable.
+    @Test func aNodeMistakenForAnOwnerIsNotDeclaredUnreachable() {
         var network = Network(seed: 12, ["pi1", "pi2", "pi3"])
         for name in ["pi2", "pi3"] { network.handle(.digests(["pi1": 7]), by: name) }
         network.run(for: .seconds(2))
@@ -447,8 +447,8 @@ import Wire
         #expect(network.packetCount == before)
     }
 
-    /// Who has nothing to answer for when it could be heard again is found all the same, within a second.
-    @Test func whoWasSilentIsLookedFor() {
+    /// A node that owns no address when it becomes reachable again is still found, within a second.
+    @Test func anUnreachableNodeIsProbedUntilItIsBack() {
         var network = Network(seed: 9, ["pi1", "pi2", "pi3"])
         network.handle(.claims(count: 1), by: "pi1")
         network.run(for: .seconds(1))

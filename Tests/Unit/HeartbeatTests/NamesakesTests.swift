@@ -15,7 +15,7 @@ import Wire
         return packet
     }
 
-    @Test func theAnswerOnTheWire() throws {
+    @Test func theReplyHasTheExpectedBytes() throws {
         let question: [UInt8] = [2, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x61, 9, 8, 7, 6, 1, 0x61]
         let expected: [UInt8] = [
             3, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x61, 9, 8, 7, 6,
@@ -24,7 +24,7 @@ import Wire
         #expect(answer(try Packet(question))?.bytes == expected)
     }
 
-    @Test func aHostIsReportedAsLongAsItAnswers() throws {
+    @Test func aHostIsReportedAsLongAsItReplies() throws {
         var (namesakes, rng) = (Namesakes(name: "a", instance: 1), PRNG(seed: 1))
         namesakes.suspect(2, at: there, now: .zero)
         for second in stride(from: 0, to: 200, by: 5) {
@@ -39,7 +39,7 @@ import Wire
         #expect(namesakes.nextDeadline == nil)
     }
 
-    @Test func thisDaemonIsNoNamesakeOfItself() {
+    @Test func aDaemonIsNotItsOwnDuplicate() {
         var namesakes = Namesakes(name: "a", instance: 1)
         namesakes.suspect(1, at: there, now: .zero)
         let question = Packet(sender: "a", instance: 1, counter: 0, body: .inquiry(number: 1, node: "a"))

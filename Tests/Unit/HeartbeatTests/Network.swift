@@ -1,12 +1,12 @@
 import Heartbeat
 import Wire
 
-/// Several Instances on one network with loss and delay, from a seed.
+/// Several failure detectors on one network with loss and delay, from a seed.
 struct Network {
     struct Node {
         var instance: Instance
         var isUp = true
-        /// What comes meanwhile waits.
+        /// Packets that arrive until then are queued.
         var frozenUntil: Instant?
         var wakeAt: Instant?
         var waiting: [Packet] = []
@@ -34,16 +34,16 @@ struct Network {
     var told: [Told] = []
     /// What each node has last reported of the others' steady heartbeats.
     private(set) var steady: [String: [String: Bool]] = [:]
-    /// The reports of inquiries, which are not in `told`.
+    /// The `.overdue` reports, which are not in `reports`.
     private(set) var overdue: [Told] = []
     var packetCount = 0
-    /// Of each packet to each receiver, by itself.
+    /// Applies to each packet and each receiver independently.
     var lossPercent = 0
     var delay = Duration.microseconds(200)
     var jitter = Duration.microseconds(200)
-    /// Which way nothing goes: from, to.
+    /// The directions in which all packets are dropped: from, to.
     var cuts: Set<[String]> = []
-    /// Whether what goes to all at once arrives.
+    /// Whether multicast is delivered.
     var carriesGroups = true
     private var arrivals: [Arrival] = []
     private var arrivalCount = 0
@@ -125,7 +125,7 @@ struct Network {
         handle(.timer, by: name)
     }
 
-    /// The times at which `node` was called silent, each by the first that did.
+    /// The times at which other nodes declared `node` unreachable.
     func silences(of node: String) -> [Instant] {
         told.compactMap { told in
             if case .silent(node, for: _) = told.report { told.at } else { nil }

@@ -39,19 +39,19 @@ import Wire
         ),
     ]
 
-    @Test(arguments: literal) func bytesBothWays(packet: Packet, bytes: [UInt8]) throws {
+    @Test(arguments: literal) func packetsEncodeAndDecode(packet: Packet, bytes: [UInt8]) throws {
         #expect(packet.bytes == bytes)
         #expect(try Packet(bytes) == packet)
     }
 
-    @Test(arguments: literal) func whatIsCutShortOrTooLongIsRefused(packet: Packet, bytes: [UInt8]) {
+    @Test(arguments: literal) func aTruncatedOrOverlongPacketIsRefused(packet: Packet, bytes: [UInt8]) {
         for count in bytes.indices {
             #expect(throws: WireError.self) { try Packet(Array(bytes[..<count])) }
         }
         #expect(throws: WireError.invalid(field: "length", value: 1)) { try Packet(bytes + [0]) }
     }
 
-    @Test func whatIsNotKnownIsRefused() {
+    @Test func aBadKindVersionOrNameIsRefused() {
         var bytes = Self.literal[1].1
         bytes[0] = 4
         #expect(throws: WireError.invalid(field: "kind", value: 4)) { try Packet(bytes) }

@@ -31,14 +31,14 @@ import Wire
         #expect(rig.state?.reachability == .unreachable)
     }
 
-    @Test func aReplyFromAnotherInterfaceKeepsNothing() {
+    @Test func aReplyFromAnotherInterfaceKeepsNoAddresses() {
         var rig = Rig()
         rig.links = [Rig.radio]
         rig.loseHeartbeats()
         #expect(rig.state?.daemon == .silent)
     }
 
-    @Test func aReplyAfterAGapRestoresNothing() {
+    @Test func aReplyAfterAGapDoesNotRestoreTheGracePeriod() {
         var rig = Rig()
         rig.loseHeartbeats()
         rig.links = []
@@ -74,7 +74,7 @@ import Wire
         #expect(rig.directives.count { if case .connect = $0 { true } else { false } } <= 10)
     }
 
-    @Test func nobodyWaitsBesideAnOlderDaemon() {
+    @Test func thereIsNoGracePeriodBesideAnOlderDaemon() {
         var rig = Rig()
         rig.waitsForOwners = false
         rig.loseHeartbeats()

@@ -37,7 +37,7 @@ struct Rig: Clocked {
     var state: HostState? { hosts.states["pi2"] }
     var keepsAddresses: Bool { hosts.stalledOwners["pi2"] != nil }
 
-    /// Its heartbeats stop, and the inquiry ends without news.
+    /// Stops pi2's heartbeats; the probe round ends without a reply.
     mutating func loseHeartbeats() {
         hosts.suspect("pi2", at: now)
         act()

@@ -130,7 +130,7 @@ import Varlink
         #expect(StatusTable.age(seconds) == text)
     }
 
-    @Test func theCarriersOfAnAddressAreListed() throws {
+    @Test func theShareNodesOfAnAddressAreListed() throws {
         let carriers = #""carriers": [{"node": "pi1", "clients": 12}, {"node": "pi2", "clients": 7}], "advertisers""#
         let json = NodeStatus.busyJSON.replacing(#""advertisers""#, with: carriers)
         let table = """

@@ -165,7 +165,7 @@ import Wire
         #expect(Set(heard.states.dropFirst(6)) == [log + one, one + log])
     }
 
-    /// What an Instance reports that hears all of a recording.
+    /// What a `GossipProtocol` reports when it receives all of a recording.
     private static func replay(_ capture: Capture) throws -> (changes: [String], told: [[UInt8]], states: [[UInt8]]) {
         var timing = Timing.lan
         // It asks nobody: there is none that would answer.

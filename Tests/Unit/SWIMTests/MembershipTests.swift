@@ -99,7 +99,7 @@ import Wire
 
     // MARK: Suspect and dead
 
-    @Test func whatIsSaidOfAnOlderIncarnationOrOfStrangersIsIgnored() {
+    @Test func gossipAboutAnOlderIncarnationOrUnknownMembersIsIgnored() {
         var rig = Rig.group(of: 3)
         rig.receive(.alive(Alive(incarnation: 5, node: "c", address: .host(3))))
         rig.drain()
@@ -203,7 +203,7 @@ import Wire
         #expect(rig.incarnation == 2)
     }
 
-    /// The others would take the new address for a stranger's: this node leaves the old one first.
+    /// The others would take the new address for another node's: this node leaves the old one first.
     @Test func aNewAddressIsTakenAfterAFarewellAtTheOld() throws {
         var rig = Rig.group(of: 3)
         rig.send(.address(.host(20)))

@@ -3,8 +3,8 @@ import Wire
 
 @testable import SWIM
 
-/// One Instance, named "a", and a clock that the test moves: events in, directives out. Timers go off where they were
-/// asked for; whatever else happens to it is the test's to tell.
+/// One `GossipProtocol`, named "a", and a clock that the test moves: events in, directives out. Timers fire when they
+/// are due; every other event comes from the test.
 struct Rig: Clocked {
     var instance: Instance
     var now = Instant.zero
@@ -13,13 +13,13 @@ struct Rig: Clocked {
     var wakeAt: Instant?
     private var rng = PRNG(seed: 1)
 
-    /// An Instance that has begun and has told itself to nobody, as nobody is there.
+    /// A member that has started and knows no other member.
     init(timing: Timing = .lan, metadata: [UInt8] = []) {
         instance = Instance(name: "a", address: .host(1), metadata: metadata, timing: timing)
         send(.started)
     }
 
-    /// An Instance that knows "b", "c" and so on, `count` members with itself, and has nothing left to gossip.
+    /// A member that knows "b", "c" and so on, `count` members with itself, and has nothing left to gossip.
     static func group(of count: Int, timing: Timing = .lan) -> Rig {
         var rig = Rig(timing: timing)
         rig.receive(others(count).map { .alive($0) }, from: .host(2))

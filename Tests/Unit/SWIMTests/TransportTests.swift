@@ -5,7 +5,7 @@ import Wire
 
 @testable import SWIM
 
-/// Whole members on the loopback interface: an Instance each, with its sockets.
+/// Whole members on the loopback interface: a `GossipProtocol` each, with its sockets.
 @Suite struct TransportTests {
     private static let host = IPAddress.v4(IPv4Address(rawValue: 0x7F00_0001))
     private static let secret = Array("gooseberries and blackberries for breakfast".utf8)

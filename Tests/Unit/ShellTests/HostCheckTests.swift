@@ -29,11 +29,11 @@ import Wire
         "", "k8s", "tcp://127.0.0.1", "tcp://pihole:53", "ftp://127.0.0.1/", "http://127.0.0.1/a b",
         "tcp://127.0.0.1:53/x",
         "http://",
-    ]) func anythingElseIsNone(text: String) {
+    ]) func anInvalidCheckIsRefused(text: String) {
         #expect(CheckTarget(text) == nil)
     }
 
-    // MARK: When
+    // MARK: Timing
 
     @Test func twoFailuresInARowCount() {
         var pace = CheckPace()
@@ -49,8 +49,8 @@ import Wire
         #expect(pace.note(Self.pass, after: .milliseconds(5)).news == Self.pass)
     }
 
-    /// A hung program is known within a second of its first missing answer.
-    @Test func twoTimesThePatienceFitIntoASecond() {
+    /// A hung program is detected within a second of its first missing response.
+    @Test func twoTimeoutsFitIntoASecond() {
         #expect(CheckPace().limit * 2 + CheckPace.repeatPause < .seconds(1))
     }
 
@@ -63,7 +63,7 @@ import Wire
     }
 
     /// Three busy hosts would hand the address round for ever.
-    @Test func patienceGrowsWhereItWasTooShort() {
+    @Test func theTimeoutGrowsIfItWasTooShort() {
         var pace = CheckPace()
         pace.isUrgent = true
         let late = CheckResult(.fails, reason: "no answer within 350 ms")
@@ -80,15 +80,15 @@ import Wire
         #expect(pace.limit == .milliseconds(350))
     }
 
-    /// A program that has crashed was not given up too early.
-    @Test func aCrashTeachesNoPatience() {
+    /// A crash is no sign that the timeout was too short.
+    @Test func aCrashDoesNotRaiseTheTimeout() {
         var pace = CheckPace()
         for _ in 0..<2 { _ = pace.note(Self.failure, after: .milliseconds(1)) }
         _ = pace.note(Self.pass, after: .milliseconds(5))
         #expect(pace.limit == .milliseconds(350))
     }
 
-    /// When a server counts as one without etcd, in seconds: asked every two, it has none from 10 to 40.
+    /// The seconds at which a server's etcd is declared down or up: checked every two, it is down from 10 to 40.
     private func times(isOwner: Bool) -> [Int64] {
         var patience = EtcdPatience()
         return (0..<30).map { $0 * 2 }.filter { second in
@@ -99,9 +99,9 @@ import Wire
         }
     }
 
-    /// Without a quorum the host that answers is the last to say so, and the first to have its etcd back: the address
+    /// Without a quorum the owner is the last to report the outage, and the first to have its etcd back: the address
     /// stays.
-    @Test func withoutAQuorumNoServerIsBetterOff() {
+    @Test func withoutAQuorumTheOwnerFailsLastAndRecoversFirst() {
         #expect(times(isOwner: true) == [22, 40])
         #expect(times(isOwner: false) == [14, 46])
     }
@@ -117,7 +117,7 @@ import Wire
 
     // MARK: With a program
 
-    /// Turns the loop until there is news, and gives it.
+    /// Runs the loop until the check reports a result, and returns it.
     private func news(_ check: CheckTarget, isOwn: Bool = false, after change: () -> Void = {}) throws -> CheckResult? {
         let loop = try Loop()
         var result: CheckResult?
@@ -148,7 +148,7 @@ import Wire
         #expect(try news(.http(scheme: "http", place, path: "/"))?.verdict == .fails)
     }
 
-    @Test func noOtherHostIsAsked() throws {
+    @Test func aCheckOfAnotherHostIsRefused() throws {
         let elsewhere = SocketAddress(.v4(IPv4Address(rawValue: 0xC000_0201)), port: 53)
         let result = try news(.tcp(elsewhere))
         #expect(result == CheckResult(.fails, reason: "192.0.2.1 is not an address of this host"))

@@ -9,8 +9,8 @@ import Wire
     private static let probe = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0281)), on: 2)
     private static let maker = MACAddress(rawValue: 0xB827_EB12_3456)
 
-    /// Who may have a maker is looked up first, everybody else heard at once; and all is heard in the end.
-    @Test func reportsComeThrough() throws {
+    /// A report waits for the lookup if its MAC address may have a vendor; the others are delivered at once.
+    @Test func everyReportIsDelivered() throws {
         let loop = try Loop()
         var heard: [Prober.Report] = []
         let introductions = try Introductions(

@@ -27,7 +27,7 @@ import Wire
     }
 
     /// The daemon's side of the socket, with a program behind it that answers at once.
-    @Test func theAnswerIsHeard() throws {
+    @Test func theResponseIsDelivered() throws {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString)
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }

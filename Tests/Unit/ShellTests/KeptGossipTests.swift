@@ -4,7 +4,7 @@ import Wire
 @testable import Shell
 
 @Suite struct KeptGossipTests {
-    @Test func whatIsKeptIsReadAgain() throws {
+    @Test func theSavedStateIsReadBack() throws {
         let kept = KeptGossip(
             secrets: [Array("a/b\n".utf8), [0, 255]],
             peers: [
@@ -15,11 +15,11 @@ import Wire
     }
 
     @Test(arguments: ["", "{}", "[]", "{\"secrets\":[\"?\"],\"peers\":{}}", "{\"secrets\":[],\"peers\":[]}"])
-    func whatIsNoSuchFileIsRefused(text: String) {
+    func aMalformedFileIsRefused(text: String) {
         #expect(KeptGossip(Array(text.utf8)) == nil)
     }
 
-    @Test func entriesWithoutSenseAreLeftOut() {
+    @Test func invalidEntriesAreLeftOut() {
         let text = #"{"secrets":["","YQ=="],"peers":{"b":"somewhere","c":"10.0.0.3:7946"}}"#
         let kept = KeptGossip(Array(text.utf8))
         #expect(kept?.secrets == [[97]])

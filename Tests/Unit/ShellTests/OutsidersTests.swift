@@ -34,7 +34,7 @@ import Wire
         #expect(!outsiders.includes(other, at: .zero))
     }
 
-    @Test func aHostThatLivesBesideTheNodeStaysOut() {
+    @Test func aHostWithTheNameOfALiveNodeStaysBlocked() {
         var outsiders = refusing()
         #expect(outsiders.includes(other, at: at(1)))
         renew(&outsiders, at: 10)
@@ -44,7 +44,7 @@ import Wire
         #expect(Outsiders(kept: outsiders.kept).includes(other, at: .zero))
     }
 
-    /// Its last renewal arrives late, and the new daemon does not reach the API server.
+    /// The old daemon's last renewal arrives late, and the new daemon does not reach the API server.
     @Test func aNodeAtANewAddressIsAdmittedWhenTheRenewalsEnd() {
         var outsiders = refusing()
         renew(&outsiders, at: 2)
@@ -54,7 +54,7 @@ import Wire
         #expect(outsiders.kept == [:])
     }
 
-    @Test func whatTheClusterHasIsAdmitted() {
+    @Test func anAddressOfALeaseOrNodeIsAdmitted() {
         var outsiders = Outsiders(kept: [other: "b"])
         #expect(renew(&outsiders, at: 0, "10.0.0.9/24,edition:8.1") == [other: "b"])
         #expect(!outsiders.includes(other, at: .zero))
@@ -65,7 +65,7 @@ import Wire
         #expect(!outsiders.includes(other, at: at(2)))
     }
 
-    /// It sends by an interface that its Lease does not list, also after a restart.
+    /// The daemon sends from an interface that its Lease does not list, also after a restart.
     @Test func theDaemonOfTheLeaseMayHaveAnyAddress() {
         var outsiders = refusing()
         outsiders.hear("b", daemon: 7, at: other, now: at(2))
@@ -84,7 +84,7 @@ import Wire
         #expect(!outsiders.includes(other, at: .zero))
     }
 
-    @Test func theyAreKeptInTheFile() {
+    @Test func blockedHostsAreSavedInTheFile() {
         let text = #"{"outsiders":{"10.0.0.9":"b","nowhere":"c"},"peers":{},"secrets":[]}"#
         let kept = KeptGossip(Array(text.utf8))
         #expect(kept?.outsiders == [other: "b"])

@@ -7,7 +7,7 @@ import Wire
 
 /// kube-proxy's health, asked for on the loopback interface.
 @Suite struct ProxyHealthTests {
-    /// What stands for kube-proxy: answers each request with `answer`; nil for never.
+    /// A stand-in for kube-proxy: answers each request with `answer`, or never if that is nil.
     private final class Server {
         private final class Peer {
             let socket: TCPSocket
@@ -70,7 +70,7 @@ import Wire
         alarm.disarm()
     }
 
-    @Test func itIsAskedAgainAndAgainAndChangesAreTold() throws {
+    @Test func healthIsPolledAndChangesAreReported() throws {
         let loop = try Loop()
         let server = try Server(Self.answer("200 OK"))
         try server.open(on: loop)
@@ -85,7 +85,7 @@ import Wire
         withExtendedLifetime(health) {}
     }
 
-    @Test func theRulesAreLookedForUntilTheyAreFound() throws {
+    @Test func theRulesArePolledUntilTheyAreFound() throws {
         let loop = try Loop()
         let (server, metrics) = (try Server(Self.answer("200 OK")), try Server(Self.answer("404 Not Found")))
         for each in [server, metrics] { try each.open(on: loop) }
@@ -102,7 +102,7 @@ import Wire
         withExtendedLifetime(health) {}
     }
 
-    @Test func whereNobodyListensItIsNotHealthy() throws {
+    @Test func aClosedPortIsUnhealthy() throws {
         let loop = try Loop()
         var told: [Bool] = []
         // Nothing can listen on port 0, whereas a port that was free just now may go to another test.
@@ -113,7 +113,7 @@ import Wire
     }
 
     /// A host may be busy.
-    @Test func anAnswerThatTakesItsTimeIsWaitedFor() throws {
+    @Test func aSlowResponseIsWaitedFor() throws {
         let loop = try Loop()
         let server = try Server(nil)
         try server.open(on: loop)

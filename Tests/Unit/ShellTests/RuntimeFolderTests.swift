@@ -26,19 +26,19 @@ import Wire
             nodeAddresses: [.v4(IPv4Address(rawValue: 0xC0A8_020B)), .v6(IPv6Address(high: 1, low: 3))]),
         leftAt: Instant(nanoseconds: 1_500_000_000))
 
-    @Test func whatIsLeftIsFoundOnce() throws {
+    @Test func aHandoverIsReadOnlyOnce() throws {
         let place = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: place) }
         let folder = RuntimeFolder(place.path)
         #expect(folder.takeHandover() == nil)
-        // It is there at once: at its end a daemon does not wait for long.
+        // The file is written at once: a daemon that exits cannot wait for long.
         try folder.leave(Self.handover)
         #expect(folder.takeHandover() == Self.handover)
         #expect(folder.takeHandover() == nil)
     }
 
     @Test(arguments: ["", "{}", "[1]", #"{"leftAtNanoseconds": "now", "claims": []}"#])
-    func whatIsNoHandoverIsNone(text: String) {
+    func aMalformedHandoverIsRefused(text: String) {
         #expect(RuntimeFolder.decode(Array(text.utf8)) == nil)
     }
 

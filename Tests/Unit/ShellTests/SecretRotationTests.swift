@@ -4,7 +4,7 @@ import Wire
 @testable import Shell
 
 extension SecretRotation {
-    /// All that is accepted: first what is used for sending.
+    /// All accepted secrets, starting with the one used for sending.
     fileprivate var accepted: [[UInt8]] { [current].compactMap { $0 } + others }
 }
 
@@ -31,7 +31,7 @@ extension SecretRotation {
         #expect(rotation.accepted == [Self.old, Self.new])
     }
 
-    @Test func aNewSecretIsAcceptedThenUsedThenAlone() {
+    @Test func aNewSecretIsAcceptedThenUsedThenTheOldOneExpires() {
         var rotation = SecretRotation(kept: [], at: .zero)
         rotation.adopt(Self.old, at: .zero)
         rotation.adopt(Self.new, at: after(100))
@@ -50,8 +50,8 @@ extension SecretRotation {
         #expect(rotation.nextDeadline == nil)
     }
 
-    /// Whoever was away for long finds the others with the new secret alone.
-    @Test func whatWasKeptOverABootGivesWayAtOnce() {
+    /// A node that was down for long finds that the others accept only the new secret.
+    @Test func aSecretSavedBeforeABootIsReplacedAtOnce() {
         var rotation = SecretRotation(kept: [Self.old], at: .zero)
         #expect(rotation.accepted == [Self.old])
         rotation.adopt(Self.new, at: after(1))
@@ -60,7 +60,7 @@ extension SecretRotation {
         #expect(rotation.accepted == [Self.new, Self.third, Self.old])
     }
 
-    @Test func whatWasKeptAndIsConfirmedIsRotatedFromAsAnyOther() {
+    @Test func aConfirmedSavedSecretIsRotatedNormally() {
         var rotation = SecretRotation(kept: [Self.old, Self.third], at: .zero)
         rotation.adopt(Self.old, at: after(1))
         #expect(rotation.accepted == [Self.old, Self.third])

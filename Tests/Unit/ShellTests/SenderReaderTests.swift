@@ -26,7 +26,7 @@ import Wire
         #expect(SenderReader.sender(of: entry(TrackedConnection.udp, state: 0, timeout: 1)).isActive)
     }
 
-    @Test func oneConnectionOfManyIsEnough() {
+    @Test func oneOpenConnectionMakesASenderActive() {
         let (open, over) = (entry(state: 3, timeout: 86_400), entry(state: 7, timeout: 5, server: 2))
         #expect(!SenderReader.sender(of: over).isTranslated)
         let sender = SenderReader.sender(of: over, adding: SenderReader.sender(of: open))

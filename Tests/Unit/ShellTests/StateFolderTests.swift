@@ -8,7 +8,7 @@ import Wire
 @testable import Shell
 
 @Suite struct StateFolderTests {
-    /// What is read of a file with these contents.
+    /// The state that is read from a file with these contents.
     private func saved(_ contents: [UInt8]) throws -> Saved? { try folder(contents).saved }
 
     private func folder(_ contents: [UInt8]) throws -> StateFolder {
@@ -19,7 +19,7 @@ import Wire
         return try StateFolder(path)
     }
 
-    @Test func whatIsKeptIsReadAgain() throws {
+    @Test func theSavedStateIsReadBack() throws {
         let addresses = ["192.168.1.240", "fd00::5"].compactMap { IPAddress($0) }
         let keys = ["a", "b"].map { ObjectKey(namespace: "default", name: $0) }
         let kept = Saved(
@@ -56,7 +56,7 @@ import Wire
                 == Saved(announced: ["uid": ["192.168.1.240"]]))
     }
 
-    @Test func whatMakesNoSenseIsLeftOut() throws {
+    @Test func invalidEntriesAreLeftOut() throws {
         let text = #"""
             {"announced": {}, "remembered": {
               "192.168.1.240": ["default/b", "a", "/a", "a/", "a/b/c", "default/a"], "192.168.1.300": ["default/a"],

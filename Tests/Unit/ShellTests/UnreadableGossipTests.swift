@@ -5,13 +5,13 @@ import Wire
 @testable import SWIM
 @testable import Shell
 
-/// Whose unreadable gossip is a mistake, and whose is none of ours.
+/// Unreadable gossip is a problem if it comes from a node of this cluster, but not from an unknown sender.
 @Suite struct UnreadableGossipTests {
     private func host(_ number: UInt32) -> IPAddress { .v4(IPv4Address(rawValue: 0xC0A8_0200 + number)) }
 
     private func time(_ seconds: Int64) -> Instant { Instant(nanoseconds: seconds * 1_000_000_000) }
 
-    @Test func aStrangerIsToldOfOnceAndIsNoProblem() {
+    @Test func anUnknownSenderIsReportedOnceAndIsNoProblem() {
         var gossip = UnreadableGossip()
         #expect(gossip.note([host(50)], isOfGroup: { _ in false }, at: time(10)) == [host(50)])
         #expect(gossip.note([host(50), host(51)], isOfGroup: { _ in false }, at: time(20)) == [host(51)])
@@ -20,8 +20,8 @@ import Wire
         #expect(gossip.note(many, isOfGroup: { _ in false }, at: time(30)).count == 14)
     }
 
-    /// It may be switched off for good, and others may come.
-    @Test func aStrangerThatHasStoppedIsForgotten() {
+    /// The sender may be switched off for good, and others may come.
+    @Test func anUnknownSenderThatHasStoppedIsForgotten() {
         var gossip = UnreadableGossip()
         _ = gossip.note((50..<66).map { host($0) }, isOfGroup: { _ in false }, at: time(10))
         #expect(gossip.note([host(50), host(70)], isOfGroup: { _ in false }, at: time(3600)).isEmpty)
@@ -29,7 +29,7 @@ import Wire
         #expect(gossip.strangers == [host(50), host(70)])
     }
 
-    /// Also where a stranger gossips all the time beside it.
+    /// Also while an unknown sender gossips all the time.
     @Test func aNodeWithAnotherSecretIsAProblemUntilItIsMended() {
         var gossip = UnreadableGossip()
         let node = host(12)
@@ -43,14 +43,14 @@ import Wire
     }
 
     /// The API server may tell later which hosts are nodes.
-    @Test func aStrangerThatTurnsOutToBeANodeIsAProblem() {
+    @Test func anUnknownSenderThatTurnsOutToBeANodeIsAProblem() {
         var gossip = UnreadableGossip()
         _ = gossip.note([host(12)], isOfGroup: { _ in false }, at: time(10))
         #expect(gossip.note([host(12)], isOfGroup: { _ in true }, at: time(20)).isEmpty)
         #expect(gossip.member == host(12) && gossip.strangers.isEmpty)
     }
 
-    @Test func nodesLeasesAndMembersAreOfTheGroup() throws {
+    @Test func nodesLeasesAndMembersCountAsClusterHosts() throws {
         var book = PeerBook(
             configured: [SocketAddress(host(1), port: 7946)], port: 7946, families: [.ipv4],
             remembered: ["old": SocketAddress(host(2), port: 7946)], at: .zero)

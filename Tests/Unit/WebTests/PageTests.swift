@@ -34,7 +34,7 @@ import Testing
         #expect(calm.html.contains("<title>All is well – lbd on gooseberry</title>"))
     }
 
-    @Test func eachNodeHasWhatItAnswersFor() throws {
+    @Test func eachNodeListsTheAddressesItAnnounces() throws {
         let html = try Self.page().html
         #expect(html.contains("<li><b>192.168.2.129</b> default/db</li>"))
         #expect(html.contains("<a href=\"http://192.168.2.12:7472/\">blackberry</a>"))

@@ -44,7 +44,7 @@ import Wire
     }
 
     @Test(arguments: ["/", "/metrics", "/status.json"])
-    func noBeatWaitsForAnAnswer(path: String) throws {
+    func noHeartbeatWaitsForAResponse(path: String) throws {
         let (ticks, tickedMeanwhile) = (DispatchSemaphore(value: 0), DispatchSemaphore(value: 0))
         let server = try serve {
             // Only a tick after the start of the work counts.
