@@ -100,7 +100,9 @@ let package = Package(
             swiftSettings: optimized),
         module(
             "Membership", in: "Core",
-            dependencies: ["Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState"],
+            dependencies: [
+                "Wire", "Crypto", "Heartbeat", "NetLink", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState",
+            ],
             swiftSettings: optimized),
         module(
             "Allocation", in: "Core",
@@ -108,7 +110,9 @@ let package = Package(
             swiftSettings: optimized),
         module(
             "Layer2", in: "Core",
-            dependencies: ["Wire", "Heartbeat", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState", "Membership", "Allocation"],
+            dependencies: [
+                "Wire", "Heartbeat", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState", "Membership", "Allocation",
+            ],
             swiftSettings: optimized),
         module(
             "Balancer", in: "Core",
@@ -280,7 +284,8 @@ let package = Package(
         unitTests(
             "SampleTests",
             dependencies: [
-                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Config", "Reporting",
+                "Wire", "ARP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "ClusterState", "Membership",
+                "Allocation", "Layer2", "Balancer", "Config", "Reporting",
                 "ClusterSetup", "MDNS", "Bypass", "PortMapping", "Connections", "Rescheduling", "Apps",
                 "Notifications", "Shell", "TestFiles",
             ]),
@@ -290,12 +295,16 @@ let package = Package(
         unitTests("KubeWatchTests", dependencies: ["KubeWatch", "Wire", "EventLoop", "System", "TestClock"]),
         unitTests(
             "BalancerTests",
-            dependencies: ["Model", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Wire", "NetLink", "DHCP", "BGP", "SWIM", "KubeWatch", "TestClock"]),
+            dependencies: [
+                "Model", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Wire", "NetLink", "DHCP",
+                "BGP", "SWIM", "KubeWatch", "TestClock",
+            ]),
         .testTarget(
             name: "Simulation",
             dependencies: [
                 "Wire", "NetLink", "ARP", "DHCP", "BGP", "SWIM", "KubeWatch", "Heartbeat", "Model", "Discovery",
-                "Liveness", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Reporting", "Bypass", "Connections", "PortMapping", "Rescheduling", "TestTier",
+                "Liveness", "ClusterState", "Membership", "Allocation", "Layer2", "Balancer", "Reporting", "Bypass",
+                "Connections", "PortMapping", "Rescheduling", "TestTier",
             ],
             swiftSettings: optimized),
     ],

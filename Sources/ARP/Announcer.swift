@@ -59,10 +59,10 @@ public struct Announcer: Sendable {
 
     private let refreshInterval: Duration
     private var hardwareAddresses: [UInt32: MACAddress] = [:]
-    private var announcements: [UInt32: Announcements] = [:]
-    private(set) var clients = Clients()
-    private var telling = Telling()
-    private var rebalancing = Rebalancing()
+    private var announcements: [UInt32: AnnouncementQueue] = [:]
+    private(set) var clients = ClientTable()
+    private var unicastUpdates = UnicastUpdateQueue()
+    private var rebalancing = ShareRebalancer()
     private var isMuted = false
     /// Whether addresses taken now are inherited from the previous daemon, which holds until the first interface is
     /// known. An address taken later may have been another node's.
@@ -101,17 +101,21 @@ public struct Announcer: Sendable {
     }
 
     /// For each of `shares`, how many hosts each share node serves.
-    public func loads(at now: Instant) -> [IPAddress: [MACAddress: Int]] {
+    public func hostsPerShareNode(at now: Instant) -> [IPAddress: [MACAddress: Int]] {
         var clients = self.clients
-        return Dictionary(uniqueKeysWithValues: shares.map { ($0, $1.loads(of: clients.of($0, at: now))) })
+        return Dictionary(
+            uniqueKeysWithValues: shares.map {
+                ($0, $1.hostsPerShareNode(among: clients.activeClients(of: $0, at: now)))
+            })
     }
 
     /// Whether this node serves `host` for the shared `address`; nil if that host is not a known client.
-    func carries(_ host: IPAddress, at address: IPAddress, now: Instant) -> Bool? {
+    func isShareNode(for host: IPAddress, at address: IPAddress, now: Instant) -> Bool? {
         var clients = self.clients
-        let all = Array(clients.of(address, at: now))
+        let all = Array(clients.activeClients(of: address, at: now))
         guard let mac = all.first(where: { $0.id.host == host })?.hardwareAddress else { return nil }
-        return shares[address]?.carrier(of: mac, lastTold: all.lastTold(at: mac)).map(clients.own.contains)
+        return shares[address]?.shareNode(for: mac, lastNotified: all.lastNotifiedEntry(at: mac)).map(
+            clients.own.contains)
     }
 
     /// The clients of all addresses, most recently seen first.
@@ -125,39 +129,39 @@ public struct Announcer: Sendable {
     }
 
     /// When to call `beginIdleClientCheck`; nil while this node serves no client that belongs on another share node.
-    public var lookDue: Instant? { rebalancing.due }
+    public var idleCheckDue: Instant? { rebalancing.due }
 
     /// Returns the addresses for which `Event.senders` is needed now, and schedules the next check.
-    public mutating func lookForIdleClients(at now: Instant) -> Set<IPAddress> {
-        rebalancing.look(at: shares, clients, now: now)
+    public mutating func beginIdleClientCheck(at now: Instant) -> Set<IPAddress> {
+        rebalancing.beginIdleClientCheck(in: shares, clients, now: now)
     }
 
     /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
         case .received(let bytes, on: let index):
-            guard let frame = answer(bytes, on: index, at: now) else { return [] }
-            let wake = wake(at: clients.newsDue)
+            guard let frame = replyToRequest(bytes, on: index, at: now) else { return [] }
+            let wake = requestWakeUp(at: clients.publishDue)
             return wake.isEmpty ? [.send(frame, on: index)] : [.send(frame, on: index)] + wake
         case .take(let address, on: let index):
-            if !mayInherit, !isClaimed(address), shares[address] == nil { clients.doubt(address) }
-            announcements[index, default: Announcements()].claim(address, at: now)
-            return announce(on: [index], at: now, &rng)
+            if !mayInherit, !isClaimed(address), shares[address] == nil { clients.forgetCachedMACs(for: address) }
+            announcements[index, default: AnnouncementQueue()].add(address, at: now)
+            return sendDueAnnouncements(on: [index], at: now, &rng)
         case .release(let address, on: let index):
-            announcements[index]?.release(address)
+            announcements[index]?.remove(address)
             if !isClaimed(address) { tallies[address] = nil }
             return []
         case .carriers(of: let address, let share?):
             shares[address] = share
-            rebalancing.note(share, of: address, at: now)
-            if isClaimed(address) { telling.begin(misled(about: address, at: now), at: now) }
-            return tellClients(at: now)
+            rebalancing.updateShare(share, of: address, at: now)
+            if isClaimed(address) { unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now) }
+            return sendDueUnicastUpdates(at: now)
         case .carriers(of: let address, nil):
-            rebalancing.note(nil, of: address, at: now)
+            rebalancing.updateShare(nil, of: address, at: now)
             guard let index = shares.removeValue(forKey: address)?.interfaceIndex, isClaimed(address, on: index)
             else { return [] }
             // From here on it is as if the address had just been taken over.
-            announcements[index]?.release(address)
+            announcements[index]?.remove(address)
             return handle(.take(address, on: index), at: now, using: &rng)
         case .proxy(let address, let proxy):
             let isNew = proxies[address] == nil
@@ -167,14 +171,14 @@ public struct Announcer: Sendable {
             }
             // A client whose request the stalled owner has missed would retry only after a second.
             return Frame.announcement(of: address, at: proxy.owner).map {
-                .send($0.sent(from: own), on: proxy.interfaceIndex)
+                .send($0.withEthernetSource(own), on: proxy.interfaceIndex)
             }
         case .defend(let address, on: _) where shares[address] != nil:
-            remindClients(of: address, at: now)
-            return tellClients(at: now)
+            queueUnicastUpdates(for: address, at: now)
+            return sendDueUnicastUpdates(at: now)
         case .announceAll:
-            for index in announcements.keys { announcements[index]?.restart(at: now) }
-            return announce(on: announcements.keys.sorted(), at: now, &rng)
+            for index in announcements.keys { announcements[index]?.restartAllRounds(at: now) }
+            return sendDueAnnouncements(on: announcements.keys.sorted(), at: now, &rng)
         case .defend(let address, on: let index):
             guard let own = hardwareAddresses[index], isClaimed(address, on: index) else { return [] }
             let frames = Frame.announcement(of: address, at: own)
@@ -188,47 +192,52 @@ public struct Announcer: Sendable {
             clients.own = Set(hardwareAddresses.values).subtracting([.zero])
             // Not earlier: while the interface exists, the frames already sent on it count against its rate limit.
             if address == nil, !hasClaims(on: index) { announcements[index] = nil }
-            announcements[index]?.restart(at: now)
-            return announce(on: [index], at: now, &rng)
+            announcements[index]?.restartAllRounds(at: now)
+            return sendDueAnnouncements(on: [index], at: now, &rng)
         case .muted(let isMuted):
             self.isMuted = isMuted
-            return tellClients(at: now)
+            return sendDueUnicastUpdates(at: now)
         case .clients(let clients):
             for client in clients {
-                if client.isIdleReport(at: now) { move(client, at: now) } else { merge(client, at: now) }
-                noteCarrier(of: client.id, at: now)
+                if client.isIdleReport(at: now) {
+                    moveIdleClient(client, at: now)
+                } else {
+                    mergeClientFromPeer(client, at: now)
+                }
+                scheduleRebalancing(for: client.id, at: now)
             }
             for address in Set(clients.map(\.id.address)).sorted() where isClaimed(address) {
-                telling.begin(misled(about: address, at: now), at: now)
+                unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now)
             }
-            return tellClients(at: now)
+            return sendDueUnicastUpdates(at: now)
         case .senders(let senders):
-            return giveUpIdleClients(senders, at: now)
+            return moveOrReportIdleClients(senders, at: now)
         case .nodes(let addresses):
             clients.nodes = addresses
             return []
         case .timer:
             wakeAt = nil
-            let updates = clients.takeNews(at: now)
-            return (updates.isEmpty ? [] : [.share(updates)]) + announce(on: announcements.keys.sorted(), at: now, &rng)
+            let updates = clients.drainUpdatesToPublish(at: now)
+            return (updates.isEmpty ? [] : [.share(updates)])
+                + sendDueAnnouncements(on: announcements.keys.sorted(), at: now, &rng)
         }
     }
 
     /// Returns the reply to a valid request for an address served on this interface, and records the client.
-    private mutating func answer(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) -> Frame? {
+    private mutating func replyToRequest(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) -> Frame? {
         guard let frame = try? Frame(bytes) else {
             droppedCount += 1
             return nil
         }
-        if let own = hardwareAddresses[index], let client = frame.acknowledgement(to: own) {
-            telling.end(client)
+        if let own = hardwareAddresses[index], let client = frame.acknowledgingClient(to: own) {
+            unicastUpdates.remove(client)
             return nil
         }
         guard let request = Request(frame) else { return nil }
         guard let own = hardwareAddresses[index], listens(on: index, for: request.target) else { return nil }
         let isOwner = isClaimed(request.target, on: index)
         if isOwner { tallies[request.target, default: Tally()].requests += 1 }
-        guard request.isFor(own) else { return nil }
+        guard request.isAddressed(to: own) else { return nil }
         guard request.sender != .zero, !request.sender.isMulticast else {
             droppedCount += 1
             return nil
@@ -240,20 +249,21 @@ public struct Announcer: Sendable {
             conflictCount += 1
             return nil
         }
-        let proxy = isOwner ? nil : proxies[request.target].flatMap { $0.serves(request) ? $0 : nil }
+        let proxy = isOwner ? nil : proxies[request.target].flatMap { $0.shouldReply(to: request) ? $0 : nil }
         tallies[request.target]?.replies += 1
         if let share = shares[request.target] {
-            defer { noteCarrier(of: Client.ID(of: request.target, host: request.senderAddress), at: now) }
+            defer { scheduleRebalancing(for: Client.ID(of: request.target, host: request.senderAddress), at: now) }
             guard !isMuted else { return nil }
-            return share.answer(request, from: own, isOwner: isOwner || proxy != nil, clients: &clients, at: now)
+            return share.replyAndRecordClient(
+                request, from: own, isOwner: isOwner || proxy != nil, clients: &clients, at: now)
         }
         guard let owner = isOwner ? own : proxy?.owner else { return nil }
         if !isMuted {
             let client = Client.ID(of: request.target, host: request.senderAddress)
-            clients.hear(client, at: request.sender, told: owner, at: now)
-            telling.end(client)
+            clients.recordRequest(client, at: request.sender, repliedWith: owner, at: now)
+            unicastUpdates.remove(client)
         }
-        return request.answer(owner).sent(from: own)
+        return request.reply(withMAC: owner).withEthernetSource(own)
     }
 
     private mutating func countAnnouncement(of address: IPAddress, _ frames: Int) {
@@ -261,99 +271,110 @@ public struct Announcer: Sendable {
     }
 
     /// Sends the announcements that are due on the interfaces, and asks for a wake-up when the next ones are due.
-    private mutating func announce(on indexes: [UInt32], at now: Instant, _ rng: inout PRNG) -> [Directive] {
+    private mutating func sendDueAnnouncements(on indexes: [UInt32], at now: Instant, _ rng: inout PRNG) -> [Directive]
+    {
         var directives: [Directive] = []
         var earliest: Instant?
         for index in indexes {
             guard let own = hardwareAddresses[index] else { continue }
-            for address in announcements[index]?.next(at: now, refreshInterval: refreshInterval, using: &rng) ?? [] {
+            for address in announcements[index]?.popDueAddresses(at: now, refreshInterval: refreshInterval, using: &rng)
+                ?? []
+            {
                 // A broadcast would move every client away from its share node.
                 let frames = shares[address] == nil ? Frame.announcement(of: address, at: own) : []
                 directives += frames.map { .send($0, on: index) }
                 countAnnouncement(of: address, frames.count)
-                if announcements[index]?.isNew(address) == true { remindClients(of: address, at: now) }
+                if announcements[index]?.hasSentOnlyFirstRound(address) == true {
+                    queueUnicastUpdates(for: address, at: now)
+                }
             }
-            if let due = announcements[index]?.wake(at: now) { earliest = min(earliest ?? due, due) }
+            if let due = announcements[index]?.nextDeadline(at: now) { earliest = min(earliest ?? due, due) }
         }
-        return directives + tellClients(at: now) + wake(at: earliest)
+        return directives + sendDueUnicastUpdates(at: now) + requestWakeUp(at: earliest)
     }
 
     /// Merges another node's entry for a client. The owner of a share keeps the share node that it has chosen and
     /// notifies the client again, because an update that was delayed by a link outage looks fresh.
-    private mutating func merge(_ client: Client, at now: Instant) {
+    private mutating func mergeClientFromPeer(_ client: Client, at now: Instant) {
         guard let share = shares[client.id.address], isClaimed(client.id.address), !isMuted,
             let known = clients[client.id], share.carriers.contains(known.belief), known.belief != client.belief,
-            known.hardwareAddress == client.hardwareAddress, !rebalancing.hasStayed(known, by: client, at: now)
+            known.hardwareAddress == client.hardwareAddress,
+            !rebalancing.hasClientMissedMove(known, by: client, at: now)
         else { return clients.merge(client, at: now) }
-        telling.begin([known], at: now)
+        unicastUpdates.enqueue([known], at: now)
     }
 
     /// Schedules an idle check if the client now uses this node but belongs on another share node.
-    private mutating func noteCarrier(of id: Client.ID, at now: Instant) {
+    private mutating func scheduleRebalancing(for id: Client.ID, at now: Instant) {
         guard let share = shares[id.address], let client = clients[id], clients.own.contains(client.belief) else {
             return
         }
-        rebalancing.note(client.hardwareAddress, on: client.belief, in: share, at: now)
+        rebalancing.scheduleCheckIfMisplaced(client.hardwareAddress, on: client.belief, in: share, at: now)
     }
 
     /// Reports this node's idle clients that belong elsewhere, or moves them if it is the owner.
-    private mutating func giveUpIdleClients(_ senders: [IPAddress: [Sender]], at now: Instant) -> [Directive] {
+    private mutating func moveOrReportIdleClients(_ senders: [IPAddress: [Sender]], at now: Instant) -> [Directive] {
         guard !isMuted else { return [] }
         var idle: [Client] = []
         for (address, senders) in senders.sorted(by: { $0.key < $1.key }) {
             guard let share = shares[address] else { continue }
-            idle += rebalancing.idleHosts(of: address, in: share, clients, senders: senders, at: now)
+            idle += rebalancing.movableIdleHosts(of: address, in: share, clients, senders: senders, at: now)
         }
-        let reports = idle.prefix(Rebalancing.reportLimit).map { $0.idleReport(at: now) }
-        for report in reports { move(report, at: now) }
+        let reports = idle.prefix(ShareRebalancer.reportLimit).map { $0.idleReport(at: now) }
+        for report in reports { moveIdleClient(report, at: now) }
         let foreign = reports.filter { !isClaimed($0.id.address) }
-        return (foreign.isEmpty ? [] : [.share(foreign)]) + tellClients(at: now)
+        return (foreign.isEmpty ? [] : [.share(foreign)]) + sendDueUnicastUpdates(at: now)
     }
 
     /// As the owner, moves a host that its share node has reported as idle.
-    private mutating func move(_ report: Client, at now: Instant) {
+    private mutating func moveIdleClient(_ report: Client, at now: Instant) {
         guard let share = shares[report.id.address], isClaimed(report.id.address), !isMuted else { return }
-        let entries = clients.of(report.id.address, at: now).filter { $0.hardwareAddress == report.hardwareAddress }
-        guard let host = entries.lastTold(at: report.hardwareAddress) else { return }
+        let entries = clients.activeClients(of: report.id.address, at: now).filter {
+            $0.hardwareAddress == report.hardwareAddress
+        }
+        guard let host = entries.lastNotifiedEntry(at: report.hardwareAddress) else { return }
         // The reporter has missed that the host has moved, so its report is void. Publish the host's entry again.
-        guard host.belief == report.belief else { return clients.tell(host.id, of: host.belief, at: now) }
-        guard let node = rebalancing.destination(of: host, in: share, at: now) else { return }
-        for entry in entries { clients.tell(entry.id, of: node, at: now) }
-        telling.begin(entries, at: now)
+        guard host.belief == report.belief else { return clients.recordNotification(host.id, of: host.belief, at: now) }
+        guard let node = rebalancing.targetShareNode(for: host, in: share, at: now) else { return }
+        for entry in entries { clients.recordNotification(entry.id, of: node, at: now) }
+        unicastUpdates.enqueue(entries, at: now)
     }
 
     /// The clients that have cached the MAC address of a node that does not serve `address`.
-    private mutating func misled(about address: IPAddress, at now: Instant) -> [Client] {
+    private mutating func clientsWithStaleMAC(for address: IPAddress, at now: Instant) -> [Client] {
         let right = shares[address]?.carriers ?? clients.own
-        return clients.of(address, at: now).filter { !right.contains($0.belief) }
+        return clients.activeClients(of: address, at: now).filter { !right.contains($0.belief) }
     }
 
     /// Queues unicast updates for the clients that an announcement of `address` may miss: in a share, all of them.
-    private mutating func remindClients(of address: IPAddress, at now: Instant) {
-        telling.begin(misled(about: address, at: now), at: now)
-        if shares[address] != nil { telling.begin(Array(clients.of(address, at: now)), isUrgent: false, at: now) }
+    private mutating func queueUnicastUpdates(for address: IPAddress, at now: Instant) {
+        unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now)
+        if shares[address] != nil {
+            unicastUpdates.enqueue(Array(clients.activeClients(of: address, at: now)), isUrgent: false, at: now)
+        }
     }
 
     /// Sends the unicast updates that are due. Each gives one client the MAC address to use.
-    private mutating func tellClients(at now: Instant) -> [Directive] {
+    private mutating func sendDueUnicastUpdates(at now: Instant) -> [Directive] {
         guard !isMuted else { return [] }
         var directives: [Directive] = []
-        while let id = telling.next(at: now) {
+        while let id = unicastUpdates.popDueClient(at: now) {
             guard let client = clients[id] else { continue }
             let ownMACs = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
-            let lastTold = clients.lastTold(of: id.address, at: client.hardwareAddress, now: now)
-            let node = shares[id.address]?.carrier(of: client.hardwareAddress, lastTold: lastTold)
+            let lastTold = clients.lastNotifiedEntry(of: id.address, at: client.hardwareAddress, now: now)
+            let node = shares[id.address]?.shareNode(for: client.hardwareAddress, lastNotified: lastTold)
             for (index, own) in ownMACs.sorted(by: { $0.key < $1.key }) {
-                let frames = Frame.notice(to: client, station: node ?? own)
-                directives += frames.map { .send($0.sent(from: own), on: index) }
-                clients.tell(id, of: node ?? own, at: now)
+                let frames = Frame.unicastUpdate(to: client, withMAC: node ?? own)
+                directives += frames.map { .send($0.withEthernetSource(own), on: index) }
+                clients.recordNotification(id, of: node ?? own, at: now)
             }
         }
-        return directives + wake(at: telling.wake(at: now)) + wake(at: clients.newsDue)
+        return directives + requestWakeUp(at: unicastUpdates.nextDeadline(at: now))
+            + requestWakeUp(at: clients.publishDue)
     }
 
     /// Requests a wake-up at `due`, unless an earlier one is pending.
-    private mutating func wake(at due: Instant?) -> [Directive] {
+    private mutating func requestWakeUp(at due: Instant?) -> [Directive] {
         guard let due, due < wakeAt ?? Instant(nanoseconds: .max) else { return [] }
         wakeAt = due
         return [.wake(at: due)]

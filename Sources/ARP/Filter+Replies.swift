@@ -13,11 +13,12 @@ extension Filter {
     }
 
     private static let advertisements = Filter(
-        instructions: check(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
-            + check(
+        instructions: dropUnlessEqual(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
+            + dropUnlessEqual(
                 Code.loadHalfWord, NeighborOffset.nextHeaderAndHopLimit,
                 UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
-            + check(Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborAdvertisement.type) << 8) + [
+            + dropUnlessEqual(Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborAdvertisement.type) << 8)
+            + [
                 BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))
             ])
 

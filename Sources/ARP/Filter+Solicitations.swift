@@ -15,25 +15,27 @@ extension Filter {
     /// IPv4 ranges are ignored. It compares only the bits that all addresses of a range share, so it may accept some
     /// addresses more, never fewer.
     public static func solicitations(for ranges: [AddressRange]) -> Filter {
-        var program = check(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
-        program += check(
+        var program = dropUnlessEqual(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
+        program += dropUnlessEqual(
             Code.loadHalfWord, NeighborOffset.nextHeaderAndHopLimit,
             UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
-        program += check(Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborSolicitation.type) << 8)
-        return Filter(instructions: program + targets(in: ranges))
+        program += dropUnlessEqual(
+            Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborSolicitation.type) << 8)
+        return Filter(instructions: program + acceptTargets(in: ranges))
     }
 
     /// Accepts a target that may lie in one of `ranges`, and drops all others.
-    static func targets(in ranges: [AddressRange]) -> [BPFInstruction] {
+    static func acceptTargets(in ranges: [AddressRange]) -> [BPFInstruction] {
         let prefixes = Set(ranges.compactMap(CommonPrefix.init)).sorted { ($0.length, $0.bits) < ($1.length, $1.bits) }
         let accept = BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))
         let drop = BPFInstruction(code: Code.returnConstant, operand: 0)
-        let program = prefixes.count > maximumPrefixes ? [accept] : prefixes.flatMap { compare($0, then: accept) }
+        let program =
+            prefixes.count > maximumPrefixes ? [accept] : prefixes.flatMap { matchTargetPrefix($0, then: accept) }
         return program + [drop]
     }
 
     /// Continues if the field has this value, else drops the frame.
-    static func check(_ load: UInt16, _ offset: UInt32, _ value: UInt32) -> [BPFInstruction] {
+    static func dropUnlessEqual(_ load: UInt16, _ offset: UInt32, _ value: UInt32) -> [BPFInstruction] {
         [
             BPFInstruction(code: load, operand: offset),
             BPFInstruction(code: Code.jumpIfEqual, jumpTrue: 1, operand: value),
@@ -42,7 +44,7 @@ extension Filter {
     }
 
     /// Accepts a target with this prefix, else continues.
-    private static func compare(_ prefix: CommonPrefix, then accept: BPFInstruction) -> [BPFInstruction] {
+    private static func matchTargetPrefix(_ prefix: CommonPrefix, then accept: BPFInstruction) -> [BPFInstruction] {
         var program = [accept]
         // Built from the last word to the first: each step must know how many instructions to skip.
         for word in (0..<4).reversed() {

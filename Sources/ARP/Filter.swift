@@ -46,7 +46,7 @@ public struct Filter: Hashable, Sendable {
     /// that are not sent to all hosts; IPv6 ranges are ignored. If more than `maximumRanges` are left after merging,
     /// the nearest ones are joined: the program then accepts a few addresses more, never fewer.
     public init(for ranges: [AddressRange]) {
-        let targets = Self.joined(Self.merged(ranges), limit: Self.maximumRanges)
+        let targets = Self.joinNearestRanges(Self.mergedIPv4Ranges(ranges), limit: Self.maximumRanges)
         // The program ends with two returns: one drops the packet, one accepts it.
         let drop = 10 + 2 * targets.count
         let accept = drop + 1
@@ -89,7 +89,7 @@ public struct Filter: Hashable, Sendable {
     }
 
     /// The IPv4 ranges in ascending order; those that overlap or touch are merged.
-    static func merged(_ ranges: [AddressRange]) -> [ClosedRange<UInt32>] {
+    static func mergedIPv4Ranges(_ ranges: [AddressRange]) -> [ClosedRange<UInt32>] {
         var merged: [ClosedRange<UInt32>] = []
         for range in ranges.sorted() {
             guard case .v4(let first) = range.first, case .v4(let last) = range.last else { continue }
@@ -108,7 +108,7 @@ public struct Filter: Hashable, Sendable {
 
     /// Closes the smallest gaps until at most `limit` ranges are left. `ranges` must ascend, and must not overlap or
     /// touch.
-    static func joined(_ ranges: [ClosedRange<UInt32>], limit: Int) -> [ClosedRange<UInt32>] {
+    static func joinNearestRanges(_ ranges: [ClosedRange<UInt32>], limit: Int) -> [ClosedRange<UInt32>] {
         let excess = ranges.count - limit
         guard excess > 0 else { return ranges }
         // The indexes of the ranges that are joined to the one before them.

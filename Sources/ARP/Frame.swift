@@ -36,7 +36,7 @@ public enum Frame: Hashable, Sendable {
         case .v4(let address):
             [Packet.Operation.request, .reply].map { .arp(.gratuitous($0, for: address, from: hardwareAddress)) }
         case .v6(let address):
-            [.ndp(.unsolicited(for: address, from: hardwareAddress))]
+            [.ndp(.unsolicitedAdvertisement(for: address, from: hardwareAddress))]
         }
     }
 }

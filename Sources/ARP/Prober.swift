@@ -79,7 +79,7 @@ public struct Prober: Sendable {
     }
 
     /// A probe that has begun.
-    private struct Inquiry {
+    private struct ActiveProbe {
         var sentCount = 0
         /// When the next frame is due; after the last frame, when the probe ends.
         var dueAt: Instant
@@ -88,14 +88,14 @@ public struct Prober: Sendable {
     /// A host that was seen to have an address.
     private struct Sighting: Hashable {
         var probe: ScopedAddress
-        var station: MACAddress
+        var mac: MACAddress
     }
 
-    private var stations: [UInt32: MACAddress] = [:]
+    private var interfaceMACs: [UInt32: MACAddress] = [:]
     private var watched: [AddressRange] = []
     /// When each sighting was last reported.
     private var sightings: [Sighting: Instant] = [:]
-    private var inquiries: [ScopedAddress: Inquiry] = [:]
+    private var activeProbes: [ScopedAddress: ActiveProbe] = [:]
     /// The probes under way, by the number of frames sent. The intervals are the same for all, so each queue stays in
     /// order.
     private var queues = [[ScopedAddress]](repeating: [], count: probeCount + 1)
@@ -114,47 +114,47 @@ public struct Prober: Sendable {
     public init() {}
 
     /// Whether replies are awaited on the interface with this index.
-    public func isProbing(on index: UInt32) -> Bool { inquiries.keys.contains { $0.interfaceIndex == index } }
+    public func isProbing(on index: UInt32) -> Bool { activeProbes.keys.contains { $0.interfaceIndex == index } }
 
     /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var directives: [Directive] = []
         switch event {
         case .interfaces(let macs):
-            self.stations = macs
+            self.interfaceMACs = macs
         case .probe(let probe):
-            guard inquiries[probe] == nil else { return [] }
-            guard inquiries.count < Self.probeLimit, stations[probe.interfaceIndex] != nil else {
+            guard activeProbes[probe] == nil else { return [] }
+            guard activeProbes.count < Self.probeLimit, interfaceMACs[probe.interfaceIndex] != nil else {
                 return [.report(.failed(probe))]
             }
-            if inquiries.isEmpty { draw(at: now, using: &rng) }
-            inquiries[probe] = Inquiry(dueAt: beginsAt)
-            if inquiries.count > Self.calmLimit { burstLimit = Self.hurriedBurst }
+            if activeProbes.isEmpty { chooseRandomDelays(at: now, using: &rng) }
+            activeProbes[probe] = ActiveProbe(dueAt: beginsAt)
+            if activeProbes.count > Self.calmLimit { burstLimit = Self.hurriedBurst }
             queues[0].append(probe)
-            act(at: now, &directives)
+            sendAndFinishDueProbes(at: now, &directives)
         case .unsent(let probe):
-            end(probe, .failed(probe), &directives)
+            finishProbe(probe, .failed(probe), &directives)
         case .watch(let ranges):
             watched = ranges
             if ranges.isEmpty { sightings = [:] }
         case .received(let bytes, on: let index):
-            hear(bytes, on: index, at: now, &directives)
+            handleFrame(bytes, on: index, at: now, &directives)
         case .timer:
             wakeAt = nil
-            act(at: now, &directives)
+            sendAndFinishDueProbes(at: now, &directives)
         }
         return directives
     }
 
-    private mutating func draw(at now: Instant, using rng: inout PRNG) {
+    private mutating func chooseRandomDelays(at now: Instant, using rng: inout PRNG) {
         beginsAt = now.advanced(by: .nanoseconds(Int64.random(in: 0...Self.probeWait.nanoseconds, using: &rng)))
         let (least, most) = Self.probeInterval
         interval = .nanoseconds(Int64.random(in: least.nanoseconds...most.nanoseconds, using: &rng))
         burstLimit = Self.calmBurst
     }
 
-    private mutating func end(_ probe: ScopedAddress, _ report: Report, _ directives: inout [Directive]) {
-        guard let active = inquiries.removeValue(forKey: probe) else { return }
+    private mutating func finishProbe(_ probe: ScopedAddress, _ report: Report, _ directives: inout [Directive]) {
+        guard let active = activeProbes.removeValue(forKey: probe) else { return }
         queues[active.sentCount].removeAll { $0 == probe }
         directives.append(.report(report))
     }
@@ -164,15 +164,15 @@ extension Prober {
     // MARK: Time
 
     /// Sends the frames that are due, as far as the burst allows, and ends the probes whose time is over.
-    private mutating func act(at now: Instant, _ directives: inout [Directive]) {
+    private mutating func sendAndFinishDueProbes(at now: Instant, _ directives: inout [Directive]) {
         var reports: [Directive] = []
-        while let probe = queues[Self.probeCount].first, let active = inquiries[probe], active.dueAt <= now {
-            end(probe, stations[probe.interfaceIndex] == nil ? .failed(probe) : .free(probe), &reports)
+        while let probe = queues[Self.probeCount].first, let active = activeProbes[probe], active.dueAt <= now {
+            finishProbe(probe, interfaceMACs[probe.interfaceIndex] == nil ? .failed(probe) : .free(probe), &reports)
         }
         while burstCount < burstLimit || nextBurstAt <= now, let probe = nextToSend(at: now) {
             if nextBurstAt <= now { (burstCount, nextBurstAt) = (0, now.advanced(by: Self.burstInterval)) }
             burstCount += 1
-            send(probe, at: now, &directives)
+            sendProbe(probe, at: now, &directives)
         }
         directives += reports
         guard let next = nextDeadline, next != wakeAt else { return }
@@ -183,24 +183,24 @@ extension Prober {
     /// The probe with the most frames sent, of those that are due: probes under way keep their intervals.
     private func nextToSend(at now: Instant) -> ScopedAddress? {
         queues.dropLast().reversed().lazy.compactMap(\.first).first { probe in
-            inquiries[probe].map { $0.dueAt <= now } ?? false
+            activeProbes[probe].map { $0.dueAt <= now } ?? false
         }
     }
 
-    private mutating func send(_ probe: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
-        guard var active = inquiries[probe], let own = stations[probe.interfaceIndex] else {
-            return end(probe, .failed(probe), &directives)
+    private mutating func sendProbe(_ probe: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
+        guard var active = activeProbes[probe], let own = interfaceMACs[probe.interfaceIndex] else {
+            return finishProbe(probe, .failed(probe), &directives)
         }
         queues[active.sentCount].removeFirst()
         active.sentCount += 1
         active.dueAt = now.advanced(by: active.sentCount < Self.probeCount ? interval : Self.announceWait)
         queues[active.sentCount].append(probe)
-        inquiries[probe] = active
+        activeProbes[probe] = active
         directives.append(.send(.probe(for: probe.address, from: own), for: probe))
     }
 
     private var nextDeadline: Instant? {
-        let heads = queues.map { queue in queue.first.flatMap { inquiries[$0]?.dueAt } }
+        let heads = queues.map { queue in queue.first.flatMap { activeProbes[$0]?.dueAt } }
         let frame = heads.dropLast().compactMap { $0 }.min().map {
             burstCount < burstLimit ? $0 : max($0, nextBurstAt)
         }
@@ -210,17 +210,19 @@ extension Prober {
     // MARK: Frames
 
     /// Ends the probe that a frame conflicts with, or reports the use of a watched address. Ignores other frames.
-    private mutating func hear(
+    private mutating func handleFrame(
         _ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant, _ directives: inout [Directive]
     ) {
-        guard let frame = try? Frame(bytes), let (address, mac) = frame.bearer ?? frame.seeker else { return }
+        guard let frame = try? Frame(bytes), let (address, mac) = frame.claimedAddress ?? frame.probedAddress else {
+            return
+        }
         // One interface of this node may receive what another one sends.
-        guard mac != .zero, !mac.isMulticast, !stations.values.contains(mac) else { return }
+        guard mac != .zero, !mac.isMulticast, !interfaceMACs.values.contains(mac) else { return }
         let probe = ScopedAddress(address, on: index)
-        guard inquiries[probe] == nil else { return end(probe, .used(probe, by: mac), &directives) }
+        guard activeProbes[probe] == nil else { return finishProbe(probe, .used(probe, by: mac), &directives) }
         // A host that probes for an address does not have it. The owner replies, and the host leaves the address alone.
-        guard frame.seeker == nil, watched.contains(where: { $0.contains(address) }) else { return }
-        let sighting = Sighting(probe: probe, station: mac)
+        guard frame.probedAddress == nil, watched.contains(where: { $0.contains(address) }) else { return }
+        let sighting = Sighting(probe: probe, mac: mac)
         if let last = sightings[sighting], last.duration(to: now) < Self.sightingPause { return }
         if sightings.count >= Self.sightingLimit { sightings = [:] }
         sightings[sighting] = now
@@ -230,7 +232,7 @@ extension Prober {
 
 extension Frame {
     /// The address that the frame's sender claims to have, and its MAC address (RFC 5227 section 2.4).
-    fileprivate var bearer: (IPAddress, MACAddress)? {
+    fileprivate var claimedAddress: (IPAddress, MACAddress)? {
         switch self {
         case .arp(let frame):
             let packet = frame.packet
@@ -244,7 +246,7 @@ extension Frame {
 
     /// The address that the frame's sender probes for, and its MAC address. That is a conflict only for a host that
     /// probes for the address at the same time (RFC 5227 section 2.1.1, RFC 4862 section 5.4.3).
-    fileprivate var seeker: (IPAddress, MACAddress)? {
+    fileprivate var probedAddress: (IPAddress, MACAddress)? {
         switch self {
         case .arp(let frame):
             let packet = frame.packet

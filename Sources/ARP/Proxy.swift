@@ -15,7 +15,7 @@ public struct Proxy: Hashable, Sendable {
     }
 
     /// Whether `request` comes from a client. A probe has no sender, and may be a node's.
-    func serves(_ request: Request) -> Bool {
+    func shouldReply(to request: Request) -> Bool {
         request.senderAddress.rawValue != 0 && !nodes.contains(request.senderAddress)
     }
 }

@@ -39,7 +39,7 @@ struct Request {
     }
 
     /// Whether the request was sent to all hosts that may have the address, or by unicast to the interface at `own`.
-    func isFor(_ own: MACAddress) -> Bool {
+    func isAddressed(to own: MACAddress) -> Bool {
         guard case .ndp(let frame, let solicitation) = kind else {
             return destination == .broadcast || destination == own
         }
@@ -53,16 +53,16 @@ struct Request {
     }
 
     /// Whether the request is not unicast, which means that the sender has no MAC address cached.
-    var isToAll: Bool {
+    var isBroadcastOrMulticast: Bool {
         guard case .ndp(let frame, let solicitation) = kind else { return destination == .broadcast }
         return frame.destinationAddress != solicitation.target
     }
 
     /// The reply that says that the target is at `own`.
-    func answer(_ own: MACAddress) -> Frame {
+    func reply(withMAC own: MACAddress) -> Frame {
         switch kind {
         case .arp(let packet): .arp(.reply(to: packet, from: own))
-        case .ndp(let frame, let solicitation): .ndp(.answer(to: frame, solicitation, from: own))
+        case .ndp(let frame, let solicitation): .ndp(.advertisement(replyingTo: frame, solicitation, from: own))
         }
     }
 }

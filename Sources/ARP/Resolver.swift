@@ -15,12 +15,12 @@ public struct Resolver: Sendable {
     /// The timeout for replies after the last request.
     public static let patience = Duration.milliseconds(100)
     /// How many queries can be open at once; any further one fails.
-    static let questionLimit = 256
+    static let queryLimit = 256
     /// The most replying hosts that are recorded for one query.
-    static let answerLimit = 4
+    static let replyLimit = 4
 
     /// An interface of this node, as its network sees it.
-    public struct Station: Hashable, Sendable {
+    public struct LocalInterface: Hashable, Sendable {
         /// Its Ethernet address.
         public var hardwareAddress: MACAddress
         /// Its addresses, with their prefix lengths.
@@ -36,7 +36,7 @@ public struct Resolver: Sendable {
     /// The input of a resolver.
     public enum Event: Hashable, Sendable {
         /// All interfaces that frames can leave by, by index; replaces the previous ones.
-        case interfaces([UInt32: Station])
+        case interfaces([UInt32: LocalInterface])
         /// Start a query. One that is already open does not start again.
         case ask(ScopedAddress)
         /// The frame of the last `Directive.send` for this query could not be sent.
@@ -75,7 +75,7 @@ public struct Resolver: Sendable {
     }
 
     /// A query in progress.
-    private struct Inquiry {
+    private struct Query {
         var sentCount = 0
         var unsentCount = 0
         /// When to send the next request.
@@ -88,64 +88,64 @@ public struct Resolver: Sendable {
 
     /// The sender of the last ARP request that was overheard.
     public private(set) var lastAsker: ScopedAddress?
-    private var stations: [UInt32: Station] = [:]
-    private var inquiries: [ScopedAddress: Inquiry] = [:]
+    private var interfaces: [UInt32: LocalInterface] = [:]
+    private var queries: [ScopedAddress: Query] = [:]
     private var wakeAt: Instant?
 
     /// A resolver that knows no interface.
     public init() {}
 
     /// Whether replies are awaited on the interface with this index.
-    public func isAsking(on index: UInt32) -> Bool { inquiries.keys.contains { $0.interfaceIndex == index } }
+    public func isAsking(on index: UInt32) -> Bool { queries.keys.contains { $0.interfaceIndex == index } }
 
     /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
         switch event {
         case .interfaces(let fresh):
-            self.stations = fresh
+            self.interfaces = fresh
         case .ask(let question):
-            guard inquiries[question] == nil else { return [] }
-            guard inquiries.count < Self.questionLimit else { return [.report(.failed(question))] }
-            inquiries[question] = Inquiry(nextRequestAt: now, endsAt: now)
-            act(at: now, &directives)
+            guard queries[question] == nil else { return [] }
+            guard queries.count < Self.queryLimit else { return [.report(.failed(question))] }
+            queries[question] = Query(nextRequestAt: now, endsAt: now)
+            sendAndFinishDueQueries(at: now, &directives)
         case .unsent(let question):
-            inquiries[question]?.unsentCount += 1
+            queries[question]?.unsentCount += 1
         case .received(let bytes, on: let index):
-            hear(bytes, on: index, &directives)
+            handleFrame(bytes, on: index, &directives)
         case .timer:
             wakeAt = nil
-            act(at: now, &directives)
+            sendAndFinishDueQueries(at: now, &directives)
         }
         return directives
     }
 
     /// Sends the requests that are due, and ends the queries that have timed out. The reports come last: each may start
     /// the next query immediately.
-    private mutating func act(at now: Instant, _ directives: inout [Directive]) {
+    private mutating func sendAndFinishDueQueries(at now: Instant, _ directives: inout [Directive]) {
         var reports: [Directive] = []
         defer { directives += reports }
-        for (question, query) in inquiries.sorted(by: { $0.key < $1.key }) where query.nextDeadline <= now {
+        for (question, query) in queries.sorted(by: { $0.key < $1.key }) where query.nextDeadline <= now {
             if query.nextRequestAt != nil {
-                request(question, at: now, &directives)
+                sendRequest(question, at: now, &directives)
             } else {
-                inquiries[question] = nil
+                queries[question] = nil
                 let isAsked = query.sentCount > query.unsentCount
                 reports.append(
                     .report(isAsked ? .ended(question, answers: query.answers) : .failed(question)))
             }
         }
-        guard let next = inquiries.values.map(\.nextDeadline).min(), next != wakeAt else { return }
+        guard let next = queries.values.map(\.nextDeadline).min(), next != wakeAt else { return }
         wakeAt = next
         directives.append(.wake(at: next))
     }
 
-    private mutating func request(_ question: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
-        guard var query = inquiries[question] else { return }
+    private mutating func sendRequest(_ question: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
+        guard var query = queries[question] else { return }
         query.nextRequestAt = nil
         query.endsAt = now.advanced(by: Self.patience)
-        if let interface = stations[question.interfaceIndex],
-            let frame = Frame.question(who: question.address, from: interface)
+        if let interface = interfaces[question.interfaceIndex],
+            let frame = Frame.request(for: question.address, from: interface)
         {
             query.sentCount += 1
             if query.sentCount < Self.requestCount {
@@ -153,24 +153,24 @@ public struct Resolver: Sendable {
             }
             directives.append(.send(frame, for: question))
         }
-        inquiries[question] = query
+        queries[question] = query
     }
 
     /// Records a reply, or the sender of an ARP request; any other frame is ignored.
-    private mutating func hear(_ bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]) {
-        guard let own = stations[index]?.hardwareAddress, let frame = try? Frame(bytes) else { return }
+    private mutating func handleFrame(_ bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]) {
+        guard let own = interfaces[index]?.hardwareAddress, let frame = try? Frame(bytes) else { return }
         if case .arp = frame, let request = Request(frame), request.sender != own {
             lastAsker = ScopedAddress(request.senderAddress, on: index)
         }
-        guard let (address, sender) = frame.answer(to: own) else { return }
+        guard let (address, sender) = frame.parseUnicastReply(to: own) else { return }
         let question = ScopedAddress(address, on: index)
-        guard sender != own, sender != .zero, !sender.isMulticast, var query = inquiries[question],
-            !query.answers.contains(sender), query.answers.count < Self.answerLimit
+        guard sender != own, sender != .zero, !sender.isMulticast, var query = queries[question],
+            !query.answers.contains(sender), query.answers.count < Self.replyLimit
         else { return }
         query.answers.append(sender)
         // No further request is needed: any other host with the address replies to the same one.
         query.nextRequestAt = nil
-        inquiries[question] = query
+        queries[question] = query
         directives.append(.report(.answered(question, by: sender)))
     }
 }

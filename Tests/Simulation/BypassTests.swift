@@ -19,7 +19,7 @@ import Wire
         for seed in seeds.numbers {
             var scenario = Scenario()
             scenario.useFailingHosts(seed % 4 == 3 ? .drizzle : .fair)
-            scenario.weather?.radioPercent = seed % 5 == 0 ? 30 : 0
+            scenario.weather?.wirelessPercent = seed % 5 == 0 ? 30 : 0
             var world = World(seed: seed, scenario)
             world.run()
             report(world, seed: seed)
@@ -33,7 +33,7 @@ import Wire
         scenario.nodeCounts = 2...5
         scenario.weather = .fair
         scenario.weather?.faults = Fault.ofDaemons
-        scenario.weather?.troubleInterval = .seconds(2)
+        scenario.weather?.faultInterval = .seconds(2)
         for seed in seeds.numbers {
             var world = World(seed: seed, scenario)
             world.pass(.seconds(40))
@@ -69,7 +69,7 @@ import Wire
             var (world, index) = Self.world(seed: seed)
             world.reboot(index)
             world.pass(.seconds(6))
-            world.settleHosts()
+            world.bootAllHosts()
             world.pass(Self.recovery + .seconds(3))
             world.checker.require(world.requests.bypassCount > 0, "the node was not bypassed", at: world.now)
             if let loss = world.requests.lastLoss { world.checker.require(false, "a request was lost", at: loss) }

@@ -5,15 +5,15 @@ import Wire
 /// The rules about which node announces an address.
 extension Checker {
     /// A node that was away for longer than this must resync before it announces.
-    static let noticeableAbsence = Duration.milliseconds(500)
+    static let resyncThreshold = Duration.milliseconds(500)
     /// The least time that a resyncing node waits if it hears no peer.
-    static let patience = Duration.seconds(1)
+    static let resyncTimeout = Duration.seconds(1)
     /// Whether the owners' announcements alone correct a client's wrong ARP entry. If not, the client keeps sending
     /// requests after the faults end, and would not notice missing announcements.
     static let areAnnouncementsEnough = true
 
     /// Records which addresses more than one node announces.
-    mutating func noteClaims(of daemons: [Daemon]) {
+    mutating func updateContested(among daemons: [Daemon]) {
         var counts: [IPAddress: Int] = [:]
         for daemon in daemons {
             for address in Set(daemon.claims.keys.map(\.address)) { counts[address, default: 0] += 1 }
@@ -34,10 +34,10 @@ extension Checker {
 
     /// Long after the last fault, the client's ARP cache has the owner of each address. An owner that has not reached
     /// the client since it took the address cannot know that, and corrects the entry with its next refresh.
-    mutating func checkBeliefs(of client: Client, about daemons: [Daemon], at now: Instant) {
+    mutating func checkARPCache(of client: Client, against daemons: [Daemon], at now: Instant) {
         for daemon in daemons {
             for (claim, takenAt) in daemon.claims.sorted(by: { $0.key < $1.key }) {
-                guard case .v4(let address) = claim.address, let belief = client.beliefs[address],
+                guard case .v4(let address) = claim.address, let belief = client.arpCache[address],
                     let heardAt = client.heardAt[.init(address: address, owner: daemon.hardwareAddress)],
                     takenAt <= heardAt
                 else { continue }

@@ -37,10 +37,11 @@ extension Checker {
     }
 
     /// The view has a copy of the part `hosts`, which must stay up to date.
-    mutating func checkHosts(of balancer: Balancer.Instance, at now: Instant) {
+    mutating func checkHosts(of balancer: Balancer.LoadBalancer, at now: Instant) {
         let (view, nodes) = (balancer.view, balancer.nodes)
         guard view.phase != .leaving else { return }
         require(view.hosts == nodes.hosts.states, "\(view.nodeName) shows old verdicts", at: now)
-        require(view.hasKubeProxy == nodes.dataPath.isExpected, "\(view.nodeName) overlooks a kube-proxy", at: now)
+        require(
+            view.hasKubeProxy == nodes.dataPath.expectsKubeProxy, "\(view.nodeName) overlooks a kube-proxy", at: now)
     }
 }

@@ -35,14 +35,16 @@ struct Checker {
         let given = ingress.compactMap { IPAddress($0) }
         givenTwice =
             given.compactMap { address in
-                rival(of: service, at: address, in: server).map { other in
+                conflictingService(of: service, at: address, in: server).map { other in
                     "\(address) is given to \(base.key) although \(other) has it"
                 }
             }.first
         guard let pools = server.possiblePools, service.isLoadBalancer else { return }
-        let old = Standing(of: service, in: pools).addresses
-        guard case .success(let request) = service.wish(in: pools), !request.isMet(by: old, in: pools) else {
-            for lost in old where !given.contains(lost) && rival(of: service, at: lost, in: server) == nil {
+        let old = AssignmentState(of: service, in: pools).addresses
+        guard case .success(let request) = service.parsedRequest(in: pools), !request.isSatisfied(by: old, in: pools)
+        else {
+            for lost in old where !given.contains(lost) && conflictingService(of: service, at: lost, in: server) == nil
+            {
                 violation = "\(lost) is taken from \(base.key), which has not given it up"
             }
             return
@@ -55,7 +57,7 @@ struct Checker {
     }
     private(set) var firstDuplicate: String?
 
-    private func rival(of service: Service, at address: IPAddress, in server: APIServer) -> ObjectKey? {
+    private func conflictingService(of service: Service, at address: IPAddress, in server: APIServer) -> ObjectKey? {
         server.services.filter { key, other in
             key != service.metadata.key && other.ingressAddresses.contains(address)
                 && !Sharing(other).isCompatible(with: Sharing(service))
@@ -77,7 +79,7 @@ struct Checker {
         for key in server.services.keys.sorted() {
             guard let service = server.services[key] else { continue }
             for address in service.ingressAddresses {
-                if let other = rival(of: service, at: address, in: server) {
+                if let other = conflictingService(of: service, at: address, in: server) {
                     return "\(address) of \(key) and \(other)"
                 }
             }
@@ -92,7 +94,8 @@ struct Checker {
         guard let balancer = daemon.balancer, !daemon.claims.isEmpty, !daemon.isLeaving else { return }
         let services = balancer.state.cluster.services
         let allocated = Set(services.values.flatMap(\.ingressAddresses))
-        for claim in daemon.claims.keys.sorted() where !balancer.layer2.announcer.backlog.waiting.contains(claim.address) {
+        for claim in daemon.claims.keys.sorted()
+        where !balancer.layer2.announcer.backlog.waiting.contains(claim.address) {
             require(
                 daemon.knowsLinkIsUp ?? true, "\(daemon.name) answers for \(claim.address) on a link that is down",
                 at: now)
@@ -118,7 +121,7 @@ struct Checker {
     mutating func checkConvergence(of daemons: [Daemon], _ server: APIServer, isRouted: Bool, at now: Instant) {
         guard let pools = server.possiblePools else { return }
         for (key, service) in server.services.sorted(by: { $0.key < $1.key }) {
-            let state = Standing(of: service, in: pools)
+            let state = AssignmentState(of: service, in: pools)
             guard service.isLoadBalancer else {
                 // After a restart, only an annotation shows that a leased address is lbd's to remove.
                 let isUnproven =
@@ -129,7 +132,7 @@ struct Checker {
             }
             guard case .holds(let holdings) = state else {
                 let isTaken = service.loadBalancerIP.flatMap { IPAddress($0) }.map { wish in
-                    pools.pool(holding: wish) == nil || rival(of: service, at: wish, in: server) != nil
+                    pools.pool(holding: wish) == nil || conflictingService(of: service, at: wish, in: server) != nil
                         || daemons.contains { $0.interfaceAddresses.map(\.address).contains(wish) }
                 }
                 require(isTaken ?? false, "\(key) has no address", at: now)

@@ -24,7 +24,7 @@ struct Client {
     private static let lockTime = Duration.seconds(1)
 
     /// An address and a MAC address that the client has learned for it.
-    struct Hearing: Hashable {
+    struct LearnedEntry: Hashable {
         var address: IPv4Address
         var owner: MACAddress
     }
@@ -34,9 +34,9 @@ struct Client {
     /// The addresses that the squatter uses.
     var squatted: Set<IPv4Address> = []
 
-    private(set) var beliefs: [IPv4Address: MACAddress] = [:]
+    private(set) var arpCache: [IPv4Address: MACAddress] = [:]
     /// When each entry was last learned.
-    private(set) var heardAt: [Hearing: Instant] = [:]
+    private(set) var heardAt: [LearnedEntry: Instant] = [:]
     private var answeredAt: [IPv4Address: Instant] = [:]
     private var asked: Set<IPv4Address> = []
     /// The addresses whose replies are outstanding.
@@ -53,15 +53,15 @@ struct Client {
     }
 
     /// The cached MAC address for `address`.
-    func belief(of address: IPAddress) -> MACAddress? {
-        if case .v4(let address) = address { beliefs[address] } else { nil }
+    func cachedMAC(of address: IPAddress) -> MACAddress? {
+        if case .v4(let address) = address { arpCache[address] } else { nil }
     }
 
     /// Whether the client uses `address`.
-    func uses(_ address: IPAddress) -> Bool { belief(of: address) != nil }
+    func uses(_ address: IPAddress) -> Bool { cachedMAC(of: address) != nil }
 
     /// Returns a broadcast ARP request for `address`.
-    mutating func ask(for address: IPv4Address) -> EthernetFrame {
+    mutating func makeRequest(for address: IPv4Address) -> EthernetFrame {
         asked.insert(address)
         awaited.insert(address)
         return EthernetFrame(
@@ -72,7 +72,7 @@ struct Client {
     }
 
     /// The reply and its receiver, if `frame` is a request for this host, the router or the squatter.
-    func answer(to frame: EthernetFrame) -> (MACAddress, EthernetFrame)? {
+    func makeReply(to frame: EthernetFrame) -> (MACAddress, EthernetFrame)? {
         let request = frame.packet
         let target = request.targetProtocolAddress
         let isGateway = kind == .linux && target == Self.gateway
@@ -87,10 +87,10 @@ struct Client {
     }
 
     /// Updates the ARP cache from a frame. Addresses that the client has never requested are not cached.
-    mutating func hear(_ frame: EthernetFrame, at now: Instant) {
+    mutating func receive(_ frame: EthernetFrame, at now: Instant) {
         let packet = frame.packet
         let address = packet.senderProtocolAddress
-        guard asked.contains(address), heeds(frame) else { return }
+        guard asked.contains(address), learnsFrom(frame) else { return }
         // Linux accepts a reply only after the lock time, unless it is gratuitous: with the owner's MAC address as both
         // sender and target.
         let isGratuitous =
@@ -98,17 +98,17 @@ struct Client {
         if packet.operation == .reply, !isGratuitous, let last = answeredAt[address] {
             guard last.duration(to: now) > Self.lockTime else { return }
         }
-        if beliefs[address] != packet.senderHardwareAddress {
+        if arpCache[address] != packet.senderHardwareAddress {
             changedAt = now
             Log.line("\(kind) \(self.address): \(address) is at \(packet.senderHardwareAddress)", at: now)
         }
         answeredAt[address] = now
-        heardAt[Hearing(address: address, owner: packet.senderHardwareAddress)] = now
-        beliefs[address] = packet.senderHardwareAddress
+        heardAt[LearnedEntry(address: address, owner: packet.senderHardwareAddress)] = now
+        arpCache[address] = packet.senderHardwareAddress
     }
 
     /// Whether its kind of host learns from the frame.
-    private mutating func heeds(_ frame: EthernetFrame) -> Bool {
+    private mutating func learnsFrom(_ frame: EthernetFrame) -> Bool {
         let packet = frame.packet
         let isForIt = packet.targetProtocolAddress == address
         switch kind {

@@ -69,7 +69,7 @@ final class Daemon {
     let index: Int
     /// Other programs may have put more there.
     lazy var interfaceAddresses = Prefix("\(address)/24").map { [$0] } ?? []
-    var balancer: Balancer.Instance?
+    var balancer: Balancer.LoadBalancer?
     /// Whether the daemon assigns addresses to Services.
     var isLeader: Bool { balancer?.allocation.allocator.isLeader ?? false }
     /// Whether the daemon holds the leader's Lease.
@@ -89,7 +89,7 @@ final class Daemon {
     /// The number of each kind's watch; the pending events of an earlier watch are dropped.
     var streams: [Kind: Int] = [:]
     var openStreams: Set<Kind> = []
-    var lastTold: [Kind: Instant] = [:]
+    var lastWatchEventAt: [Kind: Instant] = [:]
     var unreachableUntil = Instant.zero
     /// Writes without an outcome yet.
     var underWay: Set<WriteID> = []
@@ -100,18 +100,18 @@ final class Daemon {
     // MARK: The gossip, the heartbeats and the LAN
 
     /// Its part in the gossip, once it knows its interfaces.
-    var gossip: SWIM.Instance?
+    var gossip: SWIM.GossipProtocol?
     var gossipEvents = Mailbox<SWIM.Event>()
-    var rendezvous = Rendezvous(node: "", port: Daemon.port, families: [.ipv4], remembered: [:], at: .zero)
+    var memberDiscovery = MemberDiscovery(node: "", port: Daemon.port, families: [.ipv4], remembered: [:], at: .zero)
     /// Whether ARP replies and announcements are suspended.
     var isMuted = false
     /// Whether something drops its ARP replies and announcements without its knowing.
-    var isVoiceless = false
-    var beats: Heartbeat.Instance?
-    var beatEvents = Mailbox<Heartbeat.Event>()
+    var isARPBlocked = false
+    var failureDetector: Heartbeat.FailureDetector?
+    var heartbeatEvents = Mailbox<Heartbeat.Event>()
     /// Whether it stays out of the gossip because of a duplicate node name.
     var isWithdrawn = false
-    var isByRadio = false
+    var isWireless = false
     /// Whether it has a second interface without a gateway, such as a container's bridge.
     var hasBridge = false
     /// The port's socket.
@@ -189,14 +189,14 @@ final class Daemon {
         keptClients = old.keptClients
         handover = old.handover
         bypassHandover = old.bypassHandover
-        (isByRadio, hasBridge) = (old.isByRadio, old.hasBridge)
+        (isWireless, hasBridge) = (old.isWireless, old.hasBridge)
         interfaceAddresses = old.interfaceAddresses
         isLinkUp = old.isLinkUp
         linkUpSince = old.linkUpSince
     }
 
     var isAwake: Bool { isAlive && frozenUntil == nil }
-    var isLeaving: Bool { balancer?.state.lifecycle.departure != nil }
+    var isLeaving: Bool { balancer?.state.lifecycle.shutdown != nil }
     var hardwareAddress: MACAddress { MACAddress(rawValue: UInt64(index + 1)) }
     var address: IPAddress { Self.address(of: index) }
     /// The address at which its gossip listens.
@@ -215,12 +215,12 @@ final class Daemon {
                 Interface(
                     index: Self.interfaceIndex, name: "eth0", macAddress: hardwareAddress, isUp: isLinkUp,
                     addresses: interfaceAddresses),
-                isWireless: isByRadio)
+                isWireless: isWireless)
         ] + (hasBridge ? [Model.Link(bridge)] : [])
     }
 
     /// Records the link state and the objects that `event` reports to the daemon.
-    func learn(_ event: Balancer.Event) {
+    func trackKnownState(_ event: Balancer.Event) {
         if case .links(let links) = event { knowsLinkIsUp = links.first?.interface.isUp }
         guard let subject = event.subject else { return }
         if subject.isThere {
@@ -236,13 +236,13 @@ final class Daemon {
     }
 
     /// Removes and returns the datagrams in the socket.
-    func emptySocket() -> [Datagram] {
+    func drainSocket() -> [Datagram] {
         defer { socket = [] }
         return socket
     }
 
     /// Empties the state folder.
-    func forget() {
+    func clearSavedState() {
         saved = nil
         savedForwards = SavedForwards()
         remembered = [:]

@@ -40,7 +40,7 @@ import Wire
     /// owner had the client table beforehand.
     @Test(arguments: Trial.Departure.allCases) func eachKindOfClientIsUpdatedInTime(_ departure: Trial.Departure) {
         let count = Sample.clients.count
-        let times = (0..<count).compactMap { Trial.timeToTellClients(seed: $0, departure, .fair) }.sorted()
+        let times = (0..<count).compactMap { Trial.timeToUpdateClients(seed: $0, departure, .fair) }.sorted()
         #expect(times.count * 10 >= Int(count) * 7, "only \(times.count) of \(count) runs had a client")
         Log.line("clients after a \(departure): \(Self.distribution(times))", at: .zero)
         #expect(Self.isInTime(times), "\(Self.distribution(times))")
@@ -64,7 +64,7 @@ import Wire
     @Test(arguments: Seeds.batches(of: .cuts), [0, 5]) func aCutOffNodeTakesNothing(seeds: Seeds, lossPercent: Int) {
         for seed in seeds.numbers {
             let again = Seeds.command(for: seed, test: #function, suite: "FailoverTests")
-            let finding = Trial.whatOneThatWasCutOffTakes(seed: seed, lossPercent == 0 ? .fair : .drizzle)
+            let finding = Trial.wrongMoveAfterIsolation(seed: seed, lossPercent == 0 ? .fair : .drizzle)
             #expect(finding == nil, "Again: \(again)")
         }
     }
@@ -80,9 +80,9 @@ import Wire
     /// An owner whose ARP replies are lost is replaced although it sends heartbeats. That is gradual, since its
     /// addresses are checked one at a time.
     @Test(arguments: [0, 5]) func anOwnerWhoseRepliesAreLostIsReplaced(lossPercent: Int) {
-        let count = Sample.silence.count
+        let count = Sample.blockedReplies.count
         let times = (0..<count).compactMap { seed in
-            Trial.timeToReplaceASilentOwner(seed: seed, lossPercent == 0 ? .fair : .drizzle)
+            Trial.timeToReplaceABlockedOwner(seed: seed, lossPercent == 0 ? .fair : .drizzle)
         }.sorted()
         #expect(times.count * 10 >= Int(count) * 9, "only \(times.count) of \(count) runs had an owner")
         Log.line("a silent owner: \(Self.distribution(times))", at: .zero)

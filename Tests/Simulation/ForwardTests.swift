@@ -51,7 +51,7 @@ import Wire
             world.natRouter?.deafUntil = world.now.advanced(by: .seconds(3_600))
             let added = world.addSuccessor(of: key)
             let successor = try #require(added)
-            world.take(ForwardStep.delete(key))
+            world.perform(ForwardStep.delete(key))
             world.pass(.seconds(10))
             for index in world.daemons.indices { world.end(index, startsAgainWithin: .seconds(5)) }
             world.pass(.seconds(640))
@@ -75,7 +75,7 @@ extension World {
         plan(.forwards(.churn), within: .seconds(10))
     }
 
-    mutating func troubleRouter() {
+    mutating func injectRouterFault() {
         guard !isPeaceful else { return }
         plan(.forwards(.trouble), within: .seconds(30))
         let (end, isRestart) = (now.advanced(by: duration(within: .seconds(15))), Bool.random(using: &rng))
@@ -131,12 +131,12 @@ extension World {
         // Either a leader misses the record of the forward, or an owner misses the deletion.
         let resumesAt = world.now.advanced(by: .seconds(10))
         if seed.isMultiple(of: 2) {
-            world.daemons.first(where: \.isLeader)?.lastTold[.lease] = resumesAt
+            world.daemons.first(where: \.isLeader)?.lastWatchEventAt[.lease] = resumesAt
             world.pass(.seconds(5))
         } else {
-            for kind in [Kind.service, .endpointSlice] { owner?.lastTold[kind] = resumesAt }
+            for kind in [Kind.service, .endpointSlice] { owner?.lastWatchEventAt[kind] = resumesAt }
         }
-        world.take(ForwardStep.delete(key))
+        world.perform(ForwardStep.delete(key))
         world.pass(.seconds(30))
         let isAssigned = world.server.services[successor]?.ingress.isEmpty == false
         return world.checker.violation ?? (isAssigned ? nil : "\(successor) has no address")

@@ -42,7 +42,7 @@ import Wire
             var world = World(seed: seed, scenario)
             world.pass(.seconds(20))
             world.hostChecks = world.daemons.map { _ in true }
-            for daemon in world.daemons { world.tellHostCheck(of: daemon) }
+            for daemon in world.daemons { world.reportHostCheck(to: daemon) }
             world.pass(.seconds(1))
             // Checks fail by themselves, too: one other has to pass.
             guard let owner = world.hostOwners.first,
@@ -50,7 +50,7 @@ import Wire
             else { continue }
             runCount += 1
             world.hostChecks[owner.index] = false
-            world.tellHostCheck(of: owner)
+            world.reportHostCheck(to: owner)
             let begin = world.now
             world.pass(until: begin.advanced(by: .seconds(5))) {
                 $0.hostOwners.first !== owner || $0.hostOwners.isEmpty

@@ -101,7 +101,7 @@ enum HostFault: CaseIterable {
             guard others.count > 1 else { return nil }
             let end = world.now.advanced(by: .seconds(3))
             for index in world.daemons.indices { world.lan.cut(from: world.daemons.count, to: index, until: end) }
-            world.noteLinkDown(of: owner)
+            world.recordLinkDown(of: owner)
             world.isolate(owner, until: end)
             world.pass(.seconds(1))
             return world.daemons[others[0]].epoch(of: address) == before[address]?.epoch ? "no failover" : nil
@@ -110,7 +110,7 @@ enum HostFault: CaseIterable {
 
     private func cutOff(_ nodes: [Int], in world: inout World) {
         let (daemon, router) = (world.daemons[nodes[0]], world.daemons.count)
-        for node in nodes { world.noteLinkDown(of: node) }
+        for node in nodes { world.recordLinkDown(of: node) }
         let time = self == .secondSwitch ? .milliseconds(400) + world.duration(within: .seconds(20)) : .seconds(12)
         switch self {
         case .lateSwitchPort:
@@ -154,9 +154,9 @@ extension World {
         pass(Bool.random(using: &rng) ? .zero : duration(within: time - wait))
         // The fourth client is another Linux.
         clients[1] = Client(number: 3)
-        sendToNodes(clients[1].ask(for: target))
+        sendToNodes(clients[1].makeRequest(for: target))
         pass(wait)
-        guard clients[1].belief(of: address) == daemons[owner].hardwareAddress else {
+        guard clients[1].cachedMAC(of: address) == daemons[owner].hardwareAddress else {
             return "a new client is not served"
         }
         pass(now.duration(to: end))

@@ -29,7 +29,7 @@ import Wire
     }
 
     /// Their SD cards were written from one image. The Node has the address of one of them.
-    @Test(arguments: Seeds.batches(of: .namesakes)) func onlyOneOfTwoHostsWithOneNameAnnounces(seeds: Seeds) {
+    @Test(arguments: Seeds.batches(of: .duplicateNodeNames)) func onlyOneOfTwoHostsWithOneNameAnnounces(seeds: Seeds) {
         run(seeds) { $0.giveTwoHostsOneName() }
     }
 

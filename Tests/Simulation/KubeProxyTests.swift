@@ -36,13 +36,14 @@ import Wire
             runCount += 1
             let addresses = Set(owner.claims.keys.map(\.address))
             world.kubeProxies[owner.index] = false
-            world.tellKubeProxy(of: owner)
+            world.reportKubeProxyHealth(to: owner)
             let begin = world.now
             world.pass(until: begin.advanced(by: .seconds(10))) { world in
                 owner.claims.isEmpty || !addresses.isSubset(of: world.claimed)
             }
             #expect(owner.claims.isEmpty && addresses.isSubset(of: world.claimed), "seed \(seed)")
-            #expect(begin.duration(to: world.now) < DataPath.patience + .milliseconds(500), "seed \(seed)")
+            #expect(
+                begin.duration(to: world.now) < DataPathHealth.unhealthyTimeout + .milliseconds(500), "seed \(seed)")
         }
         #expect(runCount >= 45)
     }

@@ -44,7 +44,7 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "a leader does not wait for the writes of the process before it") { scenario in
             scenario.weather?.faults = [.crash, .restart]
-            scenario.weather?.troubleInterval = .seconds(3)
+            scenario.weather?.faultInterval = .seconds(3)
             scenario.mutations.balancer = .forgetsFormerWrites
             // A leader that probes an address first has waited long enough by then.
             scenario.probes = false
@@ -92,9 +92,9 @@ struct Mutant: CustomTestStringConvertible {
             $0.mutations.balancer = .trustsLeasesAlone
         },
         Mutant(name: "a member does not refute") { $0.mutations.gossip = .neverRefutes },
-        Mutant(name: "an owner does not beat", place: .failover) { $0.mutations.beats = .neverBeats },
+        Mutant(name: "an owner does not beat", place: .failover) { $0.mutations.heartbeats = .sendsNoHeartbeats },
         Mutant(name: "an owner is silent without anybody being asked", place: .calm) {
-            $0.mutations.beats = .asksNobody
+            $0.mutations.heartbeats = .skipsProbes
         },
         Mutant(name: "a node that takes an address over does not count its epoch up", place: .homecoming) {
             $0.mutations.balancer = .keepsEpoch
@@ -110,7 +110,7 @@ struct Mutant: CustomTestStringConvertible {
             $0.weather = .divided
             $0.mutations.balancer = .neverConcedes
         },
-        Mutant(name: "a node that was away answers at once") { $0.mutations.balancer = .ignoresAbsence },
+        Mutant(name: "a node that was away answers at once") { $0.mutations.balancer = .skipsResync },
         Mutant(name: "a daemon that stops does not wait for its heirs", place: .handOver) {
             $0.mutations.balancer = .stopsAtOnce
         },
@@ -160,7 +160,7 @@ struct Mutant: CustomTestStringConvertible {
             $0.mutations.balancer = .ignoresAffinity
         },
         Mutant(name: "an owner that returns late keeps its idle connections", place: .outage(.longCable)) {
-            $0.mutations.balancer = .forgetsAbsentOwners
+            $0.mutations.balancer = .forgetsLateOwners
         },
         Mutant(name: "a hiccup costs clients with session affinity their pods", place: .outage(.cable)) {
             $0.mutations.balancer = .keepsAfterHiccup
@@ -187,13 +187,13 @@ struct Mutant: CustomTestStringConvertible {
             $0.mutations.balancer = .trustsOldRenewals
         },
         Mutant(name: "one beat that is missing is too much", place: .calm) { scenario in
-            scenario.mutations.beatTiming.limitThousandths = 1_050
+            scenario.mutations.heartbeatTiming.limitThousandths = 1_050
             // A false alarm alone moves nothing.
             scenario.mutations.balancer = .ignoresStalls
             // Otherwise the limit would soon grow with the lost heartbeats.
-            scenario.mutations.beatTiming.longestLimit = scenario.mutations.beatTiming.limit
-            scenario.mutations.beatTiming.inquiryCount = 1
-            scenario.mutations.beatTiming.directCount = 1
+            scenario.mutations.heartbeatTiming.longestLimit = scenario.mutations.heartbeatTiming.limit
+            scenario.mutations.heartbeatTiming.inquiryCount = 1
+            scenario.mutations.heartbeatTiming.directCount = 1
         },
     ]
 

@@ -6,8 +6,8 @@ import SWIM
 struct Mutations {
     var balancer: Model.Mutation = []
     var gossip: SWIM.Mutation = []
-    var beats: Heartbeat.Mutation = []
-    var beatTiming = Heartbeat.Timing()
+    var heartbeats: Heartbeat.Mutation = []
+    var heartbeatTiming = Heartbeat.Timing()
     var installsNoTable = false
     var forgetsDroppedEndpoints = false
     var losesHandovers = false

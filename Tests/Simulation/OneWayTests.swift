@@ -8,7 +8,7 @@ import Wire
     /// A client finds each address at one node, while nodes hear each other by some channels and not by others.
     @Test(arguments: Seeds.batches(of: .oneWayLosses)) func everyAddressHasOneOwner(seeds: Seeds) {
         for seed in seeds.numbers {
-            guard let violation = Trial.whatOneWayLossesBreak(seed: seed) else { continue }
+            guard let violation = Trial.violationUnderOneWayLoss(seed: seed) else { continue }
             let again = Seeds.command(for: seed, test: #function, suite: "OneWayTests")
             Issue.record("\(violation). Again: \(again)")
         }

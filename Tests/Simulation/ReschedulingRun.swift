@@ -7,9 +7,9 @@ import Wire
 
 /// What a daemon's `Rescheduler` holds.
 final class ReschedulerShell {
-    var instance = Rescheduling.Instance()
+    var instance = Rescheduling.LostNodeDetector()
     var wakeAt: Instant? = .zero
-    var pending: [(at: Instant, event: Rescheduling.Instance.Event)] = []
+    var pending: [(at: Instant, event: Rescheduling.LostNodeDetector.Event)] = []
 
     func update(_ changes: Set<ViewPart>, at now: Instant) {
         if !changes.isDisjoint(with: Situation.parts) { wakeAt = now }

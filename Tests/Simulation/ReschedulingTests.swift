@@ -83,7 +83,7 @@ import Wire
                 run.world.make(fault, of: Int.random(in: nodes, using: &rng))
                 run.pass(.seconds(5))
             }
-            run.world.makePeace()
+            run.world.endFaults()
             run.pass(.seconds(30))
             let (evicted, left) = (Set(run.evictedAt.keys), run.tainted)
             let app = run.world.daemons[index].name

@@ -51,7 +51,7 @@ struct Rounds {
     }
 
     private mutating func go(through fault: Fault) {
-        settle()
+        waitUntilConverged()
         world.pass(world.duration(within: .milliseconds(200)))
         guard problem == nil,
             let owner = world.daemons.filter({ !$0.claims.isEmpty }).randomElement(using: &world.rng)
@@ -63,15 +63,15 @@ struct Rounds {
         inflict(fault, on: index)
         let limit = fault == .upgraded ? Duration.milliseconds(300) : Self.takeoverLimit
         world.pass(until: begin.advanced(by: limit)) { world in
-            addresses.isSubset(of: world.addressesAnswered(without: index))
+            addresses.isSubset(of: world.announcedAddresses(without: index))
         }
         let time = begin.duration(to: world.now)
-        guard fault != .upgraded else { return settle() }
+        guard fault != .upgraded else { return waitUntilConverged() }
         samples.append(Sample(fault: fault, hasServer: hasServer, time: time, at: begin))
         Log.line("== taken over after \(time)", at: world.now)
         world.pass(Self.after)
         repair(fault, of: index)
-        settle()
+        waitUntilConverged()
         world.pass(Self.after)
     }
 
@@ -135,7 +135,7 @@ struct Rounds {
     }
 
     /// Lets time pass until every daemon knows that all are alive, and they agree on one owner of each address.
-    private mutating func settle() {
+    private mutating func waitUntilConverged() {
         let end = world.now.advanced(by: Self.settleLimit)
         world.pass(until: end) { $0.isSettled }
         if let violation = world.checker.violation { problem = problem ?? violation }
@@ -146,7 +146,7 @@ struct Rounds {
 
 extension World {
     /// The addresses announced by nodes other than the one with this index.
-    func addressesAnswered(without index: Int) -> Set<IPAddress> {
+    func announcedAddresses(without index: Int) -> Set<IPAddress> {
         Set(
             daemons.filter { $0.index != index && $0.isAwake && $0.isLinkUp && !$0.isMuted }.flatMap {
                 $0.claims.keys.map(\.address)
@@ -164,7 +164,7 @@ extension World {
                 return false
             }
             return names.allSatisfy { name in
-                name == daemon.name || balancer.nodes.gossip.verdict(on: name).isAlive
+                name == daemon.name || balancer.nodes.memberTable.state(of: name).isAlive
             }
         }
     }

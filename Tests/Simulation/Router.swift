@@ -27,7 +27,7 @@ struct Router {
         }
 
         /// Updates the routes after a report of the session.
-        mutating func note(_ report: BGP.Report, at now: Instant) {
+        mutating func handleReport(_ report: BGP.Report, at now: Instant) {
             switch report {
             case .down(.disconnected), .down(.replaced):
                 // No NOTIFICATION: it may be back.
@@ -39,7 +39,7 @@ struct Router {
         }
 
         /// Applies the UPDATE messages received on the connection `id`.
-        mutating func listen(_ bytes: ArraySlice<UInt8>, on id: Int) {
+        mutating func applyUpdates(_ bytes: ArraySlice<UInt8>, on id: Int) {
             decoders[id, default: StreamDecoder()].append(bytes)
             while let message = (try? decoders[id]?.next(Codec())).flatMap({ $0 }) {
                 guard case .update(let update) = message, session.state == .established else { continue }

@@ -28,7 +28,7 @@ struct Sample {
     static let forwards = Sample(first: 200_000, few: 15, many: 100, onceFailed: [200_011, 200_076, 200_099])
     static let leasedForwards = Sample(first: 210_000, few: 5, many: 25, onceFailed: [210_047])
     static let deadRouters = Sample(first: 220_000, few: 3, many: 10)
-    static let namesakes = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
+    static let duplicateNodeNames = Sample(first: 40_000, few: 10, many: 50, onceFailed: [40_012, 40_034])
     static let leftovers = Sample(first: 41_000, few: 10, many: 50, onceFailed: [41_035, 41_048])
     static let kubeProxies = Sample(first: 42_000, few: 15, many: 100)
     static let hostAddresses = Sample(first: 60_000, few: 20, many: 100, onceFailed: [60_024, 60_025, 60_054])
@@ -54,7 +54,7 @@ struct Sample {
     static let hostFaults = Sample(
         first: 192_000, few: 10, many: 50,
         onceFailed: [192_007, 192_009, 192_023, 192_033, 192_037, 192_045, 192_047, 192_053])
-    static let carriers = Sample(first: 81_000, few: 5, many: 25)
+    static let lostShareNodes = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(
         first: 70_000, few: 50, many: 400, onceFailed: [70_013, 70_366, 71_419, 72_218, 101_924, 107_051, 107_057])
     static let closedPorts = Sample(first: 75_000, few: 10, many: 50)
@@ -67,7 +67,7 @@ struct Sample {
     static let stops = Sample(few: 10, many: 25)
     static let returns = Sample(few: 10, many: 25)
     static let cuts = Sample(few: 15, many: 50, onceFailed: [17])
-    static let silence = Sample(few: 10, many: 30)
+    static let blockedReplies = Sample(few: 10, many: 30)
     static let coldStarts = Sample(few: 5, many: 30)
     static let coldStartsBesideAHost = Sample(few: 5, many: 20)
     /// With fewer, the rate that is allowed for lost probes would be less than one run.

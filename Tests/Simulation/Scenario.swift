@@ -78,7 +78,7 @@ struct Scenario {
         (hasPods, hasHostFaults, nodeCounts) = (true, true, 2...5)
         weather = base
         weather?.faults = Fault.ofDaemons + [.restart, .unplug, .unplug]
-        weather?.troubleInterval = .seconds(15)
+        weather?.faultInterval = .seconds(15)
         (turmoil, peace, proxyLag) = (.seconds(80), .seconds(160), .seconds(25))
     }
 }

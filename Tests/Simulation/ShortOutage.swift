@@ -41,7 +41,7 @@ enum ShortOutage: CaseIterable {
         for number in 0..<World.podServiceCount { world.change(World.key(of: number)) { $0.isLoadBalancer = true } }
         world.pass(.seconds(2))
         for case .v4(let address)? in (0..<World.podServiceCount).map(world.address) {
-            world.sendToNodes(world.client.ask(for: address))
+            world.sendToNodes(world.client.makeRequest(for: address))
         }
         world.pass(.seconds(1) + world.duration(within: .seconds(1)))
         world.openConnections()
@@ -133,7 +133,7 @@ enum ShortOutage: CaseIterable {
         case .twoCables:
             let nodes = [node, (node + 1) % world.daemons.count].shuffled(using: &world.rng)
             let first = world.duration(within: .seconds(16))
-            world.noteLinkDown(of: nodes[0])
+            world.recordLinkDown(of: nodes[0])
             world.isolate(nodes[0], until: world.now.advanced(by: first))
             let (end, gap) = (world.now.advanced(by: first), world.duration(within: first))
             world.pass(gap)
@@ -145,7 +145,7 @@ enum ShortOutage: CaseIterable {
         case .restartOfK3s:
             for isUp in [false, true] {
                 (world.kubeProxies[node], world.machines[node].hasPodNetwork) = (isUp, isUp)
-                world.tellKubeProxy(of: world.daemons[node])
+                world.reportKubeProxyHealth(to: world.daemons[node])
                 if !isUp { world.pass(.seconds(8)) }
             }
         case .lostPodWithAffinity, .deletedPod:
@@ -174,7 +174,7 @@ extension World {
     /// These nodes are off the network for that long. With a carrier they do not notice that by their interface.
     fileprivate mutating func unplug(_ nodes: [Int], for time: Duration, hasCarrier: Bool) {
         for node in nodes {
-            noteLinkDown(of: node)
+            recordLinkDown(of: node)
             if hasCarrier { isolate(node, until: now.advanced(by: time)) } else { setLink(false, of: daemons[node]) }
         }
         passOpeningConnections(time)

@@ -24,7 +24,7 @@ import Wire
             if isHostUp { world.freeze(node, for: .seconds(60)) } else { world.cutPower(node, for: .seconds(60)) }
             world.pass(.seconds(22))
             // An owner whose host replies first keeps its addresses for a while.
-            let due = HostState.graceTime + (isHostUp ? Hosts.graceLimit : .zero)
+            let due = HostState.graceTime + (isHostUp ? HostMonitor.graceLimit : .zero)
             for connection in world.connections where connection.pod.service == service {
                 let time = connection.resetAt.map(cut.duration)
                 let isRight =

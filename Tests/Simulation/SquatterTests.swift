@@ -44,13 +44,13 @@ import Wire
             var givenAt: [IPv4Address: Instant] = [:]
             for _ in 0..<8 {
                 let pause = world.now.advanced(by: world.duration(within: .seconds(6)))
-                world.pass(until: pause) { $0.noteAssigned(in: &givenAt) }
+                world.pass(until: pause) { $0.recordAssigned(in: &givenAt) }
                 if let address = addresses.randomElement(using: &world.rng) { world.race(for: address) }
                 world.createService()
             }
-            world.pass(until: world.now.advanced(by: .seconds(15))) { $0.noteAssigned(in: &givenAt) }
+            world.pass(until: world.now.advanced(by: .seconds(15))) { $0.recordAssigned(in: &givenAt) }
             #expect(world.checker.violation == nil, "seed \(seed)")
-            for (address, at) in world.rival?.takenAt ?? [:] {
+            for (address, at) in world.competingHost?.takenAt ?? [:] {
                 let isLate = givenAt[address].map { at.duration(to: $0) > .milliseconds(100) } ?? false
                 #expect(!isLate, "seed \(seed): \(address)")
                 takenCount += 1
@@ -71,7 +71,7 @@ import Wire
 
 extension World {
     /// Records when each address was first assigned to a Service. Always returns false.
-    fileprivate func noteAssigned(in givenAt: inout [IPv4Address: Instant]) -> Bool {
+    fileprivate func recordAssigned(in givenAt: inout [IPv4Address: Instant]) -> Bool {
         for address in assigned where givenAt[address] == nil { givenAt[address] = now }
         return false
     }

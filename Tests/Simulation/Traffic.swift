@@ -32,13 +32,13 @@ struct Traffic {
     private(set) var counts: [Int: [Purpose: Count]] = [:]
 
     /// Counts a datagram from the node of that index.
-    mutating func note(_ messages: [SWIM.Message], from index: Int) {
+    mutating func countDatagram(_ messages: [SWIM.Message], from index: Int) {
         guard let bytes = try? codec.encode(messages, nonce: Self.nonce) else { return }
         add(Count(packets: 1, bytes: Self.datagramHeaderBytes + bytes.count), for: Self.purpose(of: messages), index)
     }
 
     /// Counts one side of a connection.
-    mutating func note(_ event: SWIM.Event, from index: Int) {
+    mutating func countStream(_ event: SWIM.Event, from index: Int) {
         var bytes: [UInt8]?
         switch event {
         case .pushed(let state, _, _): bytes = try? codec.encode(.pushPull(state), nonce: Self.nonce)

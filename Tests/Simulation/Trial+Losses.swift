@@ -18,7 +18,7 @@ extension Trial {
     /// Causes one-way loss in an otherwise healthy group for a minute, then ends it. Returns which address had a
     /// problem for too long, or nil. Two thirds of the seeds have a cluster, half of those without an API server by
     /// then; the others are hosts with one address.
-    static func whatOneWayLossesBreak(seed: UInt64) -> String? {
+    static func violationUnderOneWayLoss(seed: UInt64) -> String? {
         var scenario = Scenario()
         scenario.weather = .fair
         scenario.nodeCounts = 2...5
@@ -33,7 +33,7 @@ extension Trial {
         }
         world.pass(world.duration(within: .seconds(5)))
         world.isPeaceful = true
-        world.settleHostChecks(allPass: true)
+        world.finalizeHostChecks(allPass: true)
         world.pass(.seconds(5))
         world.losses = Losses.drawn(count: world.daemons.count, using: &world.rng)
         let subject = "\(world.daemons.count) nodes, lost: \(world.losses)"
@@ -73,7 +73,7 @@ extension Trial {
         let end = world.now.advanced(by: time)
         while world.now < end, world.checker.violation == nil {
             world.pass(.milliseconds(100))
-            for address in world.addressesToAnswer {
+            for address in world.addressesToAnnounce {
                 let owners = world.owners(of: address)
                 let areDisconnected = owners.allSatisfy { one in
                     owners.allSatisfy { $0 == one || !world.losses.connects($0, one) }
@@ -98,7 +98,7 @@ extension Trial {
 
 extension World {
     /// The addresses that some node must announce.
-    fileprivate var addressesToAnswer: [IPAddress] {
+    fileprivate var addressesToAnnounce: [IPAddress] {
         scenario.hasCluster ? server.services.values.flatMap(\.ingressAddresses) : [Self.hostAddress]
     }
 

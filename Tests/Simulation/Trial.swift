@@ -14,7 +14,7 @@ enum Trial {
         world.destroy(owner)
         let death = world.now
         world.pass(until: death.advanced(by: .seconds(60))) { world in
-            orphans.isSubset(of: world.answered)
+            orphans.isSubset(of: world.announcedAddresses)
         }
         return death.duration(to: world.now)
     }
@@ -33,7 +33,7 @@ enum Trial {
         let orphans = Set(owner.claims.keys.map(\.address))
         world.destroy(owner)
         let death = world.now
-        world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.answered) }
+        world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.announcedAddresses) }
         return death.duration(to: world.now)
     }
 
@@ -55,7 +55,7 @@ enum Trial {
         let orphans = Set(owner.claims.keys.map(\.address))
         world.destroy(owner)
         let death = world.now
-        world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.answered) }
+        world.pass(until: death.advanced(by: .seconds(60))) { orphans.isSubset(of: $0.announcedAddresses) }
         return death.duration(to: world.now)
     }
 
@@ -68,7 +68,7 @@ enum Trial {
 
     /// An owner goes away at a random moment, and its clients send no more requests. Returns the time until all their
     /// ARP caches have the new owners, at most a minute; nil if no client uses an address of the owner.
-    static func timeToTellClients(seed: UInt64, _ departure: Departure, _ weather: Weather) -> Duration? {
+    static func timeToUpdateClients(seed: UInt64, _ departure: Departure, _ weather: Weather) -> Duration? {
         var world = world(seed: seed, weather, .nothing)
         guard let owner = world.anOwner else { return nil }
         let addresses = Set(owner.claims.keys.map(\.address)).filter { world.clients[0].uses($0) }
@@ -94,10 +94,10 @@ enum Trial {
         let end = world.now.advanced(by: .seconds(10))
         var gap = Duration.zero
         while true {
-            world.pass(until: end) { !addresses.isSubset(of: $0.answered) }
-            guard !addresses.isSubset(of: world.answered) else { return gap }
+            world.pass(until: end) { !addresses.isSubset(of: $0.announcedAddresses) }
+            guard !addresses.isSubset(of: world.announcedAddresses) else { return gap }
             let gapStart = world.now
-            world.pass(until: end) { addresses.isSubset(of: $0.answered) }
+            world.pass(until: end) { addresses.isSubset(of: $0.announcedAddresses) }
             gap += gapStart.duration(to: world.now)
         }
     }
@@ -126,7 +126,7 @@ enum Trial {
 
     /// Cuts a node off from all others and from the router for a while. Returns which address of another node has
     /// moved, or which has two owners or none afterwards; nil if there is none.
-    static func whatOneThatWasCutOffTakes(
+    static func wrongMoveAfterIsolation(
         seed: UInt64, _ weather: Weather, _ mutations: Mutations = .nothing
     ) -> String? {
         var world = world(seed: seed, weather, mutations)
@@ -201,12 +201,12 @@ enum Trial {
 
     /// Drops an owner's ARP replies and announcements while its heartbeats go on. Returns the time until other nodes
     /// announce all its addresses, at most ten minutes; nil if there is no owner.
-    static func timeToReplaceASilentOwner(seed: UInt64, _ weather: Weather) -> Duration? {
+    static func timeToReplaceABlockedOwner(seed: UInt64, _ weather: Weather) -> Duration? {
         var world = world(seed: seed, weather, .nothing)
         guard let owner = world.daemons.filter({ !$0.claims.isEmpty }).randomElement(using: &world.rng) else {
             return nil
         }
-        owner.isVoiceless = true
+        owner.isARPBlocked = true
         let begin = world.now
         world.pass(until: begin.advanced(by: .seconds(600))) { _ in owner.claims.isEmpty }
         return begin.duration(to: world.now)
@@ -243,7 +243,7 @@ extension World {
     }
 
     /// The addresses that are announced.
-    fileprivate var answered: Set<IPAddress> {
+    fileprivate var announcedAddresses: Set<IPAddress> {
         Set(daemons.filter { $0.isAwake && $0.isLinkUp && !$0.isMuted }.flatMap { $0.claims.keys.map(\.address) })
     }
 
@@ -252,7 +252,7 @@ extension World {
         let owners = daemons.filter { $0.isAwake && $0.isLinkUp && !$0.isMuted && !$0.isLeaving }
         return addresses.allSatisfy { address in
             let macs = owners.filter { $0.claims.keys.contains { $0.address == address } }.map(\.hardwareAddress)
-            return clients.allSatisfy { client in client.belief(of: address).map(macs.contains) ?? false }
+            return clients.allSatisfy { client in client.cachedMAC(of: address).map(macs.contains) ?? false }
         }
     }
 

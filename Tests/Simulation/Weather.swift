@@ -19,11 +19,11 @@ struct Weather {
     /// There is a router, which the nodes know.
     var hasGateway = true
     /// The share of wireless nodes, which send by unicast what others multicast.
-    var radioPercent = 0
+    var wirelessPercent = 0
     /// The faults to draw from; one that is listed twice is twice as likely.
     var faults: [Fault] = []
     /// The longest time between two faults.
-    var troubleInterval = Duration.seconds(8)
+    var faultInterval = Duration.seconds(8)
     /// Services come and go.
     var hasChurn = false
     /// The share of Services with local traffic, which have no owner on nodes without their endpoints.
@@ -74,10 +74,10 @@ struct Weather {
         hasAPIFaults = Int.random(in: 0..<100, using: &rng) < 70
         isOneCable = Int.random(in: 0..<100, using: &rng) < 70
         hasGateway = Int.random(in: 0..<100, using: &rng) < 70
-        radioPercent = [0, 0, 30, 100].randomElement(using: &rng) ?? 0
+        wirelessPercent = [0, 0, 30, 100].randomElement(using: &rng) ?? 0
         hasChurn = Int.random(in: 0..<100, using: &rng) < 80
         localTrafficPercent = [0, 20].randomElement(using: &rng) ?? 0
-        troubleInterval = [.seconds(3), .seconds(8), .seconds(20)].randomElement(using: &rng) ?? troubleInterval
+        faultInterval = [.seconds(3), .seconds(8), .seconds(20)].randomElement(using: &rng) ?? faultInterval
         faults = Fault.allCases.filter { _ in Bool.random(using: &rng) }
         if !hasAPIFaults { faults.removeAll(where: \.isOfTheAPI) }
     }

@@ -32,7 +32,7 @@ extension World {
         schedule.add(.backup(.restore), at: stopped.advanced(by: time(Self.outage)))
     }
 
-    mutating func take(_ step: BackupStep) {
+    mutating func perform(_ step: BackupStep) {
         switch step {
         case .save: backup = server
         case .stop:

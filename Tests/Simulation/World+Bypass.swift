@@ -12,10 +12,10 @@ final class BypassShell {
         case planned(Plan)
     }
 
-    var instance: Bypass.Instance
+    var instance: Bypass.BypassController
     /// Whether the daemon has started before kube-proxy.
     let mayHaveBooted: Bool
-    var events = Mailbox<Bypass.Instance.Event>()
+    var events = Mailbox<Bypass.BypassController.Event>()
     var handover: Bypass.Handover?
     /// Since when the lists are complete.
     var listedSince: Instant?
@@ -25,7 +25,7 @@ final class BypassShell {
 
     init(nodeName: String, handover: Bypass.Handover?, mayHaveBooted: Bool, at now: Instant) {
         (self.handover, self.mayHaveBooted) = (handover, mayHaveBooted)
-        instance = Bypass.Instance(nodeName: nodeName, after: handover, at: now)
+        instance = Bypass.BypassController(nodeName: nodeName, after: handover, at: now)
     }
 
     func ports(for failures: [String: Failure], in view: any ClusterView) -> [ServicePort] {
@@ -48,7 +48,7 @@ extension World {
         if handover == nil { machines[daemon.index].table = Plan.Table() }
     }
 
-    func bequeathBypass(of daemon: Daemon) {
+    func saveBypassHandover(of daemon: Daemon) {
         guard let shell = daemon.bypass, let view = daemon.balancer?.view else { return }
         let failures = shell.instance.failures
         guard !failures.isEmpty else { return }
@@ -81,7 +81,7 @@ extension World {
         }
     }
 
-    mutating func ringBypass(of daemon: Daemon) { bypass(.timer, by: daemon) }
+    mutating func fireBypassTimer(of daemon: Daemon) { bypass(.timer, by: daemon) }
 
     mutating func complete(_ completion: BypassShell.Completion, of daemon: Daemon) {
         // Checked when it is due: a process that is frozen while it applies a plan cannot take that back.
@@ -102,7 +102,7 @@ extension World {
         }
     }
 
-    private mutating func bypass(_ event: Bypass.Instance.Event, by daemon: Daemon) {
+    private mutating func bypass(_ event: Bypass.BypassController.Event, by daemon: Daemon) {
         guard let shell = daemon.bypass else { return }
         shell.events.append(event)
         while let event = shell.events.begin() {
@@ -112,7 +112,9 @@ extension World {
         }
     }
 
-    private mutating func carryOut(_ directive: Bypass.Instance.Directive, in shell: BypassShell, of daemon: Daemon) {
+    private mutating func carryOut(
+        _ directive: Bypass.BypassController.Directive, in shell: BypassShell, of daemon: Daemon
+    ) {
         switch directive {
         case .wake(at: let instant): wake(.bypass, of: daemon, at: instant)
         case .connect(let address):

@@ -58,22 +58,23 @@ extension World {
         guard daemon.unreachableUntil <= now else { return planList(kind, for: daemon) }
         daemon.streams[kind, default: 0] += 1
         guard !server.forbiddenKinds.contains(kind) else {
-            return tell(.change(.forbidden(kind, message: "forbidden")), of: kind, to: daemon)
+            return sendWatchEvent(.change(.forbidden(kind, message: "forbidden")), of: kind, to: daemon)
         }
         daemon.openStreams.insert(kind)
         let objects = kind == .configMap && scenario.hasResources ? [] : server.list(kind)
-        for object in objects { tell(object.event, of: kind, to: daemon) }
+        for object in objects { sendWatchEvent(object.event, of: kind, to: daemon) }
         let there = Set(objects.map(\.key))
         for key in (daemon.known[kind] ?? []).sorted() where !there.contains(key) {
-            tell(kind == .ipAddressPool ? .resourcesVanished : .change(.deleted(kind, key)), of: kind, to: daemon)
+            sendWatchEvent(
+                kind == .ipAddressPool ? .resourcesVanished : .change(.deleted(kind, key)), of: kind, to: daemon)
         }
-        tell(.change(.synced(kind)), of: kind, to: daemon)
+        sendWatchEvent(.change(.synced(kind)), of: kind, to: daemon)
     }
 
     /// Queues `event` on the watch of `kind`, behind its pending events.
-    private mutating func tell(_ event: Event, of kind: Kind, to daemon: Daemon) {
-        let at = max(now.advanced(by: latency()), daemon.lastTold[kind] ?? now)
-        daemon.lastTold[kind] = at
+    private mutating func sendWatchEvent(_ event: Event, of kind: Kind, to daemon: Daemon) {
+        let at = max(now.advanced(by: latency()), daemon.lastWatchEventAt[kind] ?? now)
+        daemon.lastWatchEventAt[kind] = at
         let stream = (kind, daemon.streams[kind] ?? 0)
         schedule.add(.tell(daemon.index, process: daemon.process, stream: stream, event), at: at)
         guard case .change(.upserted) = event, apiChance(2) else { return }
@@ -85,7 +86,7 @@ extension World {
         guard let (kind, key, _) = event.subject else { return }
         if kind == .service || kind == .endpointSlice { history.changedAt[key] = now }
         for daemon in daemons where daemon.openStreams.contains(kind) && reachesAPI(daemon.index) {
-            tell(event, of: kind, to: daemon)
+            sendWatchEvent(event, of: kind, to: daemon)
         }
     }
 
@@ -115,7 +116,7 @@ extension World {
         if case .relist(let kind) = outgoing.write {
             guard isListening, isAnswered, reachesAPI(index) else { return }
             list(kind, for: daemon)
-            let at = daemon.lastTold[kind] ?? now
+            let at = daemon.lastWatchEventAt[kind] ?? now
             schedule.add(.answer(index, process: process, outgoing.id, .done(nil)), at: at)
             return
         }

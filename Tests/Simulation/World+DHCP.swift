@@ -31,7 +31,7 @@ extension World {
         }
     }
 
-    mutating func take(_ step: DHCPStep) {
+    mutating func perform(_ step: DHCPStep) {
         switch step {
         case .question(let message):
             defer { checkForwards() }

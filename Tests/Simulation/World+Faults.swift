@@ -7,7 +7,7 @@ import Wire
 extension World {
     mutating func planFault() {
         guard !isPeaceful else { return }
-        plan(.trouble, within: weather.troubleInterval)
+        plan(.trouble, within: weather.faultInterval)
         // Faults of leaders and owners do the most harm.
         let leader = daemons.firstIndex { $0.holdsLease }
         let owner = daemons.filter { !$0.claims.isEmpty }.randomElement(using: &rng)?.index
@@ -29,7 +29,7 @@ extension World {
         case .freezeBriefly: freeze(index, for: duration(within: .seconds(3)))
         case .stall: freeze(index, for: duration(within: .milliseconds(400)))
         case .crash, .crashWithoutState:
-            if fault == .crashWithoutState { daemons[index].forget() }
+            if fault == .crashWithoutState { daemons[index].clearSavedState() }
             end(index, startsAgainWithin: chance(50) ? .seconds(1) : .seconds(20))
         case .stop: signal(index, .stop)
         case .restart: signal(index, .restart)
@@ -104,16 +104,16 @@ extension World {
     }
 
     /// Ends all faults for the rest of the run.
-    mutating func makePeace() {
+    mutating func endFaults() {
         Log.line("peace", at: now)
         isPeaceful = true
         history.disturbedAt = now
         for index in daemons.indices { endOutage(of: index) }
         endMetalLB()
         if scenario.hasResources { publish(server.put(resources: allResources)) }
-        settleKubeProxies()
-        settleHostChecks()
-        settleHosts()
+        finalizeKubeProxies()
+        finalizeHostChecks()
+        bootAllHosts()
         gossipPlane.heal(at: now)
         lan.heal(at: now)
         for daemon in daemons {

@@ -80,14 +80,14 @@ extension World {
             isTie || !hasMissedIt || currentSince(old).map { $0 > last.since } ?? true,
             "\(daemon.name) has a stale view and takes \(address) from \(old.name), which has a current one", at: now)
         // A node does not know at once that it is stale.
-        let limit = Freshness.silenceLimit + Self.slack
+        let limit = ViewFreshness.watchTimeout + Self.slack
         let areAllStale = daemons.indices.allSatisfy {
             apiOutages[$0].map { $0.since.duration(to: now) > limit } == true
         }
         checker.require(!areAllStale, "\(address) moves to \(daemon.name) while all views are stale", at: now)
     }
 
-    mutating func noteRelease(of address: IPAddress, by daemon: Daemon) {
+    mutating func recordRelease(of address: IPAddress, by daemon: Daemon) {
         guard history.tenures[address]?.owner == daemon.index else { return }
         history.tenures[address]?.releasedAt = now
         // A node that takes an address back at once has never released it.
@@ -148,7 +148,7 @@ extension World {
             if let outage = apiOutages[owner.index], let orderlySince,
                 hasPod || !service.isTrafficLocal
             {
-                let time = Freshness.patience + (outage.isSilent ? Freshness.silenceLimit : .zero)
+                let time = ViewFreshness.outdatedTimeout + (outage.isSilent ? ViewFreshness.watchTimeout : .zero)
                 if isOver(time, since: outage.since, currentSince, orderlySince) {
                     return "has a stale view and does not give way to \(other.name)"
                 }
@@ -158,9 +158,9 @@ extension World {
             // The address stays on a wired node. It waits for the first node with a pod, which may be stale, or have
             // given it up because its replies were lost.
             let recoveredAt = history.recoveredAt.values.max() ?? .zero
-            let backOffEnd = daemons.compactMap { $0.balancer?.layer2.ownership.renouncedUntil[address] }.max() ?? .zero
-            if apiOutages.isEmpty, owner.isByRadio || !other.isByRadio,
-                isOver(Handovers.settleTime, since: settledSince, recoveredAt, backOffEnd)
+            let backOffEnd = daemons.compactMap { $0.balancer?.layer2.ownership.backOffUntil[address] }.max() ?? .zero
+            if apiOutages.isEmpty, owner.isWireless || !other.isWireless,
+                isOver(Handovers.podStableTime, since: settledSince, recoveredAt, backOffEnd)
             {
                 return "has no ready endpoint, and the address does not follow the pod to \(other.name)"
             }
@@ -183,6 +183,6 @@ extension World {
 extension Daemon {
     /// The epoch at which it has taken `address`; nil if its owner record names another node.
     func epoch(of address: IPAddress) -> UInt64? {
-        balancer?.layer2.ownership.registers[address].flatMap { $0.owner == name ? $0.epoch : nil }
+        balancer?.layer2.ownership.records[address].flatMap { $0.owner == name ? $0.epoch : nil }
     }
 }

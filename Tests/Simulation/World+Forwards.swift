@@ -13,11 +13,11 @@ final class MapperShell {
     }
 
     let isAllowed: Bool
-    var instance: PortMapping.Instance
+    var instance: PortMapping.ForwardScheduler
     var wakeAt: Instant?
 
     init(node: String, isAllowed: Bool, saved: SavedForwards) {
-        (self.isAllowed, instance) = (isAllowed, PortMapping.Instance(node: node, saved: saved))
+        (self.isAllowed, instance) = (isAllowed, PortMapping.ForwardScheduler(node: node, saved: saved))
     }
 }
 
@@ -58,7 +58,7 @@ extension World {
         wake(.mapper, of: daemon, at: instant)
     }
 
-    mutating func ringMapper(of daemon: Daemon) {
+    mutating func fireMapperTimer(of daemon: Daemon) {
         daemon.mapper?.wakeAt = nil
         map(.look, by: daemon)
     }
@@ -66,12 +66,12 @@ extension World {
     private func situation(of daemon: Daemon, isAllowed: Bool) -> Situation? {
         guard let view = daemon.balancer?.view else { return nil }
         var situation = Situation(view, isAllowed: isAllowed)
-        if view.phase == .leaving || view.phase == .aside { situation.receives = { _ in false } }
+        if view.phase == .leaving || view.phase == .duplicateName { situation.receives = { _ in false } }
         if scenario.mutations.trustsServiceWatch { situation.listedAt = now }
         return situation
     }
 
-    private mutating func map(_ event: PortMapping.Instance.Event, by daemon: Daemon) {
+    private mutating func map(_ event: PortMapping.ForwardScheduler.Event, by daemon: Daemon) {
         guard let shell = daemon.mapper,
             let directives = situation(of: daemon, isAllowed: shell.isAllowed)
                 .map({ shell.instance.handle(event, in: $0, at: now) })
@@ -94,7 +94,7 @@ extension World {
         }
     }
 
-    mutating func take(_ step: ForwardStep) {
+    mutating func perform(_ step: ForwardStep) {
         switch step {
         case .talk(let index, let process, let talk):
             if daemons[index].process == process { goOn(with: talk, by: daemons[index]) }
@@ -114,9 +114,9 @@ extension World {
             }
             checkForwards()
             guard let sentAt else { return }
-            let isHeard = hears(daemons[index], at: talk.round.address) && !chance(router.lossPercent)
+            let isHeard = receivesFromRouter(daemons[index], at: talk.round.address) && !chance(router.lossPercent)
             endWait(of: index, process: process, talk, reply: isHeard ? .some(reply) : nil, sentAt: sentAt)
-        case .trouble: troubleRouter()
+        case .trouble: injectRouterFault()
         case .churn: churnForwards()
         case .delete(let key): for event in server.deleteService(key) { publish(event) }
         }
@@ -150,7 +150,7 @@ extension World {
     }
 
     /// Whether the router's packets for `address` come to the daemon.
-    private func hears(_ daemon: Daemon, at address: IPAddress) -> Bool {
+    private func receivesFromRouter(_ daemon: Daemon, at address: IPAddress) -> Bool {
         let owners = daemons.filter { $0.isAwake && $0.isLinkUp && $0.claims.keys.contains { $0.address == address } }
         return daemon.isLinkUp && lan.carries(from: daemons.count, to: daemon.index, at: now)
             && (owners.isEmpty || owners.contains { $0 === daemon })

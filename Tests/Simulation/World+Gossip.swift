@@ -30,23 +30,23 @@ extension World {
         let hardwareAddress = daemon.isLinkUp ? daemon.hardwareAddress : nil
         respond(to: .interface(Daemon.interfaceIndex, hardwareAddress), by: daemon)
         let station = hardwareAddress.map { mac in
-            ARP.Resolver.Station(mac, addresses: daemon.links[0].interface.addresses)
+            ARP.Resolver.LocalInterface(mac, addresses: daemon.links[0].interface.addresses)
         }
         resolve(.interfaces(station.map { [Daemon.interfaceIndex: $0] } ?? [:]), by: daemon)
         probe(.interfaces(hardwareAddress.map { [Daemon.interfaceIndex: $0] } ?? [:]), by: daemon)
-        daemon.rendezvous.follow(daemon.links)
+        daemon.memberDiscovery.updateInterfaces(daemon.links)
         guard daemon.gossip == nil, !daemon.isWithdrawn else { return }
-        daemon.gossip = SWIM.Instance(
+        daemon.gossip = SWIM.GossipProtocol(
             name: daemon.name, address: daemon.gossipAddress, metadata: Member.mark,
             timing: .lan, mutations: scenario.mutations.gossip)
-        for event in daemon.rendezvous.introduction() { gossip(event, by: daemon) }
+        for event in daemon.memberDiscovery.initialGossipEvents() { gossip(event, by: daemon) }
         gossip(.started, by: daemon)
-        gossip(daemon.rendezvous.join(), by: daemon)
+        gossip(daemon.memberDiscovery.makeJoinEvent(), by: daemon)
     }
 
     /// Passes an event from the Balancer to the gossip.
     mutating func handOver(_ event: SWIM.Event, to daemon: Daemon) {
-        daemon.rendezvous.keep(event)
+        daemon.memberDiscovery.cacheOwnGossipState(from: event)
         guard daemon.gossip != nil else {
             if event == .leave { deliver(.gossip(.hasLeft), to: daemon) }
             return
@@ -54,9 +54,9 @@ extension World {
         gossip(event, by: daemon)
     }
 
-    private mutating func learn(_ report: SWIM.Report, by daemon: Daemon) {
-        if let event = daemon.rendezvous.follow(report, at: now) { gossip(event, by: daemon) }
-        daemon.remembered = daemon.rendezvous.remembered
+    private mutating func handleGossipReport(_ report: SWIM.Report, by daemon: Daemon) {
+        if let event = daemon.memberDiscovery.handleGossipReport(report, at: now) { gossip(event, by: daemon) }
+        daemon.remembered = daemon.memberDiscovery.remembered
         meetNodes(of: daemon)
         deliver(.gossip(report), to: daemon)
     }
@@ -89,7 +89,7 @@ extension World {
                 send(.streamAnswered(isAnswered: true, id: id), on: stream, isRequest: false)
             }
         case .wake(at: let instant): wake(.gossip, of: daemon, at: instant)
-        case .report(let report): learn(report, by: daemon)
+        case .report(let report): handleGossipReport(report, by: daemon)
         }
     }
 
@@ -100,7 +100,7 @@ extension World {
     // MARK: Datagrams
 
     mutating func send(_ messages: [SWIM.Message], from daemon: Daemon, to index: Int) {
-        traffic?.note(messages, from: daemon.index)
+        traffic?.countDatagram(messages, from: daemon.index)
         let isCarried = gossipPlane.carries(from: daemon.index, to: index, at: now)
         guard isCarried, !daemon.isWithdrawn, hasGossipCable(daemon.index), !isLost(gossipPlane),
             losses.carries(.datagrams, from: daemon.index, to: index)
@@ -134,7 +134,7 @@ extension World {
 
     /// Reads the datagrams that wait at the port.
     mutating func readSocket(of daemon: Daemon) {
-        for datagram in daemon.emptySocket() where daemon.isAlive { read(datagram, by: daemon) }
+        for datagram in daemon.drainSocket() where daemon.isAlive { read(datagram, by: daemon) }
     }
 
     private mutating func read(_ datagram: Daemon.Datagram, by daemon: Daemon) {
@@ -155,7 +155,7 @@ extension World {
 
     /// Sends a direct message.
     mutating func post(_ bytes: [UInt8], from daemon: Daemon, to audience: Audience) {
-        for destination in daemon.rendezvous.destinations(for: audience, at: now) {
+        for destination in daemon.memberDiscovery.destinations(for: audience, at: now) {
             switch destination {
             case .links(let interfaces):
                 if interfaces.contains(Daemon.interfaceIndex) { multicast([.user(bytes)], from: daemon) }
@@ -168,10 +168,12 @@ extension World {
     /// Handles a direct message, whose first byte is its kind.
     private mutating func receiveDirectly(_ bytes: [UInt8], from source: SocketAddress, by daemon: Daemon) {
         if let packet = try? Heartbeat.Packet(bytes) {
-            if let event = daemon.rendezvous.hear(packet.sender, at: source) { gossip(event, by: daemon) }
-            beat(.received(packet), by: daemon)
+            if let event = daemon.memberDiscovery.recordSenderAddress(packet.sender, at: source) {
+                gossip(event, by: daemon)
+            }
+            handleHeartbeatEvent(.received(packet), by: daemon)
         } else if let message = try? ClientMessage(bytes, at: now) {
-            take(message, from: source, by: daemon)
+            handleClientMessage(message, from: source, by: daemon)
         } else if !receiveHandover(bytes, by: daemon) {
             deliver(.posted(bytes), to: daemon)
         }
@@ -205,7 +207,7 @@ extension World {
             return schedule.add(
                 .resend(stream: stream, event, isRequest: isRequest, pause: pause * 2), at: now.advanced(by: pause))
         }
-        traffic?.note(event, from: isRequest ? connection.from : connection.to)
+        traffic?.countStream(event, from: isRequest ? connection.from : connection.to)
         var time = Duration.zero
         for _ in 0..<3 {
             time += delay()
@@ -219,13 +221,13 @@ extension World {
         guard let connection = streams[stream] else { return }
         // Nobody listens there.
         guard daemons[connection.to].gossip != nil else { return endStream(stream) }
-        tell(event, to: daemons[connection.to])
+        deliverStreamEvent(event, to: daemons[connection.to])
     }
 
     mutating func reply(_ event: SWIM.Event, on stream: Int) {
         guard let connection = streams.removeValue(forKey: stream) else { return }
         guard daemons[connection.from].process == connection.process else { return }
-        tell(event, to: daemons[connection.from])
+        deliverStreamEvent(event, to: daemons[connection.from])
     }
 
     mutating func endStream(_ stream: Int) {
@@ -234,7 +236,7 @@ extension World {
     }
 
     /// Delivers an event from a connection to the `GossipProtocol`.
-    mutating func tell(_ event: SWIM.Event, to daemon: Daemon) {
+    mutating func deliverStreamEvent(_ event: SWIM.Event, to daemon: Daemon) {
         switch event {
         case .pushed, .pulled(.some, id: _), .pinged: daemon.backSince = nil
         default: break

@@ -7,16 +7,16 @@ import Wire
 
 /// What a daemon's `ConnectionMover` holds.
 final class MoverShell {
-    typealias Event = Connections.Instance.Event
+    typealias Event = Connections.HandoverController.Event
 
-    var instance: Connections.Instance
+    var instance: Connections.HandoverController
     var events = Mailbox<Event>()
 
     /// The table of `Ruleset.takeover` that the kernel is being given.
     var held = Takeovers.Held()
 
     init(nodeName: String, number: UInt32, mutations: Mutation) {
-        instance = Connections.Instance(nodeName: nodeName, number: number, mutations: mutations)
+        instance = Connections.HandoverController(nodeName: nodeName, number: number, mutations: mutations)
     }
 }
 
@@ -43,7 +43,7 @@ extension World {
         move(.surroundings(surroundings), by: daemon)
     }
 
-    mutating func ringMover(of daemon: Daemon) { move(.timer, by: daemon) }
+    mutating func fireMoverTimer(of daemon: Daemon) { move(.timer, by: daemon) }
 
     mutating func fetchConnections(_ request: HandoverRequest, by daemon: Daemon) { move(.fetch(request), by: daemon) }
 
@@ -66,7 +66,7 @@ extension World {
         }
     }
 
-    private mutating func perform(_ directive: Connections.Instance.Directive, of daemon: Daemon) {
+    private mutating func perform(_ directive: Connections.HandoverController.Directive, of daemon: Daemon) {
         switch directive {
         case .send(let message, to: let node):
             if !scenario.mutations.losesHandovers { post(message.bytes, from: daemon, to: .member(node)) }
@@ -107,7 +107,7 @@ extension World {
             finish(.held, of: daemon)
         case .findPods(of: let addresses):
             guard let view = daemon.balancer?.view else { return }
-            finish(.foundPods(view.routing.ports(of: addresses, onlyOn: view.silentNodes)), of: daemon)
+            finish(.foundPods(view.routing.ports(of: addresses, onlyOn: view.nodesMissingDaemon)), of: daemon)
         case .report(let report): deliver(.feature(.handover(report)), to: daemon)
         case .log(let text, _): Log.line("\(daemon.name): \(text)", at: now)
         case .wake(at: let instant): wake(.mover, of: daemon, at: instant)

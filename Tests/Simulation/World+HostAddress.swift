@@ -23,13 +23,13 @@ extension World {
     }
 
     /// Reports the current result of the node's check to its daemon.
-    mutating func tellHostCheck(of daemon: Daemon) {
+    mutating func reportHostCheck(to daemon: Daemon) {
         guard !hostChecks.isEmpty else { return }
         deliver(.checked(CheckResult(hostChecks[daemon.index] ? .passes : .fails), entry: 0), to: daemon)
     }
 
     /// After the last fault all checks pass, except one in half of the runs.
-    mutating func settleHostChecks(allPass: Bool = false) {
+    mutating func finalizeHostChecks(allPass: Bool = false) {
         guard !hostChecks.isEmpty else { return }
         let sick = !allPass && Bool.random(using: &rng) ? Int.random(in: daemons.indices, using: &rng) : nil
         for index in daemons.indices { put(index != sick, at: index) }
@@ -40,7 +40,7 @@ extension World {
         Log.line("the check of \(daemons[index].name) \(passes ? "passes" : "fails")", at: now)
         hostChecks[index] = passes
         history.disturbedAt = now
-        tellHostCheck(of: daemons[index])
+        reportHostCheck(to: daemons[index])
     }
 
     /// Long after the last fault: one node announces the address, and its check passes.

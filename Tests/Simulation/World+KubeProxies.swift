@@ -21,13 +21,13 @@ extension World {
     }
 
     /// Reports the current health of the node's kube-proxy to its daemon.
-    mutating func tellKubeProxy(of daemon: Daemon) {
+    mutating func reportKubeProxyHealth(to daemon: Daemon) {
         guard !kubeProxies.isEmpty else { return }
         deliver(.kubeProxy(isHealthy: kubeProxies[daemon.index]), to: daemon)
     }
 
     /// After the last fault all are healthy, except one in half of the runs.
-    mutating func settleKubeProxies() {
+    mutating func finalizeKubeProxies() {
         guard !kubeProxies.isEmpty else { return }
         let sick = Bool.random(using: &rng) ? Int.random(in: daemons.indices, using: &rng) : nil
         for index in daemons.indices { put(index != sick, at: index) }
@@ -38,7 +38,7 @@ extension World {
         Log.line("kube-proxy of \(daemons[index].name) is \(isHealthy ? "healthy" : "dead")", at: now)
         kubeProxies[index] = isHealthy
         history.disturbedAt = now
-        tellKubeProxy(of: daemons[index])
+        reportKubeProxyHealth(to: daemons[index])
     }
 
     /// Long after the last fault: no node without kube-proxy announces an address that a node with one could.
@@ -47,7 +47,7 @@ extension World {
             for address in Set(daemon.claims.keys.map(\.address)).sorted() {
                 let holders = daemon.balancer.map { $0.allocation.readyServices(at: address, $0.state) } ?? []
                 guard holders.onlyPodNode != daemon.name else { continue }
-                let nodes = TrafficNodes.shared(by: holders.map(\.nodes))
+                let nodes = TrafficNodes.forSharedAddress(of: holders.map(\.nodes))
                 let better = daemons.first { kubeProxies[$0.index] && nodes?.includes($0.name) ?? false }
                 checker.require(
                     better == nil,

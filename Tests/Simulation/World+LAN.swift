@@ -13,16 +13,16 @@ extension World {
 
     // MARK: Heartbeats
 
-    mutating func startBeats(of daemon: Daemon, instance: UInt64) {
-        daemon.beats = Heartbeat.Instance(
-            name: daemon.name, instance: instance, timing: scenario.mutations.beatTiming,
-            mutations: scenario.mutations.beats)
+    mutating func startHeartbeats(of daemon: Daemon, instance: UInt64) {
+        daemon.failureDetector = Heartbeat.FailureDetector(
+            name: daemon.name, instance: instance, timing: scenario.mutations.heartbeatTiming,
+            mutations: scenario.mutations.heartbeats)
     }
 
-    mutating func beat(_ event: Heartbeat.Event, by daemon: Daemon) {
-        daemon.beatEvents.append(event)
-        while let event = daemon.beatEvents.begin() {
-            let directives = daemon.beats?.handle(event, at: now, using: &rng) ?? []
+    mutating func handleHeartbeatEvent(_ event: Heartbeat.Event, by daemon: Daemon) {
+        daemon.heartbeatEvents.append(event)
+        while let event = daemon.heartbeatEvents.begin() {
+            let directives = daemon.failureDetector?.handle(event, at: now, using: &rng) ?? []
             for directive in traced(directives, of: daemon) {
                 switch directive {
                 case .send(let packet, to: let audience): post(packet.bytes, from: daemon, to: audience)
@@ -30,14 +30,14 @@ extension World {
                 case .report(let report): deliver(.heartbeat(report), to: daemon)
                 }
             }
-            daemon.beatEvents.end()
+            daemon.heartbeatEvents.end()
         }
     }
 
     /// Sends a datagram to all nodes on the LAN.
     mutating func multicast(_ messages: [SWIM.Message], from daemon: Daemon) {
         guard daemon.isLinkUp, !daemon.isWithdrawn else { return }
-        traffic?.note(messages, from: daemon.index)
+        traffic?.countDatagram(messages, from: daemon.index)
         for other in daemons where other.index != daemon.index && other.isLinkUp {
             guard lan.carries(from: daemon.index, to: other.index, at: now), !isLost(lan),
                 losses.carries(.datagrams, from: daemon.index, to: other.index)
@@ -55,8 +55,12 @@ extension World {
                 break
             case .send(.arp(let frame), on: _):
                 checkReturn(of: daemon, telling: frame)
-                guard !daemon.isMuted, !daemon.isVoiceless else { break }
-                if isAside(frame) { aside { $0.send(frame, by: daemon) } } else { send(frame, by: daemon) }
+                guard !daemon.isMuted, !daemon.isARPBlocked else { break }
+                if usesClientRNG(frame) {
+                    withClientRNG { $0.send(frame, by: daemon) }
+                } else {
+                    send(frame, by: daemon)
+                }
             case .wake(at: let instant):
                 wake(.announcer, of: daemon, at: instant)
             case .share(let clients):
@@ -125,14 +129,14 @@ extension World {
     /// A frame has come to the clients, the first of which is the router too.
     mutating func receiveAtClients(_ frame: EthernetFrame) {
         for index in clients.indices where [clients[index].hardwareAddress, .broadcast].contains(frame.destination) {
-            clients[index].hear(frame, at: now)
+            clients[index].receive(frame, at: now)
         }
-        if rival != nil { receiveAtRival(frame) }
-        if isAside(frame) { aside { $0.answerAtClients(frame) } } else { answerAtClients(frame) }
+        if competingHost != nil { receiveAtCompetingHost(frame) }
+        if usesClientRNG(frame) { withClientRNG { $0.answerAtClients(frame) } } else { answerAtClients(frame) }
     }
 
     private mutating func answerAtClients(_ frame: EthernetFrame) {
-        guard let (asker, answer) = clients.lazy.compactMap({ $0.answer(to: frame) }).first,
+        guard let (asker, answer) = clients.lazy.compactMap({ $0.makeReply(to: frame) }).first,
             let daemon = daemons.first(where: { $0.hardwareAddress == asker }),
             lan.carries(from: clientIndex, to: daemon.index, at: now), !isLost(lan)
         else { return }
@@ -150,7 +154,7 @@ extension World {
             daemon.inbox.append(.frame(writer.bytes[...]))
             return
         }
-        take(writer.bytes[...], by: daemon)
+        handleFrame(writer.bytes[...], by: daemon)
     }
 
     /// A node's kernel replies for the node's own address, whatever its daemon does.
@@ -166,7 +170,7 @@ extension World {
     }
 
     /// Passes a frame to each of the daemon's sockets whose filter accepts it.
-    mutating func take(_ bytes: ArraySlice<UInt8>, by daemon: Daemon) {
+    mutating func handleFrame(_ bytes: ArraySlice<UInt8>, by daemon: Daemon) {
         guard let frame = try? EthernetFrame(bytes) else { return }
         probe(.received(bytes, on: Daemon.interfaceIndex), by: daemon)
         switch frame.packet.operation {
@@ -177,17 +181,17 @@ extension World {
 
     /// The clients send ARP requests for an address. After the last fault they do so only if the first has no entry for
     /// it: the nodes must correct wrong entries themselves.
-    mutating func ask() {
+    mutating func sendClientRequests() {
         plan(.ask, within: isPeaceful ? .milliseconds(300) : .seconds(1))
         let asksForAll = !isPeaceful || !Checker.areAnnouncementsEnough
         guard !areClientsQuiet, let key = server.services.keys.sorted().randomElement(using: &rng),
             case .v4(let address)? = server.services[key]?.ingressAddresses.first,
-            asksForAll || client.beliefs[address] == nil
+            asksForAll || client.arpCache[address] == nil
         else { return }
-        sendToNodes(client.ask(for: address))
-        aside { world in
+        sendToNodes(client.makeRequest(for: address))
+        withClientRNG { world in
             for index in world.clients.indices.dropFirst() {
-                world.sendToNodes(world.clients[index].ask(for: address))
+                world.sendToNodes(world.clients[index].makeRequest(for: address))
             }
         }
     }
@@ -201,21 +205,21 @@ extension World {
     // MARK: Returns
 
     /// Records that a node no longer hears the others.
-    mutating func noteAbsence(of daemon: Daemon) {
-        let knowsOthers = daemon.balancer?.nodes.live.hasRegistrars(besides: daemon.name) ?? false
+    mutating func recordAway(of daemon: Daemon) {
+        let knowsOthers = daemon.balancer?.nodes.live.hasRecordPeers(besides: daemon.name) ?? false
         daemon.awaySince = knowsOthers && !daemon.isMuted ? now : nil
     }
 
     /// Records that a node is back. Its state is stale until it receives something that was sent since.
-    mutating func noteReturn(of daemon: Daemon) {
-        guard let since = daemon.awaySince, since.duration(to: now) > Checker.noticeableAbsence else { return }
+    mutating func recordReturn(of daemon: Daemon) {
+        guard let since = daemon.awaySince, since.duration(to: now) > Checker.resyncThreshold else { return }
         daemon.backSince = now
     }
 
     /// Checks a returning node's reply to a request for an address that it had before.
     private mutating func checkReturn(of daemon: Daemon, telling frame: EthernetFrame) {
         guard let since = daemon.awaySince, let backSince = daemon.backSince,
-            now < backSince.advanced(by: Checker.patience), daemon.isLinkUp, !daemon.isMuted,
+            now < backSince.advanced(by: Checker.resyncTimeout), daemon.isLinkUp, !daemon.isMuted,
             !frame.destination.isMulticast
         else { return }
         let claim = ScopedAddress(.v4(frame.packet.senderProtocolAddress), on: Daemon.interfaceIndex)
@@ -271,6 +275,6 @@ extension World {
     private func informedSince(_ daemon: Daemon) -> Instant? {
         let kinds = kinds.filter { $0 != .lease }
         guard daemon.openStreams.isSuperset(of: kinds) else { return nil }
-        return kinds.compactMap { daemon.lastTold[$0] }.max()
+        return kinds.compactMap { daemon.lastWatchEventAt[$0] }.max()
     }
 }

@@ -26,7 +26,7 @@ enum MetalLBStep {
 extension World {
     private static let controller = ObjectKey(namespace: "metallb-system", name: "controller")
 
-    mutating func take(_ step: MetalLBStep) {
+    mutating func perform(_ step: MetalLBStep) {
         switch step {
         case .starts:
             guard !isPeaceful else { return }

@@ -83,7 +83,9 @@ extension World {
 
     /// The node that gets the client's packets for `address`; nil if none does.
     func node(for address: IPAddress) -> Int? {
-        daemons.firstIndex { $0.hardwareAddress == client.belief(of: address) }.flatMap { reachesClient($0) ? $0 : nil }
+        daemons.firstIndex { $0.hardwareAddress == client.cachedMAC(of: address) }.flatMap {
+            reachesClient($0) ? $0 : nil
+        }
     }
 
     private func reachesClient(_ node: Int) -> Bool {

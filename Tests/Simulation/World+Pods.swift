@@ -46,19 +46,19 @@ extension World {
         if scenario.hasHostFaults { plan(.pods(.trouble), within: .seconds(20)) }
     }
 
-    mutating func take(_ step: PodStep) {
+    mutating func perform(_ step: PodStep) {
         switch step {
         case .tick:
             schedule.add(.pods(.tick), at: now.advanced(by: Self.tick))
             continueShutdowns()
-            followKubelets()
+            updatePodReadiness()
             updateKubeProxies()
             if scenario.hasOpenConnections { runProxy() } else { sendRequests() }
         case .trouble:
             guard !isPeaceful else { return }
             plan(.pods(.trouble), within: .seconds(25))
             let index = Int.random(in: daemons.indices, using: &rng)
-            if Bool.random(using: &rng) { reboot(index) } else { take(.powerOff(index)) }
+            if Bool.random(using: &rng) { reboot(index) } else { perform(.powerOff(index)) }
         case .powerOff(let index):
             cutPower(index, for: .seconds(3) + duration(within: chance(25) ? .seconds(70) : .seconds(12)))
         case .powerOn(let index): boot(index)
@@ -75,10 +75,10 @@ extension World {
         machines.isEmpty || isOn(index) && machines[index].shutdown == nil && machines[index].daemonStartsAt <= now
     }
 
-    func noteLinkDown(of index: Int) {
+    func recordLinkDown(of index: Int) {
         guard !machines.isEmpty, daemons[index].isLinkUp else { return }
         let (daemon, machine) = (daemons[index], machines[index])
-        let isNew = max(daemon.awakeSince, daemon.linkUpSince).duration(to: now) < patience
+        let isNew = max(daemon.awakeSince, daemon.linkUpSince).duration(to: now) < detectionTimeout
         (machine.downSince, machine.wasInTransition) = (now, isNew || daemon.isLeaving || daemon.handover != nil)
         machine.shutdown?.isAnnounced = false
     }
@@ -107,7 +107,7 @@ extension World {
         guard mayStart(index), arePodsListening(on: index) else { return }
         Log.line("\(daemons[index].name) shuts down", at: now)
         let daemon = daemons[index]
-        let isSettled = watchingSince(daemon).map { $0.advanced(by: patience) <= now } ?? false
+        let isSettled = watchingSince(daemon).map { $0.advanced(by: detectionTimeout) <= now } ?? false
         machines[index].shutdown = Machine.Shutdown(since: now, isAnnounced: isSettled && !daemon.isLeaving)
         for event in [Balancer.Event.shutdown, .stop].shuffled(using: &rng) { deliver(event, to: daemon) }
     }
@@ -138,7 +138,7 @@ extension World {
     }
 
     /// After the last fault all hosts boot, also those that are still shutting down.
-    mutating func settleHosts() {
+    mutating func bootAllHosts() {
         for index in machines.indices {
             for seconds in [0, 3, 9] { schedule.add(.pods(.powerOn(index)), at: now.advanced(by: .seconds(seconds))) }
         }
@@ -163,7 +163,7 @@ extension World {
         apiOutages[index] == nil && (machines.isEmpty || machines[index].reachesAPI)
     }
 
-    private mutating func followKubelets() {
+    private mutating func updatePodReadiness() {
         let isUp = controlPlane.map(arePodsListening) ?? true
         for (index, machine) in machines.enumerated() {
             let daemon = daemons[index]

@@ -27,14 +27,15 @@ extension World {
         settings.beatsAlways = scenario.hasCluster
         settings.followsPods = scenario.hasCluster
         settings.election.failsBack = scenario.failsBack
-        daemon.balancer = Balancer.Instance(settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
+        daemon.balancer = Balancer.LoadBalancer(
+            settings, timing: scenario.timing, mutations: scenario.mutations.balancer)
         // Low limits make small clusters defer work, as those with thousands of addresses do.
         if instance.isMultiple(of: 2) { daemon.balancer?.layer2.announcer.backlog.pacer.limit = 1 }
         if instance.isMultiple(of: 3) { daemon.balancer?.allocation.allocator.pacer.limit = 2 }
         daemon.isAlive = true
-        startBeats(of: daemon, instance: instance)
+        startHeartbeats(of: daemon, instance: instance)
         startMover(of: daemon, instance: instance)
-        daemon.rendezvous = Rendezvous(
+        daemon.memberDiscovery = MemberDiscovery(
             node: daemon.name, port: Daemon.port, families: [.ipv4], remembered: daemon.remembered, at: now)
         daemon.hasInherited = daemon.handover != nil
         respond(to: .clients(daemon.keptClients), by: daemon)
@@ -43,8 +44,8 @@ extension World {
         startBypass(of: daemon)
         startMapper(of: daemon)
         deliver(.links(daemon.links), to: daemon)
-        tellKubeProxy(of: daemon)
-        tellHostCheck(of: daemon)
+        reportKubeProxyHealth(to: daemon)
+        reportHostCheck(to: daemon)
         guard scenario.hasCluster else { return }
         if let pools = daemon.filePools { deliver(.pools(pools, from: .file), to: daemon) }
         connect(daemon)
@@ -57,14 +58,14 @@ extension World {
         daemons[index].balancer = nil
         daemons[index].isAlive = false
         daemons[index].gossip = nil
-        daemons[index].beats = nil
+        daemons[index].failureDetector = nil
         endBypass(of: daemons[index])
         closeStreams(of: daemons[index])
         daemons[index].speaker = nil
         let old = daemons[index]
         daemons[index] = Daemon(after: old)
-        for claim in old.claims.keys.sorted() { noteRelease(of: claim.address, by: old) }
-        checker.noteClaims(of: daemons)
+        for claim in old.claims.keys.sorted() { recordRelease(of: claim.address, by: old) }
+        checker.updateContested(among: daemons)
         plan(.start(index), within: pause)
     }
 
@@ -73,7 +74,7 @@ extension World {
         Log.line("\(daemons[index].name) is frozen for \(pause)", at: now)
         (daemons[index].frozenAt, daemons[index].frozenUntil) = (now, now.advanced(by: pause))
         history.disturbedAt = now
-        noteAbsence(of: daemons[index])
+        recordAway(of: daemons[index])
         schedule.add(.thaw(index), at: now.advanced(by: pause))
     }
 
@@ -85,19 +86,19 @@ extension World {
         daemon.frozenUntil = nil
         daemon.awakeSince = now
         history.disturbedAt = now
-        noteReturn(of: daemon)
+        recordReturn(of: daemon)
         let (inbox, unflushed) = (daemon.inbox, daemon.unflushed)
         daemon.inbox = []
         daemon.unflushed = []
         let timers = Daemon.Clock.allCases.filter(daemon.missedTimers.contains)
         daemon.missedTimers = []
-        for clock in timers where daemon.isAlive && clock != .bypass { ring(clock, of: daemon) }
+        for clock in timers where daemon.isAlive && clock != .bypass { fireTimer(clock, of: daemon) }
         for input in inbox where daemon.isAlive {
             switch input {
             case .balancer(let event): deliver(event, to: daemon)
-            case .gossip(let event): tell(event, to: daemon)
-            case .frame(let bytes): take(bytes, by: daemon)
-            case .routing(let event): talk(event, by: daemon)
+            case .gossip(let event): deliverStreamEvent(event, to: daemon)
+            case .frame(let bytes): handleFrame(bytes, by: daemon)
+            case .routing(let event): handleBGPEvent(event, by: daemon)
             case .dhcp(let event): lease(event, by: daemon)
             case .bypass(let completion): complete(completion, of: daemon)
             case .mover(let event): move(event, by: daemon)
@@ -106,17 +107,17 @@ extension World {
         }
         readSocket(of: daemon)
         // The bypass's timer has a lower priority than the sockets.
-        if timers.contains(.bypass) { ringBypass(of: daemon) }
+        if timers.contains(.bypass) { fireBypassTimer(of: daemon) }
         for outgoing in unflushed where daemon.isAlive { flush(outgoing, of: daemon) }
     }
 
     mutating func setLink(_ isUp: Bool, of daemon: Daemon) {
         guard isOn(daemon.index) else { return }
-        if !isUp { noteLinkDown(of: daemon.index) }
+        if !isUp { recordLinkDown(of: daemon.index) }
         daemon.isLinkUp = isUp
         daemon.linkUpSince = now
         history.disturbedAt = now
-        if isUp { noteReturn(of: daemon) } else { noteAbsence(of: daemon) }
+        if isUp { recordReturn(of: daemon) } else { recordAway(of: daemon) }
         if daemon.isAlive { deliver(.links(daemon.links), to: daemon) }
     }
 
@@ -129,7 +130,7 @@ extension World {
             .timer(daemon.index, process: daemon.process, clock, generation: generation), at: max(instant, now))
     }
 
-    mutating func ring(_ clock: Daemon.Clock, of daemon: Daemon) {
+    mutating func fireTimer(_ clock: Daemon.Clock, of daemon: Daemon) {
         guard daemon.frozenUntil == nil else {
             daemon.missedTimers.insert(clock)
             return
@@ -140,7 +141,7 @@ extension World {
         case .beats:
             // A heartbeat that waits in the socket must not count as missed.
             readSocket(of: daemon)
-            beat(.timer, by: daemon)
+            handleHeartbeatEvent(.timer, by: daemon)
         case .gossip:
             readSocket(of: daemon)
             gossip(.timer, by: daemon)
@@ -151,15 +152,15 @@ extension World {
         case .prober:
             probe(.timer, by: daemon)
         case .speaker:
-            talk(.timer, by: daemon)
+            handleBGPEvent(.timer, by: daemon)
         case .dhcp:
             lease(.timer, by: daemon)
         case .bypass:
-            ringBypass(of: daemon)
+            fireBypassTimer(of: daemon)
         case .mover:
-            ringMover(of: daemon)
+            fireMoverTimer(of: daemon)
         case .mapper:
-            ringMapper(of: daemon)
+            fireMapperTimer(of: daemon)
         }
     }
 
@@ -171,10 +172,12 @@ extension World {
             daemon.inbox.append(.balancer(event))
             return
         }
-        daemon.learn(event)
+        daemon.trackKnownState(event)
         switch event {
         case .change(let change):
-            if let event = daemon.rendezvous.follow(change), daemon.gossip != nil { gossip(event, by: daemon) }
+            if let event = daemon.memberDiscovery.handleClusterChange(change), daemon.gossip != nil {
+                gossip(event, by: daemon)
+            }
         default: break
         }
         daemon.events.append(event)
@@ -195,7 +198,9 @@ extension World {
     private mutating func handle(_ event: Balancer.Event, of daemon: Daemon) -> Set<ViewPart> {
         let before = checksViews ? daemon.balancer?.view : nil
         var changes: Set<ViewPart> = []
-        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, noting: &changes) else { return [] }
+        guard let directives = daemon.balancer?.handle(event, at: now, using: &rng, changes: &changes) else {
+            return []
+        }
         if let before, let after = daemon.balancer {
             checker.checkChanges(changes, from: before, to: after.view, at: now)
             checker.checkHosts(of: after, at: now)
@@ -234,8 +239,8 @@ extension World {
         case .post(let bytes, to: let audience): post(bytes, from: daemon, to: audience)
         case .gossip(let event): handOver(event, to: daemon)
         case .withdraw(let isWithdrawn): withdraw(isWithdrawn, daemon)
-        case .heartbeat(let event): beat(event, by: daemon)
-        case .beat(on: let interfaces): daemon.rendezvous.beating = Set(interfaces)
+        case .heartbeat(let event): handleHeartbeatEvent(event, by: daemon)
+        case .beat(on: let interfaces): daemon.memberDiscovery.heartbeatInterfaces = Set(interfaces)
         case .mirror:
             daemon.filePools = daemon.balancer?.allocation.allocator.pools
             // The file does not have the leased addresses.
@@ -246,12 +251,12 @@ extension World {
         case .save(let saved): daemon.saved = saved
         case .bequeath(let handover):
             daemon.handover = handover
-            bequeathBypass(of: daemon)
+            saveBypassHandover(of: daemon)
             daemon.keptClients = daemon.announcer.clients(at: now)
         case .exit: end(daemon.index, startsAgainWithin: .seconds(5))
         case .record(let record): Log.line("\(daemon.name): \(record.message)", at: now)
         case .moved(let move): Log.line("\(daemon.name) sees: \(move.description)", at: now)
-        case .speak(let speaking): speak(speaking, by: daemon)
+        case .speak(let speaking): applyBGPDirective(speaking, by: daemon)
         case .dhcp(let event): lease(event, by: daemon)
         case .status, .createSecret: break
         }
@@ -263,14 +268,14 @@ extension World {
             checker.require(daemon.claims[claim] == nil, "takes what it has", at: now)
             daemon.claims[claim] = now
             checkMove(of: claim.address, to: daemon)
-            checker.noteClaims(of: daemons)
+            checker.updateContested(among: daemons)
             if case .v4(let address) = claim.address {
                 respond(to: .take(.v4(address), on: claim.interfaceIndex), by: daemon)
             }
         case .release(let claim):
             checker.require(daemon.claims.removeValue(forKey: claim) != nil, "releases what it has not", at: now)
-            noteRelease(of: claim.address, by: daemon)
-            checker.noteClaims(of: daemons)
+            recordRelease(of: claim.address, by: daemon)
+            checker.updateContested(among: daemons)
             if case .v4(let address) = claim.address {
                 respond(to: .release(.v4(address), on: claim.interfaceIndex), by: daemon)
             }

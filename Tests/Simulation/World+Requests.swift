@@ -16,7 +16,7 @@ struct Requests {
 extension World {
     /// How long a daemon may take to notice that a host or a pod has gone or returned. The slowest case is a host
     /// without heartbeats: a second until it is probed, and two probes.
-    var patience: Duration { weather.lossPercent == 0 ? .seconds(2) : .seconds(4) }
+    var detectionTimeout: Duration { weather.lossPercent == 0 ? .seconds(2) : .seconds(4) }
 
     /// How much longer it may take if only the gossip watches that host, because no heartbeat was due.
     private static let suspicionTime = Duration.seconds(4)
@@ -54,10 +54,12 @@ extension World {
         let living = pods.filter { livingSince($0, for: daemon) != nil }
         let dead = targets.filter { target in !living.contains { $0.address == target } }
         // Neither kube-proxy nor lbd may use a pod that is not ready.
-        let usable = living.filter { machine.readySince[$0.address].map { $0.advanced(by: patience) <= now } ?? false }
+        let usable = living.filter {
+            machine.readySince[$0.address].map { $0.advanced(by: detectionTimeout) <= now } ?? false
+        }
         if !dead.isEmpty || targets.isEmpty, !usable.isEmpty { requests.lastLoss = now }
         for pod in living { machine.knownDead[pod.address] = nil }
-        guard let since = watchingSince(daemon), since.advanced(by: patience) <= now else { return }
+        guard let since = watchingSince(daemon), since.advanced(by: detectionTimeout) <= now else { return }
         var known: [SocketAddress] = []
         for pod in pods {
             for address in pod.addresses where address != pod.address || !living.contains(where: { $0 === pod }) {
@@ -82,7 +84,7 @@ extension World {
         else { return }
         // After a boot it probes its own pods, which begins only once it knows of a kube-proxy.
         let probing = pod.node == daemon.index ? daemon.bypass?.instance.failures[daemon.name]?.since : nil
-        if let probing, now < probing.advanced(by: patience) { return }
+        if let probing, now < probing.advanced(by: detectionTimeout) { return }
         checker.require(false, "\(daemon.name) still avoids \(pod)", at: now)
     }
 
@@ -100,7 +102,7 @@ extension World {
         else { return false }
         // Until the node's next daemon is heard, its last word may be that it shuts down.
         // Under a policy only that daemon shows that a flap was no reboot, and the gossip may take it for dead.
-        let time = scenario.hasPolicy ? patience + Self.suspicionTime : patience
+        let time = scenario.hasPolicy ? detectionTimeout + Self.suspicionTime : detectionTimeout
         // A daemon that was frozen through the reboot gossips that last word again, until the node refutes it.
         let thaws = daemons.filter { $0.frozenAt.map { $0 < host.daemonStartsAt } == true }.map(\.awakeSince)
         return max(living, ready, host.daemonStartsAt, thaws.max() ?? .zero).advanced(by: time) <= now
@@ -118,12 +120,13 @@ extension World {
         let host = machines[node]
         let down = host.downSince ?? now
         // A new daemon may hear from the gossip that one lives which has crashed.
-        let wasWatched = !host.wasInTransition && since.advanced(by: patience + Self.suspicionTime) <= down
-        let noticedAt = max(down, since).advanced(by: wasWatched ? patience : patience + Self.suspicionTime)
+        let wasWatched = !host.wasInTransition && since.advanced(by: detectionTimeout + Self.suspicionTime) <= down
+        let noticedAt = max(down, since).advanced(
+            by: wasWatched ? detectionTimeout : detectionTimeout + Self.suspicionTime)
         if !daemons[node].isLinkUp { return noticedAt <= now }
         if let shutdown = host.shutdown {
             // An address from before its last boot is dead already, and the plan takes a moment.
-            return shutdown.isAnnounced && since.advanced(by: patience) <= shutdown.since
+            return shutdown.isAnnounced && since.advanced(by: detectionTimeout) <= shutdown.since
                 && shutdown.since.advanced(by: .milliseconds(50)) <= now
         }
         return noticedAt <= host.onSince

@@ -25,7 +25,7 @@ extension World {
         return pools
     }
 
-    mutating func take(_ step: ResourceStep) {
+    mutating func perform(_ step: ResourceStep) {
         switch step {
         case .goes:
             guard !isPeaceful else { return }

@@ -48,7 +48,7 @@ extension World {
         }
     }
 
-    mutating func take(_ step: RestartStep) {
+    mutating func perform(_ step: RestartStep) {
         switch step {
         case .edit(let edit):
             Log.line("\(edit)", at: now)

@@ -42,7 +42,7 @@ extension World {
         plan(.rollout(.check), within: .seconds(1))
     }
 
-    mutating func take(_ step: RolloutStep) {
+    mutating func perform(_ step: RolloutStep) {
         switch step {
         case .begin:
             guard !isPeaceful else { return }

@@ -25,20 +25,20 @@ extension World {
         switch routing {
         case .start:
             for index in daemons.indices {
-                hear(.wanted([:]), at: index)
-                hear(.start, at: index)
+                deliverToRouter(.wanted([:]), at: index)
+                deliverToRouter(.start, at: index)
             }
         case .connects(let number): connect(number)
         case .carries(let number, let isToRouter): carry(number, toRouter: isToRouter)
         case .timer(let index, let generation):
-            if router?.neighbors[index].wakeGeneration == generation { hear(.timer, at: index) }
+            if router?.neighbors[index].wakeGeneration == generation { deliverToRouter(.timer, at: index) }
         }
     }
 
     // MARK: The daemon
 
     /// Does what the Balancer asks for.
-    mutating func speak(_ directive: Speaking, by daemon: Daemon) {
+    mutating func applyBGPDirective(_ directive: BGPDirective, by daemon: Daemon) {
         switch directive {
         case .with(let peerings):
             guard let peering = peerings.first, daemon.speaker == nil else { return }
@@ -48,22 +48,22 @@ extension World {
                     localASN: peering.peer.localASN, peerASN: peering.peer.peerASN, routerID: peering.routerID,
                     holdTimeSeconds: peering.peer.holdTimeSeconds, restart: peering.peer.restart,
                     isRestart: daemon.hasInherited))
-            if let routes = daemon.routes { talk(.wanted(routes), by: daemon) }
-            talk(.start, by: daemon)
+            if let routes = daemon.routes { handleBGPEvent(.wanted(routes), by: daemon) }
+            handleBGPEvent(.start, by: daemon)
         case .routes(let routes):
             let paths = routes.compactMapValues { $0.path(for: Self.peer) }
             daemon.routes = paths
-            talk(.wanted(paths), by: daemon)
+            handleBGPEvent(.wanted(paths), by: daemon)
         case .change(let changes):
             let paths = changes.mapValues { $0?.path(for: Self.peer) }
             for (prefix, path) in paths { daemon.routes?[prefix] = path }
-            talk(.amended(paths), by: daemon)
-        case .end(let text): talk(.stop(.shutdown(text: text)), by: daemon)
-        case .pause: talk(.stop(.restart), by: daemon)
+            handleBGPEvent(.amended(paths), by: daemon)
+        case .end(let text): handleBGPEvent(.stop(.shutdown(text: text)), by: daemon)
+        case .pause: handleBGPEvent(.stop(.restart), by: daemon)
         }
     }
 
-    mutating func talk(_ event: BGP.Event, by daemon: Daemon) {
+    mutating func handleBGPEvent(_ event: BGP.Event, by daemon: Daemon) {
         guard daemon.frozenUntil == nil else {
             daemon.inbox.append(.routing(event))
             return
@@ -127,12 +127,12 @@ extension World {
             schedule.add(.routing(.connects(number)), at: now.advanced(by: Self.retransmission))
             return
         }
-        let taken = hear(.accepted(localAddress: Router.address), at: stream.node, over: number)
+        let taken = deliverToRouter(.accepted(localAddress: Router.address), at: stream.node, over: number)
         guard taken else {
             routerStreams[number] = nil
-            return talk(.connectFailed(stream.id, "refused"), by: daemon)
+            return handleBGPEvent(.connectFailed(stream.id, "refused"), by: daemon)
         }
-        talk(.connected(stream.id, localAddress: daemon.address), by: daemon)
+        handleBGPEvent(.connected(stream.id, localAddress: daemon.address), by: daemon)
     }
 
     private func isOpen(_ node: Int) -> Bool {
@@ -172,11 +172,11 @@ extension World {
         switch news {
         case .bytes(let bytes):
             guard !stream.isLeft else { return }
-            hear(.received(bytes, on: id), at: stream.node)
-            router?.neighbors[stream.node].listen(bytes, on: id)
+            deliverToRouter(.received(bytes, on: id), at: stream.node)
+            router?.neighbors[stream.node].applyUpdates(bytes, on: id)
         case .end:
             routerStreams[number] = nil
-            hear(.closed(id, nil), at: stream.node)
+            deliverToRouter(.closed(id, nil), at: stream.node)
         }
     }
 
@@ -184,10 +184,10 @@ extension World {
         let daemon = daemons[stream.node]
         guard !stream.isClosed, daemon.process == stream.process, daemon.isAlive else { return }
         switch news {
-        case .bytes(let bytes): talk(.received(bytes, on: stream.id), by: daemon)
+        case .bytes(let bytes): handleBGPEvent(.received(bytes, on: stream.id), by: daemon)
         case .end:
             routerStreams[number] = nil
-            talk(.closed(stream.id, nil), by: daemon)
+            handleBGPEvent(.closed(stream.id, nil), by: daemon)
         }
     }
 
@@ -195,7 +195,7 @@ extension World {
 
     /// Delivers an event to the router's session with a node. Returns whether it accepted the connection `number`.
     @discardableResult
-    private mutating func hear(_ event: BGP.Event, at index: Int, over number: Int? = nil) -> Bool {
+    private mutating func deliverToRouter(_ event: BGP.Event, at index: Int, over number: Int? = nil) -> Bool {
         var events = [event]
         var isTaken = false
         while !events.isEmpty {
@@ -219,7 +219,7 @@ extension World {
                     schedule.add(.routing(.timer(index, generation: generation)), at: max(instant, now))
                 case .report(let report):
                     Log.line("router: \(daemons[index].name) \(report)", at: now)
-                    router?.neighbors[index].note(report, at: now)
+                    router?.neighbors[index].handleReport(report, at: now)
                 case .connect, .refuse: break
                 }
             }

@@ -34,7 +34,7 @@ struct World {
         /// The clients ask who has an address.
         case ask
         /// The timer of a host that takes addresses.
-        case rival(Int)
+        case competingHostTimer(Int)
         case start(Int)
         case thaw(Int)
         case link(Int, isUp: Bool)
@@ -91,7 +91,7 @@ struct World {
     /// For the other clients' frames and the messages about them, so that the rest of a run is the same without them.
     var clientRNG = PRNG(seed: 0)
     /// A host that takes addresses of the pool while the daemons run; nil while there is none.
-    var rival: Rival?
+    var competingHost: CompetingHost?
     /// The router, where addresses are announced to one; and the connections with it.
     var router: Router?
     var routerStreams: [Int: RouterStream] = [:]
@@ -153,7 +153,7 @@ struct World {
         for daemon in daemons {
             let key = ObjectKey(namespace: "", name: daemon.name)
             _ = server.put(Node(metadata: ObjectMeta(key: key), internalAddresses: [daemon.address]))
-            daemon.isByRadio = chance(weather.radioPercent)
+            daemon.isWireless = chance(weather.wirelessPercent)
         }
         _ = server.put(scenario.hasResources ? allResources : pools(rangeCount: 1))
         if scenario.hasResources { plan(.resources(.comes), within: .seconds(8)) }
@@ -193,7 +193,7 @@ struct World {
     /// Runs to the end. What was found wrong is in `checker`.
     mutating func run() {
         pass(scenario.turmoil)
-        makePeace()
+        endFaults()
         pass(scenario.peace - .seconds(10))
         // After slow writes a new leader waits 35 s, and then it still has to probe addresses.
         let isLeaderLate = scenario.hasCluster && !daemons.contains { $0.isLeader }
@@ -206,7 +206,7 @@ struct World {
         checkOpenForwards()
         checkTables()
         checkFitness()
-        if !scenario.hasShares { checker.checkBeliefs(of: client, about: daemons, at: now) }
+        if !scenario.hasShares { checker.checkARPCache(of: client, against: daemons, at: now) }
     }
 
     /// Lets time pass, unless a rule is broken.
@@ -292,7 +292,7 @@ struct World {
         case .timer(let index, let process, let clock, let generation):
             let daemon = daemons[index]
             guard daemon.process == process, daemon.wakeGenerations[clock.rawValue] == generation else { return }
-            ring(clock, of: daemon)
+            fireTimer(clock, of: daemon)
         case .list(let index, let process, let connection, let kind):
             guard daemons[index].process == process, daemons[index].connection == connection else { return }
             list(kind, for: daemons[index])
@@ -306,29 +306,29 @@ struct World {
         case .streamEnds(let stream): endStream(stream)
         case .frame(let index?, let frame): receive(frame, at: daemons[index])
         case .frame(nil, let frame): receiveAtClients(frame)
-        case .ask: ask()
-        case .rival(let generation): ringRival(generation)
+        case .ask: sendClientRequests()
+        case .competingHostTimer(let generation): fireCompetingHostTimer(generation)
         case .routing(let routing): happen(routing)
-        case .dhcp(let step): take(step)
+        case .dhcp(let step): perform(step)
         case .kubeProxy(let index, let isHealthy): setKubeProxy(index, isHealthy: isHealthy)
         case .hostCheck(let index, let passes): setHostCheck(index, passes: passes)
-        case .pods(let step): take(step)
+        case .pods(let step): perform(step)
         case .bypass(let index, let process, let completion):
             if daemons[index].process == process { complete(completion, of: daemons[index]) }
         case .mover(let index, let process, let event):
             if daemons[index].process == process { move(event, by: daemons[index]) }
-        case .forwards(let step): take(step)
-        case .rollout(let step): take(step)
-        case .restart(let step): take(step)
+        case .forwards(let step): perform(step)
+        case .rollout(let step): perform(step)
+        case .restart(let step): perform(step)
         case .start(let index): start(index)
         case .thaw(let index): thaw(daemons[index])
         case .link(let index, let isUp): setLink(isUp, of: daemons[index])
         case .trouble: planFault()
         case .fault(let fault, let index): make(fault, of: index)
         case .churn: churn()
-        case .metalLB(let step): take(step)
-        case .backup(let step): take(step)
-        case .resources(let step): take(step)
+        case .metalLB(let step): perform(step)
+        case .backup(let step): perform(step)
+        case .resources(let step): perform(step)
         }
     }
 }

@@ -45,25 +45,25 @@ public struct Client: Hashable, Sendable {
     public var datedBack: Client {
         Client(
             id, at: hardwareAddress, heardAt: heardAt, belief: belief,
-            toldAt: toldAt.advanced(by: .zero - Clients.lifetime))
+            toldAt: toldAt.advanced(by: .zero - ClientTable.lifetime))
     }
 
     /// A report from the share node at `belief` that the host has no connection: see `ClientMessage`.
     func idleReport(at now: Instant) -> Client {
-        let longAgo = now.advanced(by: .zero - Clients.lifetime * 4)
+        let longAgo = now.advanced(by: .zero - ClientTable.lifetime * 4)
         return Client(id, at: hardwareAddress, heardAt: longAgo, belief: belief, toldAt: longAgo)
     }
 
     /// Whether this entry was made by `idleReport(at:)`.
-    func isIdleReport(at now: Instant) -> Bool { heardAt.duration(to: now) > Clients.lifetime * 3 }
+    func isIdleReport(at now: Instant) -> Bool { heardAt.duration(to: now) > ClientTable.lifetime * 3 }
 
     /// Whether `left` sorts before `right`, with the most recently seen client first.
-    static func isLater(_ left: Client, _ right: Client) -> Bool {
+    static func isSeenMoreRecently(_ left: Client, _ right: Client) -> Bool {
         (right.heardAt, left.id) < (left.heardAt, right.id)
     }
 
     /// Whether a host can have these addresses.
-    var isPossible: Bool {
+    var hasValidAddresses: Bool {
         !hardwareAddress.isMulticast && hardwareAddress != .zero && !belief.isMulticast
             && id.host != id.address && id.host.rawValue != 0 && !id.host.isMulticast && !id.host.isLoopback
     }

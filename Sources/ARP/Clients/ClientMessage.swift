@@ -40,7 +40,7 @@ public enum ClientMessage: Hashable, Sendable {
         case .clients:
             var clients: [Client] = []
             while reader.remaining > 0 {
-                guard clients.count < Clients.limit else {
+                guard clients.count < ClientTable.limit else {
                     throw .invalid(field: "clients", value: UInt64(clients.count))
                 }
                 clients.append(try reader.readClient(at: now))
@@ -90,7 +90,7 @@ extension ByteReader {
         let (hardwareAddress, belief) = (try readMACAddress(), try readMACAddress())
         let (heardAt, toldAt) = (try readAge(before: now), try readAge(before: now))
         let client = Client(id, at: hardwareAddress, heardAt: heardAt, belief: belief, toldAt: toldAt)
-        guard client.isPossible else { throw .invalid(field: "client", value: hardwareAddress.rawValue) }
+        guard client.hasValidAddresses else { throw .invalid(field: "client", value: hardwareAddress.rawValue) }
         return client
     }
 

@@ -3,18 +3,18 @@ internal import Wire
 extension Frame {
     /// The unicast frames that notify `client` that its address is at `mac`. Android's packet filter drops broadcast
     /// announcements, and Windows learns only from a request for its own address, to which the client also replies.
-    static func notice(to client: Client, station mac: MACAddress) -> [Frame] {
+    static func unicastUpdate(to client: Client, withMAC mac: MACAddress) -> [Frame] {
         switch (client.id.address, client.id.host) {
         case (.v4(let address), .v4(let host)):
-            EthernetFrame.notice(of: address, at: mac, to: host, at: client.hardwareAddress).map { .arp($0) }
+            EthernetFrame.unicastUpdate(of: address, at: mac, to: host, at: client.hardwareAddress).map { .arp($0) }
         case (.v6(let address), .v6(let host)):
-            [.ndp(.unsolicited(for: address, from: mac, to: host, at: client.hardwareAddress))]
+            [.ndp(.unsolicitedAdvertisement(for: address, from: mac, to: host, at: client.hardwareAddress))]
         default: []
         }
     }
 
     /// The client that replies to such a request from the interface at `mac`; nil for any other frame.
-    func acknowledgement(to mac: MACAddress) -> Client.ID? {
+    func acknowledgingClient(to mac: MACAddress) -> Client.ID? {
         guard case .arp(let frame) = self, frame.packet.operation == .reply, frame.destination == mac else {
             return nil
         }

@@ -37,16 +37,16 @@ public final class AnnouncerTransport {
 
     private static let families: [AddressFamily] = [.ipv4, .ipv6]
     /// How long the claims must not have changed before the filters are narrowed to them.
-    private static let settleTime = Duration.seconds(1)
+    private static let narrowingDelay = Duration.seconds(1)
 
     /// Errors that are not reported: the interface is down or gone, or a queue is full for the moment.
-    private static let passing: Set<Int32> = [ENETDOWN, ENXIO, ENODEV, EAGAIN, ENOBUFS]
+    private static let transientErrors: Set<Int32> = [ENETDOWN, ENXIO, ENODEV, EAGAIN, ENOBUFS]
 
     private let loop: Loop
     private var announcer: Announcer
     private var rng: PRNG
     private var timer: Timer?
-    private var lookTimer: Timer?
+    private var idleCheckTimer: Timer?
     /// The wide filters by family, which accept requests for all addresses that may be claimed. Empty until the pools
     /// are known.
     private var filters: [AddressFamily: Filter] = [:]
@@ -54,17 +54,17 @@ public final class AnnouncerTransport {
     /// process. While claims change, perhaps by the thousand, the wide filter avoids a new filter for each. IPv6 needs
     /// none of this: its requests go to groups that hardly anyone but the owner has joined.
     private var narrowed: Set<UInt32> = []
-    private var settled: Timer?
+    private var narrowingTimer: Timer?
     private var hardwareAddresses: [UInt32: MACAddress] = [:]
     private var wireless: Set<UInt32> = []
-    private var ports: [PortID: Port] = [:]
-    private let groups = Groups()
+    private var ports: [PortID: PacketPort] = [:]
+    private let groups = MulticastGroups()
     /// The previous process's sockets whose ports are not open yet.
     private var inherited: [PortID: InheritedSocket] = [:]
     /// The previous process's group sockets: closed, and their groups left, once this process has joined them.
     private var inheritedGroups: [InheritedDescriptor] = []
-    private var troubles: [Trouble: Errno] = [:] {
-        didSet { if troubles != oldValue { onTrouble(troubles.byInterface) } }
+    private var problems: [SocketProblem: Errno] = [:] {
+        didSet { if problems != oldValue { onTrouble(problems.byInterface) } }
     }
 
     /// An announcer without claims that refreshes each address about every `refreshInterval`; zero for never.
@@ -76,8 +76,8 @@ public final class AnnouncerTransport {
         var generator = SystemRandomNumberGenerator()
         rng = PRNG(seed: generator.next())
         timer = try loop.timer { [unowned self] in handle(.timer) }
-        settled = try loop.timer(slack: Self.settleTime) { [unowned self] in narrowFilters() }
-        lookTimer = try loop.timer(slack: .seconds(1)) { [unowned self] in lookForIdleClients() }
+        narrowingTimer = try loop.timer(slack: Self.narrowingDelay) { [unowned self] in narrowFilters() }
+        idleCheckTimer = try loop.timer(slack: .seconds(1)) { [unowned self] in beginIdleClientCheck() }
     }
 
     /// See `Announcer.droppedCount`.
@@ -89,15 +89,15 @@ public final class AnnouncerTransport {
     public var tallies: [IPAddress: Tally] { announcer.tallies }
 
     /// See `Announcer.hostsPerShareNode(at:)`.
-    public var loads: [IPAddress: [MACAddress: Int]] { announcer.loads(at: loop.now) }
+    public var loads: [IPAddress: [MACAddress: Int]] { announcer.hostsPerShareNode(at: loop.now) }
     /// The clients of all addresses, most recently seen first.
     public var clients: [Client] { announcer.clients(at: loop.now) }
     /// The clients of the addresses that this node announces, most recently seen first.
     public var ownClients: [Client] { clients.filter { announcer.isClaimed($0.id.address) } }
 
     /// See `Announcer.isShareNode(for:at:now:)`.
-    public func carries(_ host: IPAddress, at address: IPAddress) -> Bool? {
-        announcer.carries(host, at: address, now: loop.now)
+    public func isShareNode(for host: IPAddress, at address: IPAddress) -> Bool? {
+        announcer.isShareNode(for: host, at: address, now: loop.now)
     }
 
     /// Merges clients from another node or from the previous daemon.
@@ -115,9 +115,9 @@ public final class AnnouncerTransport {
         handle(.senders(senders))
     }
 
-    private func lookForIdleClients() {
-        let addresses = announcer.lookForIdleClients(at: loop.now)
-        if let due = announcer.lookDue { lookTimer?.arm(at: due) }
+    private func beginIdleClientCheck() {
+        let addresses = announcer.beginIdleClientCheck(at: loop.now)
+        if let due = announcer.idleCheckDue { idleCheckTimer?.arm(at: due) }
         if !addresses.isEmpty { onSendersWanted(addresses) }
     }
 
@@ -125,14 +125,14 @@ public final class AnnouncerTransport {
     public func take(_ address: IPAddress, on index: UInt32) {
         widenFilter(on: index)
         handle(.take(address, on: index))
-        follow(address, on: index)
+        updateSocketAndGroup(for: address, on: index)
     }
 
     /// Stops announcing `address`, and replying for it, on the interface with this index.
     public func release(_ address: IPAddress, on index: UInt32) {
         widenFilter(on: index)
         handle(.release(address, on: index))
-        follow(address, on: index)
+        updateSocketAndGroup(for: address, on: index)
     }
 
     /// Distributes the clients of `address` among share nodes; nil stops that.
@@ -140,7 +140,7 @@ public final class AnnouncerTransport {
         let indexes = [announcer.shares[address], share].compactMap { $0?.interfaceIndex }
         indexes.forEach(widenFilter)
         handle(.carriers(of: address, share))
-        for index in indexes { follow(address, on: index) }
+        for index in indexes { updateSocketAndGroup(for: address, on: index) }
     }
 
     /// Starts to reply for a stalled owner's `address`; nil stops that.
@@ -148,35 +148,35 @@ public final class AnnouncerTransport {
         let indexes = [announcer.proxies[address], proxy].compactMap { $0?.interfaceIndex }
         indexes.forEach(widenFilter)
         handle(.proxy(address, proxy))
-        for index in indexes { follow(address, on: index) }
+        for index in indexes { updateSocketAndGroup(for: address, on: index) }
     }
 
     /// Opens or closes the socket, and joins or leaves the group, depending on whether `address` is served here.
-    private func follow(_ address: IPAddress, on index: UInt32) {
+    private func updateSocketAndGroup(for address: IPAddress, on index: UInt32) {
         guard !announcer.listens(on: index, for: address) else {
-            _ = port(index, address.family)
-            if case .v6(let address) = address { join(for: address, on: index) }
+            _ = openPortIfNeeded(index, address.family)
+            if case .v6(let address) = address { joinMulticastGroup(for: address, on: index) }
             return
         }
         if case .v6(let address) = address {
             groups.leave(for: address, on: index)
-            solved(.group(of: address, interfaceIndex: index))
+            clearProblem(.group(of: address, interfaceIndex: index))
         }
-        if !announcer.listens(on: index, for: address.family) { close(index, address.family) }
+        if !announcer.listens(on: index, for: address.family) { closePort(index, address.family) }
     }
 
-    private func join(for address: IPv6Address, on index: UInt32) {
+    private func joinMulticastGroup(for address: IPv6Address, on index: UInt32) {
         guard hardwareAddresses[index] != nil else { return }
         do throws(Errno) {
             try groups.join(for: address, on: index)
-            solved(.group(of: address, interfaceIndex: index))
+            clearProblem(.group(of: address, interfaceIndex: index))
         } catch {
-            troubles[.group(of: address, interfaceIndex: index)] = error
+            problems[.group(of: address, interfaceIndex: index)] = error
         }
     }
 
     /// Replies to the requests that are queued in the sockets, up to a few hundred for each.
-    public func answerWaiting() {
+    public func replyToQueuedRequests() {
         for (_, port) in ports.sorted(by: { $0.key < $1.key }) { port.receiveWaiting() }
     }
 
@@ -195,20 +195,20 @@ public final class AnnouncerTransport {
         let current = Dictionary(interfaces.map { ($0.index, $0.hardwareAddress) }) { $1 }
         let radios = Set(interfaces.filter(\.isWireless).map(\.index))
         // The mode of their sockets has changed; they are opened again below.
-        for index in radios.symmetricDifference(wireless) { Self.families.forEach { close(index, $0) } }
+        for index in radios.symmetricDifference(wireless) { Self.families.forEach { closePort(index, $0) } }
         wireless = radios
         let gone = hardwareAddresses.keys.filter { current[$0] == nil }.sorted()
         hardwareAddresses = current
         for index in gone {
-            for family in Self.families { close(index, family) }
+            for family in Self.families { closePort(index, family) }
             groups.leaveAll(on: index)
-            troubles = troubles.filter { $0.key.interfaceIndex != index }
+            problems = problems.filter { $0.key.interfaceIndex != index }
             handle(.interface(index, nil))
         }
         for (index, address) in current.sorted(by: { $0.key < $1.key }) {
             handle(.interface(index, address))
-            for family in Self.families { _ = port(index, family) }
-            for case .v6(let address) in announcer.addresses(on: index) { join(for: address, on: index) }
+            for family in Self.families { _ = openPortIfNeeded(index, family) }
+            for case .v6(let address) in announcer.addresses(on: index) { joinMulticastGroup(for: address, on: index) }
         }
         // A socket that is still unused belongs to an interface that is down, gone or without claims; its requests
         // would be answered too late.
@@ -222,15 +222,15 @@ public final class AnnouncerTransport {
         guard wanted != filters else { return }
         filters = wanted
         narrowed = []
-        for id in ports.keys.sorted() { setFilter(filter(id.family), of: id) }
-        settled?.arm(at: loop.now.advanced(by: Self.settleTime))
+        for id in ports.keys.sorted() { setFilter(wideFilter(for: id.family), of: id) }
+        narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))
     }
 
     private func widenFilter(on index: UInt32) {
         if narrowed.remove(index) != nil {
-            setFilter(filter(.ipv4), of: PortID(interfaceIndex: index, family: .ipv4))
+            setFilter(wideFilter(for: .ipv4), of: PortID(interfaceIndex: index, family: .ipv4))
         }
-        settled?.arm(at: loop.now.advanced(by: Self.settleTime))
+        narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))
     }
 
     private func narrowFilters() {
@@ -244,11 +244,11 @@ public final class AnnouncerTransport {
         do throws(Errno) {
             try ports[id]?.setFilter(filter)
         } catch {
-            report(error, id)
+            recordPortError(error, id)
         }
     }
 
-    private func filter(_ family: AddressFamily) -> Filter {
+    private func wideFilter(for family: AddressFamily) -> Filter {
         switch family {
         case .ipv4: filters[family] ?? Filter(for: [])
         case .ipv6: filters[family] ?? .solicitations(for: [])
@@ -263,7 +263,7 @@ public final class AnnouncerTransport {
     private static let storedGroupPrefix = "mld-"
 
     /// Stores the sockets with the service manager. Requests queue in them until the next process is up.
-    public func bequeath() {
+    public func storeSocketsForRestart() {
         for (id, port) in ports.sorted(by: { $0.key < $1.key }) {
             guard let prefix = Self.storedPrefixes.first(where: { $0.family == id.family })?.prefix else { continue }
             ServiceManager.store(port.descriptor, name: "\(prefix)\(id.interfaceIndex)")
@@ -289,35 +289,35 @@ public final class AnnouncerTransport {
             inherited[id] = InheritedSocket(
                 try PacketSocket(adopting: descriptor, etherType: family.etherType, interfaceIndex: index))
         } catch {
-            report(error, id)
+            recordPortError(error, id)
         }
     }
 
-    private func socket(_ id: PortID) throws(Errno) -> PacketSocket {
-        let socket = try opened(id)
+    private func openConfiguredSocket(_ id: PortID) throws(Errno) -> PacketSocket {
+        let socket = try inheritOrOpenSocket(id)
         guard wireless.contains(id.interfaceIndex) else { return socket }
         do throws(Errno) {
             try socket.takeEverything(on: id.interfaceIndex)
         } catch {
             // Not fatal: some chips receive enough without it.
-            report(error, id)
+            recordPortError(error, id)
         }
         return socket
     }
 
-    private func opened(_ id: PortID) throws(Errno) -> PacketSocket {
-        guard let socket = inherited.removeValue(forKey: id)?.take() else {
+    private func inheritOrOpenSocket(_ id: PortID) throws(Errno) -> PacketSocket {
+        guard let socket = inherited.removeValue(forKey: id)?.popSocket() else {
             return try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
-                filter: filter(id.family).instructions)
+                filter: wideFilter(for: id.family).instructions)
         }
         if let filter = filters[id.family] { try socket.setFilter(filter.instructions) }
         return socket
     }
 
     private func handle(_ event: Announcer.Event) {
-        let previousDue = announcer.lookDue
-        defer { if let due = announcer.lookDue, due != previousDue { lookTimer?.arm(at: due) } }
+        let previousDue = announcer.idleCheckDue
+        defer { if let due = announcer.idleCheckDue, due != previousDue { idleCheckTimer?.arm(at: due) } }
         for directive in announcer.handle(event, at: loop.now, using: &rng) {
             switch directive {
             case .send(let frame, on: let index): send(frame, on: index)
@@ -328,48 +328,48 @@ public final class AnnouncerTransport {
     }
 
     private func send(_ frame: Frame, on index: UInt32) {
-        guard !isMuted, let port = port(index, frame.family) else { return }
+        guard !isMuted, let port = openPortIfNeeded(index, frame.family) else { return }
         let id = PortID(interfaceIndex: index, family: frame.family)
         do throws(Errno) {
             try port.send(frame)
-            solved(.port(id))
+            clearProblem(.port(id))
         } catch {
-            report(error, id)
+            recordPortError(error, id)
         }
     }
 
     /// The interface's port for this family, opened if necessary; nil if it has no claim or cannot be opened.
-    private func port(_ index: UInt32, _ family: AddressFamily) -> Port? {
+    private func openPortIfNeeded(_ index: UInt32, _ family: AddressFamily) -> PacketPort? {
         let id = PortID(interfaceIndex: index, family: family)
         if let port = ports[id] { return port }
         guard hardwareAddresses[index] != nil, announcer.listens(on: index, for: family) else { return nil }
         do throws(Errno) {
-            let port = try Port(
-                loop, index: index, socket: try socket(id),
+            let port = try PacketPort(
+                loop, index: index, socket: try openConfiguredSocket(id),
                 handler: { [unowned self] frame in handle(.received(frame, on: index)) },
-                onError: { [unowned self] error in report(error, id) })
+                onError: { [unowned self] error in recordPortError(error, id) })
             ports[id] = port
-            settled?.arm(at: loop.now.advanced(by: Self.settleTime))
+            narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))
             return port
         } catch {
-            report(error, id)
+            recordPortError(error, id)
             return nil
         }
     }
 
-    private func close(_ index: UInt32, _ family: AddressFamily) {
+    private func closePort(_ index: UInt32, _ family: AddressFamily) {
         let id = PortID(interfaceIndex: index, family: family)
         ports[id] = nil
         if family == .ipv4 { narrowed.remove(index) }
-        solved(.port(id))
+        clearProblem(.port(id))
     }
 
-    private func report(_ error: Errno, _ id: PortID) {
-        if !Self.passing.contains(error.code) { troubles[.port(id)] = error }
+    private func recordPortError(_ error: Errno, _ id: PortID) {
+        if !Self.transientErrors.contains(error.code) { problems[.port(id)] = error }
     }
 
-    private func solved(_ problem: Trouble) {
-        if !troubles.isEmpty { troubles[problem] = nil }
+    private func clearProblem(_ problem: SocketProblem) {
+        if !problems.isEmpty { problems[problem] = nil }
     }
 }
 

@@ -9,7 +9,7 @@ final class InheritedSocket {
     }
 
     /// Removes and returns the socket; nil from the second call on.
-    func take() -> PacketSocket? {
+    func popSocket() -> PacketSocket? {
         socket.take()
     }
 }

@@ -7,7 +7,7 @@ public import Wire
 public final class ProberTransport {
     /// The indexes of the interfaces on which every host with an address in the ranges is reported, probed or not.
     public var watched: Set<UInt32> = [] {
-        didSet { if watched != oldValue { watch() } }
+        didSet { if watched != oldValue { updateWatchedRanges() } }
     }
 
     private let loop: Loop
@@ -19,7 +19,7 @@ public final class ProberTransport {
     private var cleaner: Deferred?
     private var ranges: [AddressRange] = []
     private var interfaces: [UInt32: MACAddress] = [:]
-    private var ports: [PortID: Port] = [:]
+    private var ports: [PortID: PacketPort] = [:]
     /// The interfaces that receive the probes of other hosts, which matter only while this node probes too.
     private var probing: Set<UInt32> = []
     /// The previous process's sockets whose ports are not open yet.
@@ -33,7 +33,7 @@ public final class ProberTransport {
         self.onReports = onReports
         rng = PRNG(seed: try Random.seed())
         timer = try loop.timer { [unowned self] in handle(.timer) }
-        cleaner = try loop.deferred { [unowned self] in closeUnused() }
+        cleaner = try loop.deferred { [unowned self] in closeUnusedPorts() }
     }
 
     /// Sets the Ethernet addresses of the interfaces that frames can be sent on; replaces the previous ones.
@@ -41,7 +41,7 @@ public final class ProberTransport {
         interfaces = fresh
         handle(.interfaces(fresh))
         for id in ports.keys where fresh[id.interfaceIndex] == nil { ports[id] = nil }
-        watch()
+        updateWatchedRanges()
     }
 
     /// Sets the ranges that contain all probed and watched addresses.
@@ -49,11 +49,11 @@ public final class ProberTransport {
         guard ranges != self.ranges else { return }
         self.ranges = ranges
         ports.keys.forEach(updateFilter)
-        watch()
+        updateWatchedRanges()
     }
 
     private func updateFilter(of id: PortID) {
-        if let port = ports[id], (try? port.setFilter(filter(id))) == nil { ports[id] = nil }
+        if let port = ports[id], (try? port.setFilter(packetFilter(for: id))) == nil { ports[id] = nil }
     }
 
     /// Probes for an address in the ranges.
@@ -72,7 +72,7 @@ public final class ProberTransport {
 
     /// Stores the sockets with the service manager. The kernel takes some 20 ms to close one for good, and the next
     /// process would have to wait for that.
-    public func bequeath() {
+    public func storeSocketsForRestart() {
         for (id, port) in ports {
             guard let prefix = Self.storedPrefixes[id.family] else { continue }
             ServiceManager.store(port.descriptor, name: "\(prefix)\(id.interfaceIndex)")
@@ -91,14 +91,14 @@ public final class ProberTransport {
 
     // MARK: Executing directives
 
-    private func watch() {
+    private func updateWatchedRanges() {
         handle(.watch(watched.isEmpty ? [] : ranges))
         cleaner?.schedule()
         for index in watched where interfaces[index] != nil {
             for family in Set(ranges.map(\.family)) {
                 // An error is ignored: the next change tries again, and a probe that needs the port reports its own
                 // failure.
-                _ = try? port(PortID(interfaceIndex: index, family: family))
+                _ = try? openPortIfNeeded(PortID(interfaceIndex: index, family: family))
             }
         }
     }
@@ -118,28 +118,28 @@ public final class ProberTransport {
     }
 
     private func send(_ frame: Frame, for probe: ScopedAddress) {
-        hearProbes(prober.isProbing(on: probe.interfaceIndex), on: probe.interfaceIndex)
+        setReceivesProbes(prober.isProbing(on: probe.interfaceIndex), on: probe.interfaceIndex)
         do throws(Errno) {
-            try port(PortID(interfaceIndex: probe.interfaceIndex, family: probe.address.family)).send(frame)
+            try openPortIfNeeded(PortID(interfaceIndex: probe.interfaceIndex, family: probe.address.family)).send(frame)
         } catch {
             handle(.unsent(probe))
         }
     }
 
-    private func hearProbes(_ isProbing: Bool, on index: UInt32) {
+    private func setReceivesProbes(_ isProbing: Bool, on index: UInt32) {
         guard isProbing != probing.contains(index) else { return }
         if isProbing { probing.insert(index) } else { probing.remove(index) }
         for id in ports.keys where id.interfaceIndex == index { updateFilter(of: id) }
     }
 
-    private func filter(_ id: PortID) -> Filter {
-        .bearers(of: id.family, in: ranges, seekers: probing.contains(id.interfaceIndex))
+    private func packetFilter(for id: PortID) -> Filter {
+        .conflictDetection(of: id.family, in: ranges, includingProbes: probing.contains(id.interfaceIndex))
     }
 
-    private func port(_ id: PortID) throws(Errno) -> Port {
+    private func openPortIfNeeded(_ id: PortID) throws(Errno) -> PacketPort {
         if let port = ports[id] { return port }
-        let port = try Port(
-            loop, index: id.interfaceIndex, socket: try socket(id),
+        let port = try PacketPort(
+            loop, index: id.interfaceIndex, socket: try inheritOrOpenSocket(id),
             handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
             // A receive error counts as no reply.
             onError: { _ in })
@@ -147,17 +147,17 @@ public final class ProberTransport {
         return port
     }
 
-    private func socket(_ id: PortID) throws(Errno) -> PacketSocket {
-        let program = filter(id).instructions
-        guard let socket = inherited.removeValue(forKey: id)?.take() else {
+    private func inheritOrOpenSocket(_ id: PortID) throws(Errno) -> PacketSocket {
+        let program = packetFilter(for: id).instructions
+        guard let socket = inherited.removeValue(forKey: id)?.popSocket() else {
             return try PacketSocket(etherType: id.family.etherType, interfaceIndex: id.interfaceIndex, filter: program)
         }
         try socket.setFilter(program)
         return socket
     }
 
-    private func closeUnused() {
-        for index in probing where !prober.isProbing(on: index) { hearProbes(false, on: index) }
+    private func closeUnusedPorts() {
+        for index in probing where !prober.isProbing(on: index) { setReceivesProbes(false, on: index) }
         for id in ports.keys where !watched.contains(id.interfaceIndex) && !probing.contains(id.interfaceIndex) {
             ports[id] = nil
         }

@@ -13,7 +13,7 @@ public final class ResolverTransport {
     private var resolver = Resolver()
     private var timer: Timer?
     private var closer: Timer?
-    private var ports: [PortID: Port] = [:]
+    private var ports: [PortID: PacketPort] = [:]
     /// Set only after a query without replies, since each overheard request wakes the process.
     private var isOverhearing = false
 
@@ -34,17 +34,17 @@ public final class ResolverTransport {
             handle(.timer)
             closer?.arm(at: loop.now.advanced(by: Self.lingerTime))
         }
-        closer = try loop.timer(slack: .seconds(1)) { [unowned self] in closeUnused() }
+        closer = try loop.timer(slack: .seconds(1)) { [unowned self] in closeUnusedPorts() }
     }
 
     /// Sets the interfaces that frames can be sent on; replaces the previous ones.
-    public func update(interfaces: [UInt32: Resolver.Station]) {
+    public func update(interfaces: [UInt32: Resolver.LocalInterface]) {
         handle(.interfaces(interfaces))
         for id in ports.keys where interfaces[id.interfaceIndex] == nil { ports[id] = nil }
     }
 
     /// Starts to resolve an address to the MAC addresses of the hosts that have it.
-    public func ask(_ question: ScopedAddress) {
+    public func resolve(_ question: ScopedAddress) {
         handle(.ask(question))
     }
 
@@ -61,7 +61,7 @@ public final class ResolverTransport {
             case .report(let report):
                 if case .ended(_, answers: []) = report, !isOverhearing, !overheard.isEmpty {
                     // The next query opens a socket with the wider filter.
-                    closeUnused()
+                    closeUnusedPorts()
                     isOverhearing = ports.isEmpty
                 }
                 onReport(report)
@@ -71,15 +71,16 @@ public final class ResolverTransport {
 
     private func send(_ frame: Frame, for question: ScopedAddress) {
         do throws(Errno) {
-            try port(PortID(interfaceIndex: question.interfaceIndex, family: question.address.family)).send(frame)
+            try openPortIfNeeded(PortID(interfaceIndex: question.interfaceIndex, family: question.address.family)).send(
+                frame)
         } catch {
             handle(.unsent(question))
         }
     }
 
-    private func port(_ id: PortID) throws(Errno) -> Port {
+    private func openPortIfNeeded(_ id: PortID) throws(Errno) -> PacketPort {
         if let port = ports[id] { return port }
-        let port = try Port(
+        let port = try PacketPort(
             loop, index: id.interfaceIndex,
             socket: try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
@@ -91,7 +92,7 @@ public final class ResolverTransport {
         return port
     }
 
-    private func closeUnused() {
+    private func closeUnusedPorts() {
         for id in ports.keys where !resolver.isAsking(on: id.interfaceIndex) { ports[id] = nil }
         if ports.isEmpty { isOverhearing = false }
     }

@@ -142,11 +142,11 @@ extension NeighborFrame {
     /// The reply to the `solicitation` in `frame`: its target is at `hardwareAddress`. The reply is unicast, or goes to
     /// all hosts if the sender has no address yet (RFC 4861 section 7.2.4). It never has the flag R: an address of a
     /// Service forwards nothing.
-    static func answer(
-        to frame: NeighborFrame, _ solicitation: NeighborSolicitation, from hardwareAddress: MACAddress
+    static func advertisement(
+        replyingTo frame: NeighborFrame, _ solicitation: NeighborSolicitation, from hardwareAddress: MACAddress
     ) -> NeighborFrame {
         guard frame.sourceAddress != .unspecified else {
-            return .unsolicited(for: solicitation.target, from: hardwareAddress)
+            return .unsolicitedAdvertisement(for: solicitation.target, from: hardwareAddress)
         }
         return NeighborFrame(
             destination: solicitation.sourceHardwareAddress ?? frame.source, source: hardwareAddress,
@@ -159,7 +159,7 @@ extension NeighborFrame {
 
     /// Announces that `address` is at `hardwareAddress` (RFC 4861 section 7.2.6), to all hosts on the link or to one
     /// `host`.
-    static func unsolicited(
+    static func unsolicitedAdvertisement(
         for address: IPv6Address, from hardwareAddress: MACAddress, to host: IPv6Address = .allNodes,
         at destination: MACAddress = IPv6Address.allNodes.groupHardwareAddress
     ) -> NeighborFrame {

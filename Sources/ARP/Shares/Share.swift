@@ -24,53 +24,53 @@ public struct Share: Hashable, Sendable {
 
     /// The share node of the host at `mac`: the one that it was last given, if that is still a share node; else the one
     /// that the hash prefers. A host has one cache entry for the address, even if it has several IP addresses.
-    func carrier(of mac: MACAddress, lastTold entry: Client?) -> MACAddress? {
+    func shareNode(for mac: MACAddress, lastNotified entry: Client?) -> MACAddress? {
         if let entry, carriers.contains(entry.belief) { return entry.belief }
-        return preferredCarrier(of: mac)
+        return preferredShareNode(for: mac)
     }
 
     /// The share node that the host at `mac` gets if it has none.
-    func preferredCarrier(of mac: MACAddress) -> MACAddress? {
-        carriers.max { Self.weight($0, mac) < Self.weight($1, mac) }
+    func preferredShareNode(for mac: MACAddress) -> MACAddress? {
+        carriers.max { Self.rendezvousWeight($0, mac) < Self.rendezvousWeight($1, mac) }
     }
 
     /// Rendezvous hashing: all nodes make the same choice without communicating.
-    private static func weight(_ node: MACAddress, _ client: MACAddress) -> UInt64 {
+    private static func rendezvousWeight(_ node: MACAddress, _ client: MACAddress) -> UInt64 {
         var inner = PRNG(seed: node.rawValue)
         var outer = PRNG(seed: inner.next() ^ client.rawValue)
         return outer.next()
     }
 
     /// How many of the hosts among `clients` each node serves.
-    func loads(of clients: some Sequence<Client>) -> [MACAddress: Int] {
-        Dictionary(hosts(among: clients).map { ($0.belief, 1) }, uniquingKeysWith: +)
+    func hostsPerShareNode(among clients: some Sequence<Client>) -> [MACAddress: Int] {
+        Dictionary(latestEntryPerHost(among: clients).map { ($0.belief, 1) }, uniquingKeysWith: +)
     }
 
     /// The hosts that the node at `own` serves although the hash prefers another.
-    func misplaced(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
-        hosts(among: clients).filter {
+    func misplacedHosts(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
+        latestEntryPerHost(among: clients).filter {
             own.contains($0.belief) && carriers.contains($0.belief)
-                && preferredCarrier(of: $0.hardwareAddress) != $0.belief
+                && preferredShareNode(for: $0.hardwareAddress) != $0.belief
         }
     }
 
     /// The most recently notified entry of each host.
-    private func hosts(among clients: some Sequence<Client>) -> [Client] {
-        let hosts = Dictionary(clients.map { ($0.hardwareAddress, $0) }) { Client.isToldEarlier($0, $1) ? $1 : $0 }
+    private func latestEntryPerHost(among clients: some Sequence<Client>) -> [Client] {
+        let hosts = Dictionary(clients.map { ($0.hardwareAddress, $0) }) { Client.isNotifiedEarlier($0, $1) ? $1 : $0 }
         return hosts.values.filter { !isNode($0.hardwareAddress) }
     }
 }
 
 extension Sequence<Client> {
     /// The most recently notified entry of the host at `mac`.
-    func lastTold(at mac: MACAddress) -> Client? {
-        lazy.filter { $0.hardwareAddress == mac }.max(by: Client.isToldEarlier)
+    func lastNotifiedEntry(at mac: MACAddress) -> Client? {
+        lazy.filter { $0.hardwareAddress == mac }.max(by: Client.isNotifiedEarlier)
     }
 }
 
 extension Client {
     /// Whether `left` was notified before `right`.
-    static func isToldEarlier(_ left: Client, _ right: Client) -> Bool {
+    static func isNotifiedEarlier(_ left: Client, _ right: Client) -> Bool {
         (left.toldAt, left.id) < (right.toldAt, right.id)
     }
 }

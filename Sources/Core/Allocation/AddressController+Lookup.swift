@@ -15,7 +15,7 @@ extension AddressController {
     package var poolRanges: [AddressRange] { config.filter.ranges ?? [] }
 
     /// The same with the `hostAddresses`.
-    package var servedRanges: [AddressRange] { config.filter.listened }
+    package var servedRanges: [AddressRange] { config.filter.allowedRanges }
 
     /// The names of the interfaces that L2Advertisements select.
     package var selectedInterfaces: Set<String> { config.chosenInterfaces }
@@ -27,19 +27,19 @@ extension AddressController {
     package var assignedAddresses: [IPAddress] { Array(allocator.book.addresses) }
 
     /// The Services that have `address`, or are about to get it.
-    package func assignees(of address: IPAddress) -> [ObjectKey] { allocator.book.occupants(of: address) }
+    package func assignees(of address: IPAddress) -> [ObjectKey] { allocator.book.assignees(of: address) }
 
     /// Whether a Service has `address`, or is about to get it.
     package func isAssigned(_ address: IPAddress) -> Bool { !assignees(of: address).isEmpty }
 
     /// Whether a Service that had `address` before may get it back.
-    package func isInAddressHistory(_ address: IPAddress) -> Bool { allocator.book.bindings.isRemembered(address) }
+    package func isInAddressHistory(_ address: IPAddress) -> Bool { allocator.book.history.contains(address) }
 
     /// The addresses that lbd has given `service`.
-    package func addresses(of service: Service) -> Holdings { allocator.standing(of: service).holdings }
+    package func addresses(of service: Service) -> AssignedAddresses { allocator.assignmentState(of: service).assigned }
 
     /// Why no Service should have `address`, such as a gateway having it; nil if any may.
-    package func reservation(of address: IPAddress) -> Obstacle? { allocator.book.obstacles[address] }
+    package func reservation(of address: IPAddress) -> ReservedAddress? { allocator.book.reservedAddresses[address] }
 
     /// The L2Advertisements of the pool that holds `address`.
     package func l2Advertisements(for address: IPAddress) -> [L2Advertisement] {
@@ -55,9 +55,9 @@ extension AddressController {
     }
 
     /// The Services that have `address` and endpoints to serve it, in no order.
-    package func readyServices(at address: IPAddress, _ state: ObservedState) -> [Holder] {
-        if let keys = state.offlineServices(at: address) { return keys.map { Holder(key: $0) } }
-        var services: [Holder] = []
+    package func readyServices(at address: IPAddress, _ state: ObservedState) -> [AddressUser] {
+        if let keys = state.offlineServices(at: address) { return keys.map { AddressUser(key: $0) } }
+        var services: [AddressUser] = []
         for key in assignees(of: address) {
             guard let service = state.cluster.services[key], state.settings.serves(service),
                 addresses(of: service).addresses.contains(address)
@@ -65,7 +65,7 @@ extension AddressController {
             let backends = state.cluster.backends(of: key)
             guard let nodes = try? backends.trafficNodes(for: service) else { continue }
             services.append(
-                Holder(
+                AddressUser(
                     key: key, nodes: nodes, readyNodes: backends.readyNodes, hasAffinity: service.proxying.hasAffinity))
         }
         return services
@@ -74,37 +74,40 @@ extension AddressController {
     /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
     package func clientFacingAddress(among networks: LocalNetworks) -> IPAddress? {
         let (prefixes, ranges) = (networks.all.map(\.prefix).filter { !$0.isLinkLocalIPv6 }, poolRanges)
-        let all = (prefixes.filter { ranges.contains(where: $0.touches) } + prefixes).map(\.address)
+        let all = (prefixes.filter { ranges.contains(where: $0.overlapsRange) } + prefixes).map(\.address)
         return all.first { $0.family == .ipv4 } ?? all.first
     }
 
     // MARK: MetalLB
 
     /// Whether MetalLB's speakers run, or did until lately. Asking also records that they run.
-    package mutating func hasRecentMetalLBSpeakers(at now: Instant) -> Bool { allocator.metalLB.hasSpeakers(at: now) }
+    package mutating func hasRecentMetalLBSpeakers(at now: Instant) -> Bool {
+        allocator.metalLB.hasRecentSpeakers(at: now)
+    }
 
     /// The first node with a MetalLB speaker that was never in the gossip group, and so announces addresses on its own.
     /// The pod on a node that has died goes on "running".
-    func independentSpeakerNode(_ state: ObservedState, _ nodes: Nodes) -> String? {
-        allocator.metalLB.stranger { name in
+    func independentSpeakerNode(_ state: ObservedState, _ nodes: ClusterMembership) -> String? {
+        allocator.metalLB.firstSpeakerOutsideGossip { name in
             name != state.nodeName && nodes.isKnownToGossip(name) || state.cluster.nodes[name]?.isUnreachable == true
         }
     }
 
     /// Whether the addresses that this node does not announce yet are left to such a speaker. Where lbd has a class of
     /// Services for itself, the two may serve one cluster for good.
-    package func leavesAddressesToMetalLB(_ state: ObservedState, _ nodes: Nodes) -> Bool {
+    package func leavesAddressesToMetalLB(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
         state.settings.allocation == .auto && state.settings.loadBalancerClass == nil
             && independentSpeakerNode(state, nodes) != nil
     }
 
     /// Whether MetalLB announces addresses without lbd knowing from which node.
-    package func isMetalLBAnnouncing(_ state: ObservedState, _ nodes: Nodes) -> Bool {
-        config.isHolding || leavesAddressesToMetalLB(state, nodes)
+    package func isMetalLBAnnouncing(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
+        config.defersToMetalLB || leavesAddressesToMetalLB(state, nodes)
     }
 
     /// Whether MetalLB serves its custom resources without lbd, as far as this daemon can tell.
-    func isMetalLBServingResources(_ state: ObservedState, _ nodes: Nodes) -> Bool {
-        state.settings.allocation == .auto && (!allocator.metalLB.isKnown || independentSpeakerNode(state, nodes) != nil)
+    func isMetalLBServingResources(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
+        state.settings.allocation == .auto
+            && (!allocator.metalLB.isKnown || independentSpeakerNode(state, nodes) != nil)
     }
 }

@@ -7,61 +7,67 @@ import Wire
 extension AddressController {
     /// Stores a configuration that was read. Returns whether to call `evaluatePendingPools`.
     package mutating func setPendingPools(
-        _ pools: Pools, from source: PoolsSource, problems: [PoolsMistake], _ state: ObservedState, _ nodes: Nodes
+        _ pools: Pools, from source: PoolsSource, problems: [PoolsProblem], _ state: ObservedState,
+        _ nodes: ClusterMembership
     ) -> Bool {
         let isMetalLBServing = isMetalLBServingResources(state, nodes)
-        return config.read(pools, from: source, mistakes: problems, isMetalLBServing: isMetalLBServing)
+        return config.setPending(pools, from: source, mistakes: problems, isMetalLBServing: isMetalLBServing)
     }
 
     /// Logs that a configuration is not valid, unless another source counts instead.
     package mutating func reportInvalidPools(_ problem: String, from source: PoolsSource, in turn: inout Turn) {
-        guard config.refuse(problem, from: source) else { return }
-        turn.record(.error, .poolsRefused, "keeping the previous pools: \(problem)")
+        guard config.recordInvalidConfig(problem, from: source) else { return }
+        turn.log(.error, .poolsRefused, "keeping the previous pools: \(problem)")
     }
 
     /// No IPAddressPool is left, so the ConfigMap's pools become pending.
-    package mutating func handleCustomResourcesDeleted(at now: Instant) { config.resourcesVanished(at: now) }
+    package mutating func handleCustomResourcesDeleted(at now: Instant) { config.handleCustomResourcesDeleted(at: now) }
 
     /// Whether the pending pools wait for the Service `key` to give up its address.
-    package func arePendingPoolsBlocked(by key: ObjectKey) -> Bool { config.blocker == key }
+    package func arePendingPoolsBlocked(by key: ObjectKey) -> Bool { config.blockingService == key }
 
     /// Whether custom resources that take addresses from Services have waited for long enough.
     package func isOrphanGraceOver(at now: Instant) -> Bool { config.orphansDue.map { $0 <= now } ?? false }
 
     /// Stops deferring to MetalLB once its speakers are gone, or share the election with lbd. Returns whether to call
     /// `evaluatePendingPools`.
-    package mutating func takeOverFromMetalLBIfGone(_ state: ObservedState, _ nodes: Nodes, in turn: inout Turn) -> Bool {
-        if allocator.metalLB.note(isServing: leavesAddressesToMetalLB(state, nodes)) { turn.markAll() }
-        return config.isHolding && !isMetalLBServingResources(state, nodes) && config.release(at: turn.now)
+    package mutating func takeOverFromMetalLBIfGone(
+        _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
+    ) -> Bool {
+        if allocator.metalLB.setSpeakerServing(leavesAddressesToMetalLB(state, nodes)) { turn.markAllAddresses() }
+        return config.defersToMetalLB && !isMetalLBServingResources(state, nodes)
+            && config.stopDeferringToMetalLB(at: turn.now)
     }
 
     /// Activates or refuses the newest configuration. Returns whether the active pools have changed.
-    package mutating func evaluatePendingPools(_ state: ObservedState, _ nodes: Nodes, in turn: inout Turn) -> Bool {
-        guard config.hasCandidate else { return false }
-        let dhcpPools = dhcpPoolNames.union(config.nextLeasingPools)
+    package mutating func evaluatePendingPools(_ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn)
+        -> Bool
+    {
+        guard config.hasPending else { return false }
+        let dhcpPools = dhcpPoolNames.union(config.pendingDHCPPoolNames)
         if !dhcpPools.isEmpty { config.leased = leasedAddresses(inPools: dhcpPools, state) }
         let cluster = state.cluster
         let subnets = state.lifecycle.isCurrent ? Subnets(nodes.allAttributes(state).values) : nil
         let services = cluster.isListed(.service) ? cluster.services.values.filter(state.settings.serves) : nil
         // Pools from before this daemon knew the other nodes' networks are reported, and stay.
         let isStrict = state.settings.isStrict && state.lifecycle.isCurrent
-        let verdict = config.consider(
+        let verdict = config.adoptOrRefusePending(
             with: services.map { AddressesInUse(by: $0, in: allocator.book, subnets: subnets) },
             isConfigMapListed: cluster.isListed(.configMap), at: turn.now
         ) { pools in isStrict ? allocator.book.networkProblems(of: pools, subnets: subnets).first?.text : nil }
-        config.mistakes.record(in: &turn)
+        config.configProblems.logNewProblems(in: &turn)
         if case .refused(let problem) = verdict {
-            turn.record(.error, .poolsRefused, "keeping the previous pools: \(problem)")
+            turn.log(.error, .poolsRefused, "keeping the previous pools: \(problem)")
         }
         guard case .adopted(let new, let mirror, let orphans) = verdict else { return false }
         if let mirror { turn.emit(.mirror(mirror)) }
         if allocator.isLeader { reportLostAddresses(orphans, cluster, in: &turn) }
         guard !allocator.hasPools || new != allocator.pools else { return false }
-        allocator.adopt(new, for: cluster)
+        allocator.applyConfiguredPools(new, for: cluster)
         handlePoolsChanged(in: &turn)
         let names = new.pools.map(\.name).joined(separator: ", ")
-        let others = config.isConfigMapIdle ? "; the ConfigMap \(state.settings.configMap) is ignored" : ""
-        turn.record(.notice, .poolsInForce, names.isEmpty ? "there are no pools" : "active pools: \(names)\(others)")
+        let others = config.isConfigMapIgnored ? "; the ConfigMap \(state.settings.configMap) is ignored" : ""
+        turn.log(.notice, .poolsInForce, names.isEmpty ? "there are no pools" : "active pools: \(names)\(others)")
         return true
     }
 
@@ -69,61 +75,65 @@ extension AddressController {
         for orphan in orphans {
             guard let service = cluster.services[orphan.service] else { continue }
             let message = "\(orphan.address) is no longer in any pool: \"\(orphan.service)\" gets another address"
-            turn.record(.warning, .assignmentCleared, message, service: orphan.service, address: orphan.address)
-            turn.tell(service, .normal, "ClearAssignment", message)
+            turn.log(.warning, .assignmentCleared, message, service: orphan.service, address: orphan.address)
+            turn.recordEvent(for: service, .normal, "ClearAssignment", message)
         }
     }
 
     /// Updates the packet filter, and has the pools checked and every address reconciled.
     mutating func handlePoolsChanged(in turn: inout Turn) {
-        config.filter.listen(for: allocator.pools, in: &turn)
+        config.filter.setPoolRanges(from: allocator.pools, in: &turn)
         needsPoolCheck = true
-        turn.markAll()
+        turn.markAllAddresses()
     }
 
     /// Has the kernel's packet filter let the `hostAddresses` through too.
     package mutating func addToPacketFilter(_ addresses: [IPAddress], in turn: inout Turn) {
-        config.filter.reserve(addresses, in: &turn)
+        config.filter.setHostAddresses(addresses, in: &turn)
     }
 
     /// Reports what is wrong with the pools in Kubernetes Events, if this node is the leader.
     package mutating func recordPoolWarningEvents(_ state: ObservedState, in turn: inout Turn) {
         let isReporter = !state.lifecycle.isLeaving && holdsLeaderLease
-        config.unadvertised.tell(on: isReporter ? config.objects : [:], in: &turn)
-        if isReporter { config.tellRefusal(in: &turn) }
+        config.unadvertised.recordDueWarningEvents(on: isReporter ? config.poolObjects : [:], in: &turn)
+        if isReporter { config.recordRefusalEvents(in: &turn) }
     }
 
     /// Namespaces may have other labels, and with them other pools.
     mutating func resolveNamespaceSelectors(_ cluster: Cluster) {
         guard cluster.isListed(.namespace) else { return }
         config.namespaces = cluster.namespaces
-        if let new = config.changed(from: allocator.pools) { allocator.adopt(new, for: cluster) }
+        if let new = config.resolvedPools(ifDifferentFrom: allocator.pools) {
+            allocator.applyConfiguredPools(new, for: cluster)
+        }
     }
 
     // MARK: The nodes' networks
 
     /// This node's networks have changed: updates where it probes, and the pools that follow an IPv6 prefix.
     package mutating func handleLocalNetworksChanged(_ state: ObservedState, in turn: inout Turn) {
-        allocator.adopt(state.settings.probes ? state.networks.all : [])
+        allocator.setProbedNetworks(state.settings.probes ? state.networks.all : [])
         config.prefixes = state.networks.globalPrefixes
-        guard let new = config.changed(from: allocator.pools) else { return }
-        allocator.follow(new, for: state.cluster, at: turn.now)
+        guard let new = config.resolvedPools(ifDifferentFrom: allocator.pools) else { return }
+        allocator.applyRenumberedPools(new, for: state.cluster, at: turn.now)
         handlePoolsChanged(in: &turn)
-        config.networks.tell(of: state.nodeName, followedBy: new, in: &turn)
+        config.prefixLogger.logIfChanged(node: state.nodeName, pools: new, in: &turn)
     }
 
     /// Stores the networks of the live nodes: a Service keeps an old address while one of them can announce it.
-    package mutating func setLiveNodeNetworks(_ live: LiveNodes) { allocator.renumbering.networks = Array(live.byName.values) }
+    package mutating func setLiveNodeNetworks(_ live: LiveNodes) {
+        allocator.renumbering.networks = Array(live.byName.values)
+    }
 
     /// Finds the nodes' subnets, and the addresses that no Service gets because a node or a gateway has them.
     package mutating func updateReservedAddresses(
-        _ state: ObservedState, _ nodes: Nodes, faults: inout ReportedFaults, in turn: inout Turn
+        _ state: ObservedState, _ nodes: ClusterMembership, faults: inout ReportedFaults, in turn: inout Turn
     ) {
         let attributes = nodes.allAttributes(state)
-        let reserved = Obstacles(
-            presences: attributes, nodes: state.cluster.nodes, gateways: state.gateways.addresses,
+        let reserved = ReservedAddresses(
+            attributes: attributes, nodes: state.cluster.nodes, gateways: state.gateways.addresses,
             external: state.cluster.externalIPs)
-        guard allocator.adopt(Subnets(attributes.values), reserved, in: &turn) else { return }
+        guard allocator.setSubnetsAndReservedAddresses(Subnets(attributes.values), reserved, in: &turn) else { return }
         faults.removeAll { if case .leftover(let address, _) = $0 { reserved[address] == nil } else { false } }
         (needsPoolCheck, haveNetworksChanged) = (true, true)
     }
@@ -136,7 +146,7 @@ extension AddressController {
 
     /// On the leader, logs once what is wrong with the pools in the nodes' networks.
     package mutating func logPoolNetworkProblems(
-        _ state: ObservedState, _ nodes: Nodes, faults: inout ReportedFaults, in turn: inout Turn
+        _ state: ObservedState, _ nodes: ClusterMembership, faults: inout ReportedFaults, in turn: inout Turn
     ) {
         guard allocator.isLeader, needsPoolCheck, allocator.hasPools else { return }
         needsPoolCheck = false
@@ -144,7 +154,7 @@ extension AddressController {
         let texts = Set(problems.map(\.text))
         faults.removeAll { if case .pool(let text) = $0 { !texts.contains(text) } else { false } }
         for problem in problems where faults.insert(.pool(problem.text), at: turn.now) {
-            turn.record(problem.priority, problem.id, problem.text, address: problem.address)
+            turn.log(problem.priority, problem.id, problem.text, address: problem.address)
         }
     }
 }

@@ -12,51 +12,59 @@ extension AddressController {
 
     /// Starts the probes that are due.
     package mutating func startDueProbes(_ state: ObservedState, in turn: inout Turn) {
-        if !state.lifecycle.isLeaving, probesAddresses(state) { allocator.probe(in: &turn) }
+        if !state.lifecycle.isLeaving, probesAddresses(state) { allocator.startDueConflictProbes(in: &turn) }
     }
 
     /// Has `address` probed before all others.
-    package mutating func requestPriorityProbe(for address: IPAddress) { allocator.conflictDetection.want(address) }
+    package mutating func requestPriorityProbe(for address: IPAddress) {
+        allocator.conflictDetection.requestPriorityProbe(for: address)
+    }
 
     /// Makes room for the next probe.
-    package mutating func markProbeFinished(for address: IPAddress) { allocator.conflictDetection.end(address) }
+    package mutating func markProbeFinished(for address: IPAddress) {
+        allocator.conflictDetection.markProbeFinished(for: address)
+    }
 
     /// Whether no other host uses `address`, by the last probe.
     package func isProbedFree(_ address: IPAddress) -> Bool { allocator.conflictDetection.isFree(address) }
 
     /// Whether another host does.
-    package func isUsedByOtherHost(_ address: IPAddress) -> Bool { allocator.conflictDetection.user(of: address) != nil }
+    package func isUsedByOtherHost(_ address: IPAddress) -> Bool {
+        allocator.conflictDetection.conflictingHost(of: address) != nil
+    }
 
     /// Stores what a probe has shown about `address`, and reports if another host has begun or ceased to use it.
     /// `describe` names a MAC address with its vendor.
     package mutating func recordProbeResult(
-        _ result: ConflictDetection.Finding, for address: IPAddress, describe: (MACAddress) -> String,
+        _ result: ConflictDetection.ProbeResult, for address: IPAddress, describe: (MACAddress) -> String,
         _ state: ObservedState, faults: inout ReportedFaults, in turn: inout Turn
     ) {
-        let old = allocator.conflictDetection.user(of: address)
+        let old = allocator.conflictDetection.conflictingHost(of: address)
         if case .used = result, allocator.isLeader, !isAssigned(address),
             allocator.dhcpLeases.decline(address, in: &turn)
         {
             updateDHCPPools(state, in: &turn)
         }
-        if state.lifecycle.isOffline { turn.mark(address) }
-        guard allocator.note(result, about: address, at: turn.now), let pool = pools.pool(holding: address) else {
+        if state.lifecycle.isOffline { turn.markAddress(address) }
+        guard allocator.recordProbeResult(result, for: address, at: turn.now), let pool = pools.pool(holding: address)
+        else {
             return
         }
         let subject = { "\(address) of the pool \"\(pool.name)\"" }
         switch result {
-        case .used(by: let host) where host == allocator.conflictDetection.proxy:
+        case .used(by: let host) where host == allocator.conflictDetection.proxyARPHost:
             let text = "\(AllocationFailure.answeredByOne(host))"
-            if faults.insert(.conflict(text), at: turn.now) { turn.record(.warning, .addressUsedElsewhere, text) }
+            if faults.insert(.conflict(text), at: turn.now) { turn.log(.warning, .addressUsedElsewhere, text) }
         case .used(by: let host) where host != old:
             let effect = state.offlineServices(at: address) == nil ? "no Service gets it" : "no node announces it"
             let text = "\(subject()) is used by another host, \(describe(host)): \(effect)"
-            turn.record(.warning, .addressUsedElsewhere, text, address: address)
+            turn.log(.warning, .addressUsedElsewhere, text, address: address)
             guard let node = state.cluster.nodes[state.nodeName]?.metadata else { return }
-            turn.tell(EventRecord(kind: .node, object: node, level: .warning, reason: "AddressInUse", message: text))
+            turn.recordEvent(
+                EventRecord(kind: .node, object: node, level: .warning, reason: "AddressInUse", message: text))
         case .free where old != nil:
             let text = "\(subject()) is no longer used by another host"
-            turn.record(.notice, .addressUsedElsewhere, text, address: address)
+            turn.log(.notice, .addressUsedElsewhere, text, address: address)
         default: break
         }
     }

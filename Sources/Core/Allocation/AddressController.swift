@@ -6,7 +6,7 @@ import Wire
 ///
 /// It reads the observed state and the membership. The later parts read the pools and the assignments from it.
 package struct AddressController: Sendable {
-    var config = PoolsInForce()
+    var config = ActivePools()
     var allocator: Allocator
     /// Whether the pools have to be compared with the nodes' networks again.
     var needsPoolCheck = true
@@ -27,14 +27,14 @@ package struct AddressController: Sendable {
     }
 
     /// What contradicts itself in the books. Always empty after an event.
-    package func invariantViolations(at now: Instant) -> [String] { allocator.violations(at: now) }
+    package func invariantViolations(at now: Instant) -> [String] { allocator.invariantViolations(at: now) }
 
     // MARK: Changes in the cluster
 
     /// `service` with lbd's annotations restored, if a tool has removed them since the `old` version, or before this
     /// daemon started.
     package func restoringAnnotations(of service: Service, from old: Service?, _ state: ObservedState) -> Service {
-        var service = service.keepingOrigin(of: old)
+        var service = service.restoringOriginAnnotations(from: old)
         let holders = state.lastKnown.leases.holders
         if !holders.isEmpty, service.isLoadBalancer, service.annotations[Service.leaseAnnotation] == nil {
             service.annotations[Service.leaseAnnotation] =
@@ -47,35 +47,36 @@ package struct AddressController: Sendable {
     package mutating func handleServiceChange(
         from old: Service?, to new: Service?, needsAnnotationRepair: Bool, _ state: ObservedState, in turn: inout Turn
     ) {
-        if let new, needsAnnotationRepair { allocator.noteLostOrigin(of: new.metadata.key, at: turn.now) }
-        if let old, new == nil { allocator.removed(old, in: &turn) }
-        if config.leasingPool != nil, old?.ingress != new?.ingress || old?.origin != new?.origin,
+        if let new, needsAnnotationRepair { allocator.scheduleAnnotationRepair(for: new.metadata.key, at: turn.now) }
+        if let old, new == nil { allocator.handleServiceDeleted(old, in: &turn) }
+        if config.firstDHCPPool != nil,
+            old?.ingress != new?.ingress || old?.originAnnotations != new?.originAnnotations,
             !((old?.ingressAddresses ?? []) + (new?.ingressAddresses ?? [])).allSatisfy(isInStaticPool)
         {
             updateDHCPPools(state, in: &turn)
         }
-        if let new { allocator.changed(new, from: old, in: &turn) }
+        if let new { allocator.handleServiceChange(new, from: old, in: &turn) }
     }
 
     /// Handles a change of the other objects. Returns whether to call `evaluatePendingPools`.
     package mutating func apply(_ change: Change, _ cluster: Cluster, in turn: inout Turn) -> Bool {
         switch change {
         case .upserted(.lease(let lease)):
-            allocator.observe(lease, in: &turn)
+            allocator.handleLeaseUpdate(lease, in: &turn)
             // The election follows MetalLB's for a while after its last speaker.
             if hasRecentMetalLBSpeakers(at: turn.now) { turn.markNodes() }
-        case .deleted(.lease, let key): allocator.vanished(key, in: &turn)
+        case .deleted(.lease, let key): allocator.handleLeaseDeleted(key, in: &turn)
         case .upserted(.pod(let pod)): allocator.metalLB.update(pod)
         case .deleted(.pod, let key): allocator.metalLB.removePod(key)
-        case .synced(.pod): allocator.metalLB.synced()
-        case .interrupted(.pod, _): allocator.metalLB.interrupted()
-        case .forbidden(.pod, _): allocator.metalLB.forbidden()
+        case .synced(.pod): allocator.metalLB.markSynced()
+        case .interrupted(.pod, _): allocator.metalLB.markWatchInterrupted()
+        case .forbidden(.pod, _): allocator.metalLB.handleReadForbidden()
         case .upserted(.namespace), .deleted(.namespace, _), .synced(.namespace):
             resolveNamespaceSelectors(cluster)
         case .synced(.service): return true
-        case .synced(.configMap): return config.reconsiderResources()
+        case .synced(.configMap): return config.requeueCustomResources()
         case .deleted(.configMap, _):
-            config.configMapVanished()
+            config.handleConfigMapDeleted()
             return true
         default: break
         }
@@ -83,24 +84,26 @@ package struct AddressController: Sendable {
     }
 
     /// All Services are listed again, so another controller that wrote their status may be gone.
-    package mutating func retryStatusDisputesSoon(at now: Instant) { allocator.synced(at: now) }
+    package mutating func retryStatusDisputesSoon(at now: Instant) { allocator.retryStatusDisputesSoon(at: now) }
 
     /// Handles the result of a write. `cluster` gets the version of a Service that the write has made.
     package mutating func handleWriteResult(
-        _ sent: Outbox.Sent, _ outcome: Outcome, updating cluster: inout Cluster, in turn: inout Turn
+        _ sent: Outbox.InFlightWrite, _ outcome: Outcome, updating cluster: inout Cluster, in turn: inout Turn
     ) {
-        allocator.finished(sent, outcome, to: &cluster, in: &turn)
+        allocator.handleWriteResult(sent, outcome, to: &cluster, in: &turn)
     }
 
     /// Enters the addresses that Services gave up while this node was down into their history.
     package mutating func recordReleasesWhileDown(_ state: ObservedState, at now: Instant) {
-        allocator.noteEarlierLosses(from: state.lastKnown.remembered, in: state.cluster, at: now)
+        allocator.recordReleasesWhileDown(from: state.lastKnown.remembered, in: state.cluster, at: now)
     }
 
     // MARK: Features
 
     /// Stores the router's port forwards, whose targets no other Service gets.
-    package mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) { allocator.adopt(ports, at: now) }
+    package mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) {
+        allocator.setForwardedPorts(ports, at: now)
+    }
 
     /// Has the Services listed with quorum.
     package mutating func requestServiceList(at now: Instant) { allocator.listWantedAt = now }
@@ -109,7 +112,7 @@ package struct AddressController: Sendable {
     package var servicesListedAt: Instant? { allocator.listedAt }
 
     /// See `ClusterView.exclusiveSince`.
-    package func portsExclusiveSince(for service: Service) -> Instant? { allocator.exclusiveSince(service) }
+    package func portsExclusiveSince(for service: Service) -> Instant? { allocator.portsExclusiveSince(for: service) }
 
     // MARK: The leader
 
@@ -126,25 +129,27 @@ package struct AddressController: Sendable {
     package var leader: String? { allocator.leadership.holder }
 
     /// Enters the leader election.
-    package mutating func startLeaderElection(in turn: inout Turn) { allocator.leadership.begin(in: &turn) }
+    package mutating func startLeaderElection(in turn: inout Turn) { allocator.leadership.startElection(in: &turn) }
 
     /// Acquires or renews the leader's Lease, if that is due.
     package mutating func runLeaderElection(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
-        allocator.lead(isReady: isReady, through: &outbox, in: &turn)
+        allocator.runLeaderElection(isReady: isReady, through: &outbox, in: &turn)
     }
 
     /// Stops leading if the Lease was not renewed in time.
-    package mutating func stepDownIfRenewalOverdue(in turn: inout Turn) { allocator.leadership.enforceDeadline(in: &turn) }
+    package mutating func stepDownIfRenewalOverdue(in turn: inout Turn) {
+        allocator.leadership.stepDownIfRenewalOverdue(in: &turn)
+    }
 
     /// Drops the pending writes and DHCP leases of a node that has stopped leading.
-    package mutating func clearLeaderState(in turn: inout Turn) { allocator.endTerm(in: &turn) }
+    package mutating func clearLeaderState(in turn: inout Turn) { allocator.clearLeaderState(in: &turn) }
 
     /// Stops acquiring and renewing the Lease, for a shutdown.
-    package mutating func leaveLeaderElection() { allocator.leadership.retire() }
+    package mutating func leaveLeaderElection() { allocator.leadership.stopAcquiringAndRenewing() }
 
     /// Releases the Lease once no write of this leader can take effect any more.
     package mutating func releaseLeadershipIfSafe(through outbox: inout Outbox, in turn: inout Turn) {
-        allocator.handOver(through: &outbox, in: &turn)
+        allocator.releaseLeadershipIfSafe(through: &outbox, in: &turn)
     }
 
     /// Whether a list of the Services is needed before this node assigns anything.
@@ -155,6 +160,6 @@ package struct AddressController: Sendable {
 
     /// Assigns addresses to the Services that need them, and writes their status.
     package mutating func assignAddresses(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        allocator.act(for: cluster, through: &outbox, in: &turn)
+        allocator.runAllocation(for: cluster, through: &outbox, in: &turn)
     }
 }

@@ -12,7 +12,7 @@ public enum Event: Hashable, Sendable {
     /// daemon since the boot has left one.
     case started(saved: Saved?, handover: RestartHandover?)
     /// A pools configuration was read and is valid in itself, apart from the problems in `mistakes`.
-    case pools(Pools, from: PoolsSource, mistakes: [PoolsMistake] = [])
+    case pools(Pools, from: PoolsSource, mistakes: [PoolsProblem] = [])
     /// A pools configuration was read and is not valid; `problem` is its first error, `FILE:LINE:COLUMN: error: …`.
     case poolsRefused(problem: String, from: PoolsSource)
     /// The cluster has no IPAddressPool any more.

@@ -24,5 +24,5 @@ extension Overview.Outage {
 
 extension ObjectKey {
     /// The command that applies `verb` to the Service with this key.
-    package func kubectl(_ verb: String) -> String { "kubectl -n \(namespace) \(verb) service \(name)" }
+    package func kubectlServiceCommand(_ verb: String) -> String { "kubectl -n \(namespace) \(verb) service \(name)" }
 }

@@ -8,5 +8,7 @@ package struct Announcement: Hashable, Sendable {
     package internal(set) var services: [ObjectKey]
 
     /// An announcement on these `interfaces`.
-    package init(interfaces: [UInt32], services: [ObjectKey] = []) { (self.interfaces, self.services) = (interfaces, services) }
+    package init(interfaces: [UInt32], services: [ObjectKey] = []) {
+        (self.interfaces, self.services) = (interfaces, services)
+    }
 }

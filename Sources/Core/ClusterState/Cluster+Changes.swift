@@ -8,11 +8,11 @@ extension Cluster {
         switch change {
         case .upserted(let object): store(object, in: &turn)
         case .deleted(let kind, let key): remove(kind, key, in: &turn)
-        case .synced(let kind): synced(kind)
-        case .interrupted(let kind, _): interrupted(kind)
-        case .forbidden(let kind, _): forbidden(kind)
+        case .synced(let kind): markSynced(kind)
+        case .interrupted(let kind, _): markWatchInterrupted(kind)
+        case .forbidden(let kind, _): markForbidden(kind)
         }
-        if change.kind == .endpointSlice, change.isRefusal { isRefused = true }
+        if change.kind == .endpointSlice, change.isRefusal { areEndpointsRefused = true }
         if change.kind.isRoute { turn.changes.insert(.routes) }
         if change.kind == .service || change.kind == .endpointSlice { turn.changes.insert(.endpoints) }
     }
@@ -24,7 +24,7 @@ extension Cluster {
         case .node(let node):
             let old = nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
-            if old?.labels != node.labels { turn.markAll() }
+            if old?.labels != node.labels { turn.markAllAddresses() }
             if update(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable {
                 turn.markNodes()
                 turn.changes.insert(.nodes)
@@ -53,20 +53,20 @@ extension Cluster {
 
     /// Marks the addresses of the Service `key` to be reconciled.
     func markAddresses(of key: ObjectKey, in turn: inout Turn) {
-        if let service = services[key] { turn.mark(service.ingressAddresses) }
+        if let service = services[key] { turn.markAddresses(service.ingressAddresses) }
     }
 
     /// Records whether the API server accepts writes to this node's Lease.
-    package mutating func recordNodeLeaseWrite(_ sent: Outbox.Sent, _ outcome: Outcome) {
+    package mutating func recordNodeLeaseWrite(_ sent: Outbox.InFlightWrite, _ outcome: Outcome) {
         switch outcome {
-        case .done: areLeasesRefused = false
-        case .forbidden, .rejected: areLeasesRefused = true
-        default: if sent.isRefusedLeaseCreation(outcome) { areLeasesRefused = true }
+        case .done: isNodeLeaseRefused = false
+        case .forbidden, .rejected: isNodeLeaseRefused = true
+        default: if sent.isRefusedLeaseCreation(outcome) { isNodeLeaseRefused = true }
         }
     }
 }
 
-extension Outbox.Sent {
+extension Outbox.InFlightWrite {
     /// Whether this write was to create a Lease, and `outcome` says that it cannot be created.
     package func isRefusedLeaseCreation(_ outcome: Outcome) -> Bool {
         switch (outcome, write) {

@@ -30,17 +30,17 @@ package struct Cluster: Sendable {
     package private(set) var isBetweenHistories = false
     package private(set) var forbiddenKinds: Set<Kind> = []
     /// Whether the server has refused to list the endpoints since they were last listed.
-    package internal(set) var isRefused = false
+    package internal(set) var areEndpointsRefused = false
     /// Whether the server refuses to write this node's Lease.
-    var areLeasesRefused = false
+    var isNodeLeaseRefused = false
 
     // MARK: Freshness
 
     /// Whether every needed kind has been listed since this daemon started.
-    package var isComplete: Bool { listedKinds.isSuperset(of: Self.neededKinds) }
+    package var hasListedNeededKinds: Bool { listedKinds.isSuperset(of: Self.neededKinds) }
 
     /// Whether the watch on `kind` is alive, as far as it is known.
-    package func isLive(_ kind: Kind) -> Bool {
+    package func isWatchLive(_ kind: Kind) -> Bool {
         listedKinds.contains(kind) && !interruptedKinds.contains(kind)
     }
 
@@ -48,33 +48,39 @@ package struct Cluster: Sendable {
     package func isListed(_ kind: Kind) -> Bool { listedKinds.contains(kind) }
 
     /// Whether a request for `kind` has succeeded or failed since this daemon started.
-    package func wasTried(_ kind: Kind) -> Bool { listedKinds.contains(kind) || interruptedKinds.contains(kind) }
+    package func hasListedOrFailed(_ kind: Kind) -> Bool {
+        listedKinds.contains(kind) || interruptedKinds.contains(kind)
+    }
 
     /// Whether for every needed kind the watch is alive, or the server has forbidden it.
-    var isAnswered: Bool { Self.neededKinds.allSatisfy { isLive($0) || forbiddenKinds.contains($0) } }
+    var areNeededKindsAnswered: Bool { Self.neededKinds.allSatisfy { isWatchLive($0) || forbiddenKinds.contains($0) } }
 
     /// Whether no needed kind has a live watch.
-    var isSilent: Bool { !Self.neededKinds.contains(where: isLive) }
+    var isServerUnreachable: Bool { !Self.neededKinds.contains(where: isWatchLive) }
 
     /// Whether the server forbids a kind that this daemon cannot do without.
-    var isWithheld: Bool { !forbiddenKinds.isEmpty && !forbiddenKinds.isDisjoint(with: Self.essentialKinds) }
+    var isEssentialKindForbidden: Bool {
+        !forbiddenKinds.isEmpty && !forbiddenKinds.isDisjoint(with: Self.essentialKinds)
+    }
 
     /// Whether there can be no leader, because the API server is unreachable or refuses what a leader needs.
-    package var allowsNoLeader: Bool { isSilent || isWithheld || areLeasesRefused || forbiddenKinds.contains(.lease) }
+    package var preventsLeaderElection: Bool {
+        isServerUnreachable || isEssentialKindForbidden || isNodeLeaseRefused || forbiddenKinds.contains(.lease)
+    }
 
-    mutating func synced(_ kind: Kind) {
+    mutating func markSynced(_ kind: Kind) {
         listedKinds.insert(kind)
         if kind == .service { isBetweenHistories = false }
-        if kind == .endpointSlice { isRefused = false }
+        if kind == .endpointSlice { areEndpointsRefused = false }
         interruptedKinds.remove(kind)
         forbiddenKinds.remove(kind)
     }
 
-    mutating func interrupted(_ kind: Kind) {
+    mutating func markWatchInterrupted(_ kind: Kind) {
         interruptedKinds.insert(kind)
     }
 
-    mutating func forbidden(_ kind: Kind) {
+    mutating func markForbidden(_ kind: Kind) {
         interruptedKinds.insert(kind)
         forbiddenKinds.insert(kind)
     }
@@ -90,7 +96,7 @@ package struct Cluster: Sendable {
         let kept = latestService.map { service.sharingStorage(with: $0) } ?? service
         services[key] = kept
         latestService = kept
-        noteExternalIPs(of: service)
+        indexExternalIPs(of: service)
         if service.metadata.history > serviceHistory {
             serviceHistory = service.metadata.history
             isBetweenHistories = true
@@ -103,7 +109,7 @@ package struct Cluster: Sendable {
         return services.removeValue(forKey: key)
     }
 
-    private mutating func noteExternalIPs(of service: Service) {
+    private mutating func indexExternalIPs(of service: Service) {
         // Hardly any Service has some.
         guard !service.externalIPs.isEmpty || !externalIPs.isEmpty else { return }
         externalIPs = externalIPs.filter { $0.value != service.metadata.key }
@@ -143,7 +149,9 @@ package struct Cluster: Sendable {
     }
 
     /// The nodes on which the Service `key` has endpoints, ready or not.
-    package func endpointNodes(of key: ObjectKey) -> Set<String> { Set(slices.endpoints(of: key).compactMap(\.nodeName)) }
+    package func endpointNodes(of key: ObjectKey) -> Set<String> {
+        Set(slices.endpoints(of: key).compactMap(\.nodeName))
+    }
 
     /// How many endpoints of the Service `key` serve. A dual-stack Service has slices for each family, and the larger
     /// count is returned.

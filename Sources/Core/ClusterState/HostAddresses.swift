@@ -28,13 +28,13 @@ package struct HostAddresses: Sendable {
     package func includes(_ address: IPAddress) -> Bool { entryByAddress[address] != nil }
 
     /// The first address of the same entry. Its hash order is used for all of them, so that they go to one host.
-    package func subject(of address: IPAddress) -> IPAddress {
+    package func electionKey(of address: IPAddress) -> IPAddress {
         entryByAddress[address].flatMap { entries[$0].addresses.first } ?? address
     }
 
     /// Records the result of the check with this number. Returns the entry's addresses if the verdict has changed, and
     /// so has to be published.
-    mutating func note(_ result: CheckResult, of entry: Int) -> [IPAddress] {
+    mutating func recordCheckResult(_ result: CheckResult, forEntry entry: Int) -> [IPAddress] {
         guard entries.indices.contains(entry) else { return [] }
         let old = results[entry]
         results[entry] = result
@@ -42,14 +42,14 @@ package struct HostAddresses: Sendable {
     }
 
     /// Assumes that the check passes until it is known to fail: the previous daemon announced `address` until just now.
-    mutating func inherit(_ address: IPAddress) {
+    mutating func assumeCheckPasses(for address: IPAddress) {
         if let entry = entryByAddress[address], results[entry] == nil { results[entry] = CheckResult(.passes) }
     }
 
-    package func result(at address: IPAddress) -> CheckResult? { entryByAddress[address].flatMap { results[$0] } }
+    package func checkResult(for address: IPAddress) -> CheckResult? { entryByAddress[address].flatMap { results[$0] } }
 
     /// The verdict of each address's check, which is published to the other nodes.
-    package var verdicts: [IPAddress: CheckResult.Verdict] {
+    package var checkVerdicts: [IPAddress: CheckResult.Verdict] {
         entryByAddress.mapValues { results[$0]?.verdict ?? .starting }
     }
 }

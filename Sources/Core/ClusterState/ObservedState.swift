@@ -9,7 +9,7 @@ package struct ObservedState: Sendable {
     /// The bugs that a simulation has planted.
     package let mutations: Mutation
     /// Whether this daemon is starting, serving or stopping.
-    package private(set) var lifecycle = Knowledge.starting(offlineAt: nil)
+    package private(set) var lifecycle = Lifecycle.starting(offlineAt: nil)
     /// The objects that the watches have delivered.
     package var cluster = Cluster()
     /// This node's interfaces and their subnets.
@@ -34,33 +34,36 @@ package struct ObservedState: Sendable {
     package var nodeAddresses: [IPAddress] { cluster.nodes[nodeName]?.internalAddresses ?? [] }
 
     /// Whether all lists have been complete once, and the watches on Services and endpoints are alive.
-    package var areServicesWatched: Bool { lifecycle.isCurrent && cluster.isLive(.service) && cluster.isLive(.endpointSlice) }
+    package var areServicesWatched: Bool {
+        lifecycle.isCurrent && cluster.isWatchLive(.service) && cluster.isWatchLive(.endpointSlice)
+    }
 
     /// When something may be due although no event comes.
     package var nextDeadlines: [Instant?] {
-        [lifecycle.serverDeadline, gateways.nextLookupAt] + (lifecycle.departure?.deadlines ?? [])
+        [lifecycle.offlineModeDeadline, gateways.nextLookupAt] + (lifecycle.shutdown?.deadlines ?? [])
     }
 
     // MARK: The lifecycle
 
     /// Moves on in the lifecycle. `saved` is what to go by while the cluster's state is not known.
-    package mutating func setLifecycle(_ new: Knowledge, fallingBackOn saved: Saved? = nil) {
+    package mutating func setLifecycle(_ new: Lifecycle, fallingBackOn saved: Saved? = nil) {
         lifecycle = new
         if new.isCurrent { lastKnown = Saved() }
         if let saved { (lastKnown.remembered, lastKnown.leases) = (saved.remembered, saved.leases) }
     }
 
     /// Begins the graceful shutdown, or stores its progress.
-    package mutating func setShutdown(_ shutdown: Departure) { lifecycle.leave(shutdown) }
+    package mutating func setShutdown(_ shutdown: GracefulShutdown) { lifecycle.setLeaving(shutdown) }
 
     /// Starts or stops serving `lastKnown`, if that is due: see `OfflineStart`. Returns whether it did either.
     package mutating func updateOfflineMode(in turn: inout Turn) -> Bool {
         let count = lastKnown.remembered.count
         guard !lifecycle.isCurrent, count > 0,
-            lifecycle.followServer(isSilent: cluster.isSilent || cluster.isWithheld, at: turn.now)
+            lifecycle.updateOfflineMode(
+                isSilent: cluster.isServerUnreachable || cluster.isEssentialKindForbidden, at: turn.now)
         else { return false }
         if lifecycle.isOffline {
-            turn.record(
+            turn.log(
                 .warning, .startedOffline,
                 "\(offlineCause): serving the last known state, \(count) address\(count == 1 ? "" : "es")",
                 node: nodeName)
@@ -70,7 +73,7 @@ package struct ObservedState: Sendable {
 
     /// Why this node serves the last known state.
     package var offlineCause: String {
-        cluster.isWithheld
+        cluster.isEssentialKindForbidden
             ? "the API server has refused access since lbd started"
             : "the API server has been unreachable since lbd started"
     }
@@ -90,7 +93,7 @@ package struct ObservedState: Sendable {
         gateways.scheduleEarlyLookup(at: turn.now)
         turn.changes.insert(.networks)
         turn.markNodes()
-        turn.markAll()
+        turn.markAllAddresses()
         return old
     }
 
@@ -109,8 +112,9 @@ package struct ObservedState: Sendable {
 
     /// Says that replies to clients leave by the wrong interface; nil if they do not.
     package var routingProblem: String? {
-        for gateway in gateways.detours where !networks.isNear(.v4(gateway.address), by: gateway.detour ?? "") {
-            let name = networks.name(of: gateway.interfaceIndex) ?? "another interface"
+        for gateway in gateways.detours
+        where !networks.isInSubnet(.v4(gateway.address), ofInterface: gateway.detour ?? "") {
+            let name = networks.interfaceName(of: gateway.interfaceIndex) ?? "another interface"
             return
                 "packets for the network of \(name) leave this node through \(gateway.detour ?? ""), so clients there "
                 + "get no replies and lbd prefers other nodes: a VPN may have taken over the route (`ip route get "
@@ -123,22 +127,22 @@ package struct ObservedState: Sendable {
 
     /// Counts the checks of these addresses as passed: the previous daemon announced them until just now.
     package mutating func assumeChecksPass(for claims: [ScopedAddress]) {
-        for claim in claims { hostAddresses.inherit(claim.address) }
+        for claim in claims { hostAddresses.assumeCheckPasses(for: claim.address) }
     }
 
     /// Stores the result of a health check. If its verdict is new, logs it, marks its addresses and returns true.
     package mutating func recordHealthCheck(_ result: CheckResult, entry: Int, in turn: inout Turn) -> Bool {
-        let addresses = hostAddresses.note(result, of: entry)
+        let addresses = hostAddresses.recordCheckResult(result, forEntry: entry)
         guard let first = addresses.first else { return false }
         let check = "the check for " + addresses.map(\.description).joined(separator: " and ")
         if result.verdict == .passes {
-            turn.record(.notice, .checkPassed, "\(check) passes", address: first, node: nodeName)
+            turn.log(.notice, .checkPassed, "\(check) passes", address: first, node: nodeName)
         } else {
             let state = result.verdict == .fails ? "fails" : "does not pass yet"
             let text = "\(check) \(state): \(result.reason ?? "reason unknown")"
-            turn.record(.warning, .checkFailed, text, address: first, node: nodeName)
+            turn.log(.warning, .checkFailed, text, address: first, node: nodeName)
         }
-        turn.mark(addresses)
+        turn.markAddresses(addresses)
         return true
     }
 }

@@ -7,9 +7,9 @@ import ARP
 /// meanwhile.
 enum OfflineStart {
     /// How long the server must be unreachable before the saved state is used. By then the gossip has found the others.
-    static let patience = Duration.seconds(10)
+    static let serverTimeout = Duration.seconds(10)
     /// How long the saved state is still used after the API server is back, while the lists are not complete.
-    static let listLimit = Duration.seconds(60)
+    static let listTimeout = Duration.seconds(60)
     /// How many addresses are remembered: as many as are probed at once.
     static let addressLimit = Prober.probeLimit
     /// How many Services are remembered for each address.

@@ -15,7 +15,7 @@ package struct Pacer: Sendable {
     package init(limit: Int) { self.limit = limit }
 
     /// How many items this turn may handle.
-    package func allowance(at now: Instant) -> Int { pausedUntil <= now ? limit : 0 }
+    package func itemBudget(at now: Instant) -> Int { pausedUntil <= now ? limit : 0 }
 
     /// Ends a turn. If it `yields`, further items wait for the timer.
     package mutating func endTurn(yields: Bool, at now: Instant) {

@@ -20,7 +20,9 @@ package struct ReportedFaults: Sendable {
     }
 
     /// Forgets the faults that are over, so that they are logged again if they return.
-    package mutating func removeAll(where isOver: (Fault) -> Bool) { lastSeenAt = lastSeenAt.filter { !isOver($0.key) } }
+    package mutating func removeAll(where isOver: (Fault) -> Bool) {
+        lastSeenAt = lastSeenAt.filter { !isOver($0.key) }
+    }
 
     /// Forgets the conflicts that have not been seen for long.
     package mutating func expireConflicts(at now: Instant) {

@@ -26,7 +26,7 @@ package struct Turn {
     }
 
     /// Writes a line to the journal.
-    package mutating func record(
+    package mutating func log(
         _ priority: Record.Priority, _ id: Record.MessageID, _ message: String, service: ObjectKey? = nil,
         address: IPAddress? = nil, node: String? = nil, interface: String? = nil
     ) {
@@ -38,19 +38,26 @@ package struct Turn {
     }
 
     /// Has a Kubernetes Event written.
-    package mutating func tell(_ event: EventRecord) { events.append(event) }
+    package mutating func recordEvent(_ event: EventRecord) { events.append(event) }
 
     /// Has a Kubernetes Event about `service` written.
-    package mutating func tell(_ service: Service, _ level: EventRecord.Level, _ reason: String, _ message: String) {
-        tell(EventRecord(kind: .service, object: service.metadata, level: level, reason: reason, message: message))
+    package mutating func recordEvent(
+        for service: Service, _ level: EventRecord.Level, _ reason: String, _ message: String
+    ) {
+        recordEvent(
+            EventRecord(kind: .service, object: service.metadata, level: level, reason: reason, message: message))
     }
 
     /// Records the same Warning Event for each of these Services that `cluster` has.
-    package mutating func recordWarningEvents(for keys: [ObjectKey], in cluster: Cluster, _ reason: String, _ message: String) {
-        for case let service? in keys.map({ cluster.services[$0] }) { tell(service, .warning, reason, message) }
+    package mutating func recordWarningEvents(
+        for keys: [ObjectKey], in cluster: Cluster, _ reason: String, _ message: String
+    ) {
+        for case let service? in keys.map({ cluster.services[$0] }) {
+            recordEvent(for: service, .warning, reason, message)
+        }
     }
 
-    mutating func takeEvents() -> [EventRecord] {
+    mutating func drainEvents() -> [EventRecord] {
         defer { events = [] }
         return events
     }
@@ -58,18 +65,18 @@ package struct Turn {
     // MARK: What to judge anew
 
     /// Has it judged anew which node answers for `address`, and how.
-    package mutating func mark(_ address: IPAddress) { marked.insert(address) }
+    package mutating func markAddress(_ address: IPAddress) { marked.insert(address) }
 
-    package mutating func mark(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
+    package mutating func markAddresses(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
 
     /// Marks every address.
-    package mutating func markAll() { areAllMarked = true }
+    package mutating func markAllAddresses() { areAllMarked = true }
 
     /// Has it judged anew which nodes can answer: a Node, a daemon or its network may have changed.
     package mutating func markNodes() { areNodesMarked = true }
 
     /// The addresses to judge. `all` are those that this node knows.
-    package mutating func takeMarked(of all: () -> Set<IPAddress>) -> Set<IPAddress> {
+    package mutating func drainMarkedAddresses(of all: () -> Set<IPAddress>) -> Set<IPAddress> {
         if areAllMarked { marked.formUnion(all()) }
         areAllMarked = false
         defer { marked = [] }
@@ -77,7 +84,7 @@ package struct Turn {
     }
 
     /// Whether to judge the nodes.
-    package mutating func takeNodesMark() -> Bool {
+    package mutating func popNodesMark() -> Bool {
         defer { areNodesMarked = false }
         return areNodesMarked
     }

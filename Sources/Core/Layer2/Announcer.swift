@@ -6,24 +6,24 @@ import Wire
 /// The addresses that this node answers for.
 struct Announcer {
     private(set) var current: [IPAddress: Announcement] = [:]
-    var backlog = Backlog()
+    var backlog = AddressBacklog()
     var shares = Shares()
     /// The addresses of stalled owners that this node answers ARP or NDP for.
     var proxies: [IPAddress: Proxy] = [:]
     /// How many addresses this node answers for, and for how many it carries clients.
-    var servedCount: Int { current.count + shares.carrying.count }
+    var servedCount: Int { current.count + shares.localShareInterfaces.count }
     private var tally = ServiceTally()
     /// The number of Services that are announced.
     var serviceCount: Int { tally.count }
     /// The number of addresses answered for on each interface.
     private(set) var countByInterface: [UInt32: Int] = [:]
     /// The interfaces on which beats are sent.
-    private var beating: [UInt32] = []
+    private var heartbeatInterfaces: [UInt32] = []
     /// Since when each address is answered for.
     private(set) var since: [IPAddress: Instant] = [:]
 
     /// Sets the announcement of `address`; nil for none. Returns the interfaces on which to release and to take it.
-    mutating func set(
+    mutating func setAnnouncement(
         _ new: Announcement?, for address: IPAddress, at now: Instant
     ) -> (released: [UInt32], taken: [UInt32]) {
         let old = current[address]
@@ -43,10 +43,10 @@ struct Announcer {
 
     /// Sends beats on the interfaces on which addresses are answered for. After the last address is released they go on
     /// where it was: they tell the others that none is left. `others` are further interfaces.
-    mutating func beat(alsoOn others: [UInt32], in turn: inout Turn) {
-        let interfaces = Set(shares.carrying + others).union(countByInterface.keys).sorted()
-        guard !interfaces.isEmpty, interfaces != beating else { return }
-        beating = interfaces
+    mutating func updateHeartbeatInterfaces(adding others: [UInt32], in turn: inout Turn) {
+        let interfaces = Set(shares.localShareInterfaces + others).union(countByInterface.keys).sorted()
+        guard !interfaces.isEmpty, interfaces != heartbeatInterfaces else { return }
+        heartbeatInterfaces = interfaces
         turn.emit(.beat(on: interfaces))
     }
 }

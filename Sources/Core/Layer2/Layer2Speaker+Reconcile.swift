@@ -13,7 +13,7 @@ extension Layer2Speaker {
         routed: @autoclosure () -> [IPAddress], _ state: ObservedState, _ allocation: AddressController,
         in turn: inout Turn
     ) -> [IPAddress] {
-        let marked = turn.takeMarked {
+        let marked = turn.drainMarkedAddresses {
             var all = Set(announcer.current.keys).union(state.hostAddresses.all).union(routed())
             all.formUnion(announcer.shares.current.keys)
             all.formUnion(announcer.proxies.keys)
@@ -21,7 +21,7 @@ extension Layer2Speaker {
             if state.lifecycle.isOffline { all.formUnion(state.lastKnown.remembered.keys) }
             return all
         }
-        return announcer.backlog.next(marked, areAllDue: state.lifecycle.isLeaving, at: turn.now)
+        return announcer.backlog.popNextBatch(adding: marked, areAllDue: state.lifecycle.isLeaving, at: turn.now)
     }
 
     /// Whether marked addresses wait for a later turn.
@@ -32,7 +32,8 @@ extension Layer2Speaker {
 
     /// Takes or releases `address`, as the election says. Returns true if it has to be probed before it is taken.
     package mutating func reconcile(
-        _ address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, store: inout SavedStateStore, faults: inout ReportedFaults,
+        _ address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, store: inout SavedStateStore, faults: inout ReportedFaults,
         in turn: inout Turn
     ) -> Bool {
         var new: Announcement?
@@ -40,13 +41,16 @@ extension Layer2Speaker {
         if yieldsToConflictingNode(address, state, nodes, allocation, at: turn.now) {
             new = nil
         } else if !state.lifecycle.isLeaving, state.networks.isKnown, state.hostAddresses.includes(address) {
-            if !state.lifecycle.isAside { new = runElection(forHostAddress: address, state, nodes, allocation, in: &turn) }
+            if !state.lifecycle.hasDuplicateName {
+                new = runElection(forHostAddress: address, state, nodes, allocation, in: &turn)
+            }
         } else if let facts {
             if state.lifecycle.isCurrent { store.setOfflineServices(facts.offlineServices, at: address, now: turn.now) }
             reportLeftover(at: address, of: facts.services, state, allocation, faults: &faults, in: &turn)
             let wasAnnouncing = isAnnouncing(address) && !facts.interfaces.isEmpty
             if runElection(for: address, facts, state, nodes, allocation, at: turn.now) {
-                let isFree = state.lifecycle.isCurrent || wasAnnouncing || checkSavedAddress(address, allocation, at: turn.now)
+                let isFree =
+                    state.lifecycle.isCurrent || wasAnnouncing || checkSavedAddress(address, allocation, at: turn.now)
                 needsProbe = !isFree && !allocation.isUsedByOtherHost(address)
                 if isFree { new = Announcement(interfaces: facts.interfaces, services: facts.services) }
             }
@@ -55,9 +59,9 @@ extension Layer2Speaker {
         }
         // No broadcast may leave between a change of the share and that of the announcement.
         let share = decideShare(of: address, isAnnouncing: new != nil, state, nodes, allocation, at: turn.now)
-        if share != nil { announcer.shares.set(share, at: address, in: &turn) }
+        if share != nil { announcer.shares.applyShare(share, for: address, in: &turn) }
         setAnnouncement(new, at: address, state, store: &store, in: &turn)
-        announcer.shares.set(share, at: address, in: &turn)
+        announcer.shares.applyShare(share, for: address, in: &turn)
         updateProxyARP(for: address, among: facts?.candidates, state, nodes, in: &turn)
         return needsProbe
     }
@@ -65,54 +69,65 @@ extension Layer2Speaker {
     // MARK: The election
 
     /// Returns whether this node owns the Service's `address`, or takes it now.
-    private mutating func runElection(for address: IPAddress, _ facts: AddressFacts, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, at now: Instant) -> Bool {
+    private mutating func runElection(
+        for address: IPAddress, _ facts: AddressFacts, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, at now: Instant
+    ) -> Bool {
         guard var candidates = facts.candidates else {
             conflicts.forget(address)
-            ownership.drop(address, isFree: state.cluster.isListed(.service) && !allocation.isAssigned(address))
+            ownership.forgetAddress(
+                address, releasingOwnership: state.cluster.isListed(.service) && !allocation.isAssigned(address))
             return false
         }
-        if facts.interfaces.isEmpty { candidates.voters.removeAll { [nodeName] in $0.name == nodeName } }
+        if facts.interfaces.isEmpty { candidates.nodes.removeAll { [nodeName] in $0.name == nodeName } }
         let isAnnouncing = isAnnouncing(address) && !facts.interfaces.isEmpty
         guard isAnnouncing || !facts.isLeftToMetalLB else { return false }
-        let input = Ownership.Circumstances(
-            candidates: candidates, isAnswering: isAnnouncing, isCurrent: state.cluster.isLive(.service),
-            isHeldBack: nodes.isolation.takesNothingOver, introducedAt: ownership.synchronization.services.endedAt,
-            donor: facts.connectionSource, isFresh: nodes.freshness.isCurrent, followsPods: nodes.election.followsPods)
+        let input = Ownership.DecisionInput(
+            candidates: candidates, isAnnouncing: isAnnouncing, isCurrent: state.cluster.isWatchLive(.service),
+            isHeldBack: nodes.isolation.isTakeoverBlocked, startupHoldEndedAt: ownership.sync.serviceHold.endedAt,
+            connectionSource: facts.connectionSource, isFresh: nodes.freshness.isCurrent,
+            followsPods: nodes.election.followsPods)
         if decideOwnership(of: address, input, at: now) { return true }
         if state.lifecycle.isOffline {
-            conflicts.note(address, isElsewhere: recordedOwner(of: address).map(candidates.include) ?? false, at: now)
+            conflicts.trackRemoteOwner(
+                of: address, isElsewhere: recordedOwner(of: address).map(candidates.contains) ?? false, at: now)
         }
         return false
     }
 
     /// The same for one of `hostAddresses`. Returns how to announce it; nil if this node does not.
-    private mutating func runElection(forHostAddress address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn) -> Announcement? {
-        let interfaces = state.networks.interfaces(for: address)
+    private mutating func runElection(
+        forHostAddress address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, in turn: inout Turn
+    ) -> Announcement? {
+        let interfaces = state.networks.announcingInterfaces(for: address)
         let candidates = candidates(forHostAddress: address, state, nodes, allocation)
         let isAnnouncing = isAnnouncing(address) && !interfaces.isEmpty
-        let input = Ownership.Circumstances(
-            candidates: candidates, isAnswering: isAnnouncing, isHeldBack: nodes.isolation.takesNothingOver,
-            introducedAt: ownership.synchronization.hosts.endedAt)
+        let input = Ownership.DecisionInput(
+            candidates: candidates, isAnnouncing: isAnnouncing, isHeldBack: nodes.isolation.isTakeoverBlocked,
+            startupHoldEndedAt: ownership.sync.hostAddressHold.endedAt)
         guard isAnnouncing || probeHostAddressUnlessFree(address, among: candidates, state, nodes, in: &turn),
             decideOwnership(of: address, input, at: turn.now)
         else { return nil }
         return Announcement(interfaces: interfaces)
     }
 
-    private mutating func decideOwnership(of address: IPAddress, _ input: Ownership.Circumstances, at now: Instant) -> Bool {
-        let isOwn = ownership.decide(address, in: input, at: now)
+    private mutating func decideOwnership(of address: IPAddress, _ input: Ownership.DecisionInput, at now: Instant)
+        -> Bool
+    {
+        let isOwn = ownership.decideWhetherToAnnounce(address, given: input, at: now)
         // The first candidate probes a withdrawn address, to find out when the other host is gone.
-        let isProber = ownership.isWithdrawn(address) && input.candidates.order(for: address).first == nodeName
-        conflicts.note(address, isWithdrawn: isProber, at: now)
+        let isProber = ownership.isConflicted(address) && input.candidates.rankedNodes(for: address).first == nodeName
+        conflicts.updateReprobeTimer(for: address, isWithdrawn: isProber, at: now)
         return isOwn
     }
 
     /// What this node still announces while it stops, or before it takes part: what it has, unless the interface is
     /// down or another node has taken it.
     private func announcementWithoutElection(of address: IPAddress, _ networks: LocalNetworks) -> Announcement? {
-        guard !ownership.isLost(address) else { return nil }
+        guard !ownership.isOwnedByOther(address) else { return nil }
         guard networks.isKnown, var current = announcer.current[address] else { return announcer.current[address] }
-        current.interfaces = current.interfaces.filter { networks.canAnswer(for: address, on: $0) }
+        current.interfaces = current.interfaces.filter { networks.canAnnounce(address, on: $0) }
         return current.interfaces.isEmpty ? nil : current
     }
 
@@ -125,9 +140,9 @@ extension Layer2Speaker {
     ) {
         let old = announcer.current[address]
         guard new != old else { return }
-        let change = announcer.set(new, for: address, at: turn.now)
+        let change = announcer.setAnnouncement(new, for: address, at: turn.now)
         turn.changes.insert(.owned)
-        if new == nil, !ownership.isWithdrawn(address) { conflicts.forget(address) }
+        if new == nil, !ownership.isConflicted(address) { conflicts.forget(address) }
         // At other times than a shutdown, the process may have been paused and the waiting requests may be old.
         if state.lifecycle.isLeaving, !change.released.isEmpty { turn.emit(.network(.answerWaiting)) }
         for index in change.released { turn.emit(.network(.release(ScopedAddress(address, on: index)))) }
@@ -141,7 +156,7 @@ extension Layer2Speaker {
             guard let service = state.cluster.services[key],
                 store.addAnnouncement(of: key, uid: service.metadata.uid, at: address, now: turn.now)
             else { continue }
-            turn.tell(service, .normal, "nodeAssigned", "announcing from node \"\(nodeName)\"")
+            turn.recordEvent(for: service, .normal, "nodeAssigned", "announcing from node \"\(nodeName)\"")
         }
     }
 
@@ -149,9 +164,9 @@ extension Layer2Speaker {
         _ new: Announcement?, at address: IPAddress, services: [ObjectKey], _ networks: LocalNetworks,
         in turn: inout Turn
     ) {
-        let subject = "\(address)\(Move.whose(services))"
-        let interfaces = new?.interfaces.compactMap(networks.name).joined(separator: ", ")
-        turn.record(
+        let subject = "\(address)\(Move.ofServicesText(services))"
+        let interfaces = new?.interfaces.compactMap(networks.interfaceName).joined(separator: ", ")
+        turn.log(
             .info, new == nil ? .addressReleased : .addressTaken,
             interfaces.map { "announcing \(subject) on \($0)" } ?? "no longer announcing \(subject)",
             service: services.first, address: address, node: nodeName, interface: interfaces)
@@ -163,15 +178,20 @@ extension Layer2Speaker {
     }
 
     /// Stops announcing anything, and ends all shares.
-    package mutating func releaseAllAddresses(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn) {
-        for address in announcer.current.keys.sorted() { setAnnouncement(nil, at: address, state, store: &store, in: &turn) }
+    package mutating func releaseAllAddresses(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn)
+    {
+        for address in announcer.current.keys.sorted() {
+            setAnnouncement(nil, at: address, state, store: &store, in: &turn)
+        }
         announcer.shares.endAll(in: &turn)
     }
 
     // MARK: The last known state
 
     /// Stops announcing the addresses that this node knows only from its saved state.
-    package mutating func releaseSavedAddresses(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn) {
+    package mutating func releaseSavedAddresses(
+        _ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn
+    ) {
         for address in announcer.current.keys.sorted() where state.lastKnown.remembered[address] != nil {
             setAnnouncement(nil, at: address, state, store: &store, in: &turn)
         }
@@ -179,12 +199,12 @@ extension Layer2Speaker {
 
     /// The lists are complete, and decide about the saved addresses from now on.
     package mutating func endOfflineMode(_ state: ObservedState, in turn: inout Turn) {
-        turn.mark(Array(state.lastKnown.remembered.keys))
+        turn.markAddresses(Array(state.lastKnown.remembered.keys))
         guard state.lifecycle.isOffline else { return }
         for address in state.lastKnown.remembered.keys { conflicts.forget(address) }
         // As after a restart, the lists will add the Services.
         for (address, announcement) in announcer.current {
-            _ = announcer.set(Announcement(interfaces: announcement.interfaces), for: address, at: turn.now)
+            _ = announcer.setAnnouncement(Announcement(interfaces: announcement.interfaces), for: address, at: turn.now)
         }
     }
 }

@@ -12,14 +12,14 @@ package struct Layer2Speaker: Sendable {
     let nodeName: String
     var announcer = Announcer()
     var ownership: Ownership
-    var conflicts = Conflicts()
-    var ownerProbes = SilentNodes()
+    var conflicts = AddressConflicts()
+    var ownerProbes = OwnerProbes()
 
     /// A speaker that announces nothing yet.
     package init(_ settings: Settings, mutations: Mutation) {
         nodeName = settings.nodeName
         ownership = Ownership(
-            nodeName: settings.nodeName, question: UInt32(truncatingIfNeeded: settings.instance),
+            nodeName: settings.nodeName, requestID: UInt32(truncatingIfNeeded: settings.instance),
             failsBack: settings.election.failsBack, mutations: mutations)
     }
 
@@ -27,15 +27,15 @@ package struct Layer2Speaker: Sendable {
     package var nextDeadlines: [Instant?] {
         announcer.shares.nextDeadlines + [
             announcer.backlog.pacer.dueAt, conflicts.nextDeadline, ownerProbes.nextDeadline, ownership.firstDueAt,
-            ownership.inspection.dueAt, ownership.synchronization.dueAt, ownership.synchronization.hosts.meetingEnd,
-            ownership.exchange.nextDeadline, ownership.exchange.concessions.nextDeadline,
-            ownership.exchange.answers.nextDeadline, ownership.affinityFailback.nextDeadline,
+            ownership.replyCheck.dueAt, ownership.sync.dueAt, ownership.sync.hostAddressHold.peerWaitDeadline,
+            ownership.exchange.nextDeadline, ownership.exchange.releaseNotices.nextDeadline,
+            ownership.exchange.replies.nextDeadline, ownership.affinityFailback.nextDeadline,
             ownership.moves.nextDeadline,
         ]
     }
 
     /// What contradicts itself in its state. Always empty after an event.
-    package var invariantViolations: [String] { announcer.violations + ownership.registers.violations }
+    package var invariantViolations: [String] { announcer.violations + ownership.records.violations }
 
     // MARK: What this node announces
 
@@ -58,16 +58,18 @@ package struct Layer2Speaker: Sendable {
     package var interfaces: [UInt32] { announcer.countByInterface.keys.sorted() }
 
     /// Whether no node announces `address` because another host uses it.
-    package func isWithdrawn(_ address: IPAddress) -> Bool { ownership.isWithdrawn(address) }
+    package func isWithdrawn(_ address: IPAddress) -> Bool { ownership.isConflicted(address) }
 
     /// The node that the owner record of `address` names, alive or not.
-    package func recordedOwner(of address: IPAddress) -> String? { ownership.registers[address]?.owner }
+    package func recordedOwner(of address: IPAddress) -> String? { ownership.records[address]?.owner }
 
     /// All nodes that owner records name.
-    package var recordedOwners: [String] { ownership.registers.digests.keys.filter(Register.isNode) }
+    package var recordedOwners: [String] { ownership.records.digests.keys.filter(OwnerRecord.isNodeName) }
 
     /// The node that announces `address`; nil if none can.
-    package func owner(of address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> String? {
+    package func owner(
+        of address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
+    ) -> String? {
         guard !isAnnouncing(address) else { return nodeName }
         return candidates(for: address, state, nodes, allocation).flatMap { ownership.owner(of: address, among: $0) }
     }
@@ -75,29 +77,37 @@ package struct Layer2Speaker: Sendable {
     // MARK: What this node publishes
 
     /// Everything that the other nodes need to rank this one in an election.
-    package func ownAttributes(_ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> Presence {
-        guard !nodes.isolation.isCutOff else { return .nowhere }
+    package func ownAttributes(_ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController)
+        -> NodeAttributes
+    {
+        guard !nodes.isolation.isCutOff else { return .noNetwork }
         let settings = state.settings
         var attributes = nodes.baseAttributes(state)
-        attributes.isWireless = settings.election.putsWiredFirst && state.networks.isWireless(for: allocation.poolRanges)
-        attributes.chosenInterfaces = state.networks.names(among: allocation.selectedInterfaces)
+        attributes.isWireless =
+            settings.election.putsWiredFirst && state.networks.isWirelessOnly(for: allocation.poolRanges)
+        attributes.chosenInterfaces = state.networks.usableInterfaceNames(among: allocation.selectedInterfaces)
         attributes.followsPods = settings.followsPods
-        attributes.handsOver = ownership.handovers.isSupported
-        attributes.hasGrace = true
-        attributes.offer = announcer.shares.offer
+        attributes.supportsHandover = ownership.handovers.isSupported
+        attributes.waitsForStalledOwner = true
+        attributes.shareOffer = announcer.shares.offer
         // An address on an interface expires without the daemon.
-        if settings.hasCluster, !settings.bearsAddresses { attributes.macAddresses = state.networks.announcingAddresses }
+        if settings.hasCluster, !settings.bearsAddresses {
+            attributes.macAddresses = state.networks.announcingMACAddresses
+        }
         if !state.lifecycle.isLeaving,
-            ownership.synchronization.hosts.isOver || state.hostAddresses.all.contains(where: isAnnouncing)
+            ownership.sync.hostAddressHold.isOver || state.hostAddresses.all.contains(where: isAnnouncing)
         {
-            attributes.hostAddresses = state.hostAddresses.verdicts
+            attributes.hostAddresses = state.hostAddresses.checkVerdicts
         }
         return attributes
     }
 
     /// Has heartbeats sent on the interfaces on which clients reach this node.
-    package mutating func updateHeartbeatInterfaces(_ state: ObservedState, _ nodes: Nodes, in turn: inout Turn) {
-        announcer.beat(alsoOn: receivesTraffic ? [] : nodes.idleHeartbeatInterfaces(state.networks), in: &turn)
+    package mutating func updateHeartbeatInterfaces(
+        _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
+    ) {
+        announcer.updateHeartbeatInterfaces(
+            adding: receivesTraffic ? [] : nodes.idleHeartbeatInterfaces(state.networks), in: &turn)
     }
 
     // MARK: Restarts
@@ -105,20 +115,20 @@ package struct Layer2Speaker: Sendable {
     /// Announces what the previous daemon did. Until the lists are complete, only the interfaces' state can end that.
     package mutating func inheritAddresses(from handover: RestartHandover, in turn: inout Turn) {
         for (address, share) in handover.shares.sorted(by: { $0.key < $1.key }) {
-            announcer.shares.set(share, at: address, in: &turn)
+            announcer.shares.applyShare(share, for: address, in: &turn)
         }
         guard !handover.claims.isEmpty else { return }
         for (address, claims) in Dictionary(grouping: handover.claims, by: \.address).sorted(by: { $0.key < $1.key }) {
             // The lists will add the Services, whose Kubernetes Events the previous daemon has sent.
             let interfaces = Set(claims.map(\.interfaceIndex)).sorted()
-            let change = announcer.set(Announcement(interfaces: interfaces), for: address, at: turn.now)
+            let change = announcer.setAnnouncement(Announcement(interfaces: interfaces), for: address, at: turn.now)
             for index in change.taken { turn.emit(.network(.take(ScopedAddress(address, on: index)))) }
-            if let epoch = handover.epochs[address], epoch > 0, epoch <= Register.maximumEpoch {
-                ownership.inherit(address, epoch: epoch)
+            if let epoch = handover.epochs[address], epoch > 0, epoch <= OwnerRecord.maximumEpoch {
+                ownership.restoreOwnRecord(for: address, epoch: epoch)
             }
         }
         let count = announcer.current.count
-        turn.record(
+        turn.log(
             .info, .addressesKept, "announcing \(count) address\(count == 1 ? "" : "es") as before the restart",
             node: nodeName)
     }
@@ -129,7 +139,7 @@ package struct Layer2Speaker: Sendable {
             announcement.interfaces.map { ScopedAddress(address, on: $0) }
         }
         let epochs = announcer.current.keys.compactMap { address in
-            ownership.registers[address].map { (address, $0.epoch) }
+            ownership.records[address].map { (address, $0.epoch) }
         }
         var handover = RestartHandover(
             claims: claims.sorted(), epochs: Dictionary(uniqueKeysWithValues: epochs), routed: routed, leftAt: now)

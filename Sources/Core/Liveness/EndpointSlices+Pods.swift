@@ -6,7 +6,7 @@ extension EndpointSlices {
     private static let podLimit = 8
 
     /// An address and port of each of a few serving pods on `node`, other than those with its `own` addresses.
-    func pods(on node: String, besides own: [IPAddress]) -> Set<SocketAddress> {
+    func podProbeTargets(on node: String, excluding own: [IPAddress]) -> Set<SocketAddress> {
         var found: [IPAddress: SocketAddress] = [:]
         for slice in byService.values.lazy.joined() {
             for endpoint in slice.endpoints where endpoint.nodeName == node && endpoint.isServing {

@@ -22,7 +22,7 @@ struct Partition {
 
     /// A partition from `process`, whose host has not replied in the round that began at `round`.
     init(from process: UInt64?, in round: Instant, gatewayRepliedAt: Instant?) {
-        (self.process, hasGateway) = (process, Self.includes(round, gatewayRepliedAt))
+        (self.process, hasGateway) = (process, Self.isReplyInRound(round, gatewayRepliedAt))
         hasKeptGateway = hasGateway
     }
 
@@ -32,21 +32,21 @@ struct Partition {
     var lacksGateway: Bool { !hasGateway && lastRound != nil }
 
     /// The host is unreachable, and has missed the round that began at `round`.
-    mutating func miss(_ round: Instant, gatewayRepliedAt: Instant?) {
+    mutating func recordMissedRound(_ round: Instant, gatewayRepliedAt: Instant?) {
         // A later reply in the same round may come from after the partition's end.
         guard round != lastRound else { return }
-        hasGateway = Self.includes(round, gatewayRepliedAt)
+        hasGateway = Self.isReplyInRound(round, gatewayRepliedAt)
         hasKeptGateway = (hasKeptGateway || lastRound == nil) && hasGateway
         lastRound = round
     }
 
     /// Call this when this node was stalled, and does not know what has happened meanwhile.
-    mutating func distrust() { hasKeptGateway = false }
+    mutating func assumeGatewayWasLost() { hasKeptGateway = false }
 
-    mutating func end(at now: Instant) { forgottenAt = forgottenAt ?? now.advanced(by: Self.exchangeTime) }
+    mutating func markHealed(at now: Instant) { forgottenAt = forgottenAt ?? now.advanced(by: Self.exchangeTime) }
 
     /// The resolver joins a request to one that is still open, and does not report that one's reply again.
-    private static func includes(_ round: Instant, _ reply: Instant?) -> Bool {
+    private static func isReplyInRound(_ round: Instant, _ reply: Instant?) -> Bool {
         reply.map { round <= $0.advanced(by: Resolver.patience) } ?? false
     }
 }

@@ -13,18 +13,18 @@ package struct DirectMessage: Hashable, Sendable {
     /// The content of a message.
     package enum Body: Hashable, Sendable {
         /// Owner records, as `OwnerRecords.encode` writes them.
-        case registers([UInt8])
+        case ownerRecords([UInt8])
         /// The last part of the owner records that the request with this number asked for.
-        case answer([UInt8], to: UInt32)
+        case syncReply([UInt8], to: UInt32)
         /// A request for all owner records of the recipient. The reply repeats the number.
-        case wanted(question: UInt32)
+        case syncRequest(question: UInt32)
         /// The sender's `GossipMetadata`, which arrive sooner than by the gossip.
         case metadata([UInt8])
         /// The result of the sender's ARP or NDP probe for an address of the recipient: an encoded `ReplyCheckReport`.
-        case finding([UInt8])
+        case replyCheckReport([UInt8])
         /// Another node got no reply from the sender for this address. The recipient is to probe it too, and report the
         /// result.
-        case doubted(IPAddress)
+        case replyCheckRequest(IPAddress)
         /// The sender owns this address, and that node may take it back. 0.5 ignores it.
         case offer(IPAddress, to: String)
     }
@@ -42,7 +42,7 @@ package struct DirectMessage: Hashable, Sendable {
 
     private static let version: UInt8 = 1
     /// The most bytes of owner records in one message, so that it fits into a datagram with its headers.
-    package static let maximumRegisterBytes = 1_024
+    package static let maximumRecordBytes = 1_024
 
     package internal(set) var sender: String
     package internal(set) var body: Body
@@ -64,16 +64,16 @@ package struct DirectMessage: Hashable, Sendable {
         sender = try reader.readNodeName()
         let rest = Array(try reader.read(reader.remaining))
         switch kind {
-        case .registers: body = .registers(rest)
+        case .registers: body = .ownerRecords(rest)
         case .answer:
             var reply = ByteReader(rest)
             let requestID = try reply.read(UInt32.self)
-            body = .answer(Array(try reply.read(reply.remaining)), to: requestID)
+            body = .syncReply(Array(try reply.read(reply.remaining)), to: requestID)
         case .metadata: body = .metadata(rest)
-        case .finding: body = .finding(rest)
+        case .finding: body = .replyCheckReport(rest)
         case .doubted:
             var address = ByteReader(rest)
-            body = .doubted(try address.readIPAddress())
+            body = .replyCheckRequest(try address.readIPAddress())
             guard address.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
         case .offer:
             var offer = ByteReader(rest)
@@ -82,7 +82,7 @@ package struct DirectMessage: Hashable, Sendable {
         case .wanted:
             guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
             var request = ByteReader(rest)
-            body = .wanted(question: try request.read(UInt32.self))
+            body = .syncRequest(question: try request.read(UInt32.self))
         }
     }
 
@@ -93,12 +93,12 @@ package struct DirectMessage: Hashable, Sendable {
         writer.write(Self.version)
         writer.write(nodeName: sender)
         switch body {
-        case .registers(let bytes), .metadata(let bytes), .finding(let bytes): writer.write(bytes)
-        case .answer(let bytes, to: let requestID):
+        case .ownerRecords(let bytes), .metadata(let bytes), .replyCheckReport(let bytes): writer.write(bytes)
+        case .syncReply(let bytes, to: let requestID):
             writer.write(requestID)
             writer.write(bytes)
-        case .wanted(let requestID): writer.write(requestID)
-        case .doubted(let address): writer.write(address)
+        case .syncRequest(let requestID): writer.write(requestID)
+        case .replyCheckRequest(let address): writer.write(address)
         case .offer(let address, to: let node):
             writer.write(address)
             writer.write(nodeName: node)
@@ -108,12 +108,12 @@ package struct DirectMessage: Hashable, Sendable {
 
     private var kind: Kind {
         switch body {
-        case .registers: .registers
-        case .answer: .answer
-        case .wanted: .wanted
+        case .ownerRecords: .registers
+        case .syncReply: .answer
+        case .syncRequest: .wanted
         case .metadata: .metadata
-        case .finding: .finding
-        case .doubted: .doubted
+        case .replyCheckReport: .finding
+        case .replyCheckRequest: .doubted
         case .offer: .offer
         }
     }

@@ -8,31 +8,31 @@ import Wire
 package struct Election: Hashable, Sendable {
     /// The nodes that may announce addresses: the Node object exists, is healthy and not excluded, and the daemon is
     /// alive. Ascending by name.
-    private var voters: [Voter] = []
+    private var eligibleNodes: [LiveNode] = []
     /// The nodes whose daemon is alive but may not announce, ascending by name. See `ineligibleReasons`.
-    private var barred: [Voter] = []
-    private var bars: [String: Bar] = [:]
+    private var ineligibleNodes: [LiveNode] = []
+    private var ineligibleReasons: [String: IneligibleReason] = [:]
     /// Ineligible nodes that announce if no eligible one can. Network plugins sometimes leave NetworkUnavailable set.
-    private var reserves: [Voter] = []
+    private var fallbackNodes: [LiveNode] = []
 
     /// A node whose daemon is alive.
-    package struct Voter: Hashable, Sendable {
+    package struct LiveNode: Hashable, Sendable {
         package internal(set) var name: String
-        var presence: Presence
+        var attributes: NodeAttributes
         /// Its daemon exchanges owner records with this one.
-        package internal(set) var knowsRegisters: Bool
+        package internal(set) var exchangesRecords: Bool
         /// Its daemon is stalled, so it comes after all others.
         package internal(set) var isStalled = false
 
         /// Nodes with a smaller rank come first.
-        var rank: Int { isStalled ? .max : presence.rank }
+        var rank: Int { isStalled ? .max : attributes.rank }
     }
 
     /// Whether a MetalLB speaker is among the eligible nodes. All nodes then use its rule.
-    package private(set) var followsMetalLB = false
+    package private(set) var usesMetalLBRule = false
     /// Whether MetalLB speakers run, or did until recently. All addresses of a Service then go to one node, as in
     /// MetalLB, so that none of them moves when lbd takes over.
-    private var followsFirst = false
+    private var ordersByFirstAddress = false
     /// Whether the exclusion label is ignored, because every live node that forwards traffic has it. That happens in a
     /// one-node cluster, which k3s and kubeadm label as control plane, and after the only worker has died.
     private(set) var isExclusionIgnored = false
@@ -47,59 +47,62 @@ package struct Election: Hashable, Sendable {
     /// Sorts the live nodes into eligible and ineligible ones. `nodes` are the Node objects; while they are unknown, no
     /// node is ineligible. `hasSpeakers` says whether MetalLB speakers run, or did until recently.
     init(nodes: [String: Node]?, _ liveNodes: LiveNodes, hasSpeakers: Bool = false) {
-        followsFirst = hasSpeakers
+        ordersByFirstAddress = hasSpeakers
         // A node without a network is left out: it cannot receive owner records.
-        let present = liveNodes.byName.filter { !$0.value.isNowhere }.map { name, attributes in
-            Voter(
-                name: name, presence: attributes, knowsRegisters: liveNodes.knowsRegisters(name),
+        let present = liveNodes.byName.filter { !$0.value.hasNoNetwork }.map { name, attributes in
+            LiveNode(
+                name: name, attributes: attributes, exchangesRecords: liveNodes.exchangesOwnerRecords(name),
                 isStalled: liveNodes.stalled.contains(name))
         }.sorted { $0.name < $1.name }
         if let nodes {
-            for node in present { bars[node.name] = Bar(nodes[node.name]) }
-            let able = Self.forwarders(among: present.filter { bars[$0.name] == nil || bars[$0.name] == .excluded })
-            isExclusionIgnored = !able.isEmpty && able.allSatisfy { bars[$0.name] == .excluded }
+            for node in present { ineligibleReasons[node.name] = IneligibleReason(nodes[node.name]) }
+            let able = Self.nodesThatCanForward(
+                among: present.filter { ineligibleReasons[$0.name] == nil || ineligibleReasons[$0.name] == .excluded })
+            isExclusionIgnored = !able.isEmpty && able.allSatisfy { ineligibleReasons[$0.name] == .excluded }
         }
         // A MetalLB speaker always obeys the label.
-        if isExclusionIgnored { bars = bars.filter { $0.value != .excluded || liveNodes.isSpeaker($0.key) } }
-        voters = present.filter { bars[$0.name] == nil }
-        barred = present.filter { bars[$0.name] != nil }
-        let isExcluded = { (node: Voter) in nodes?[node.name]?.isExcluded == true }
-        reserves = barred.filter { [bars] in
-            bars[$0.name] == .networkUnavailable && !liveNodes.isSpeaker($0.name)
+        if isExclusionIgnored {
+            ineligibleReasons = ineligibleReasons.filter { $0.value != .excluded || liveNodes.isMetalLBSpeaker($0.key) }
+        }
+        eligibleNodes = present.filter { ineligibleReasons[$0.name] == nil }
+        ineligibleNodes = present.filter { ineligibleReasons[$0.name] != nil }
+        let isExcluded = { (node: LiveNode) in nodes?[node.name]?.isExcluded == true }
+        fallbackNodes = ineligibleNodes.filter { [ineligibleReasons] in
+            ineligibleReasons[$0.name] == .networkUnavailable && !liveNodes.isMetalLBSpeaker($0.name)
                 && (!isExcluded($0) || present.allSatisfy(isExcluded))
         }
-        followsMetalLB = voters.contains { liveNodes.isSpeaker($0.name) }
-        followsPods = !hasSpeakers && voters.allSatisfy(\.presence.followsPods)
-        prefersReady = voters.allSatisfy { $0.presence.view != nil }
+        usesMetalLBRule = eligibleNodes.contains { liveNodes.isMetalLBSpeaker($0.name) }
+        followsPods = !hasSpeakers && eligibleNodes.allSatisfy(\.attributes.followsPods)
+        prefersReady = eligibleNodes.allSatisfy { $0.attributes.view != nil }
     }
 
     /// Whether the node `name` may announce addresses.
-    package func includes(_ name: String) -> Bool { voters.contains { $0.name == name } }
+    package func isEligible(_ name: String) -> Bool { eligibleNodes.contains { $0.name == name } }
 
     /// Whether it may announce only those that no eligible node can.
-    package func isReserve(_ name: String) -> Bool { reserves.contains { $0.name == name } }
+    package func isFallbackNode(_ name: String) -> Bool { fallbackNodes.contains { $0.name == name } }
 
     /// The `nodes` that can forward the traffic they attract, as far as is known; all of them if none can, since an
     /// unhealthy kube-proxy only lowers a node's rank. `onlyPodNode` stays if it can serve its own pods: it has all the
     /// pods, so no other node would do better.
-    private static func forwarders(among nodes: [Voter], keeper onlyPodNode: String? = nil) -> [Voter] {
-        guard nodes.contains(where: \.presence.canDeliver) else { return nodes }
-        return nodes.filter { $0.presence.canDeliver || $0.name == onlyPodNode && $0.presence.servesOwnPods }
+    private static func nodesThatCanForward(among nodes: [LiveNode], onlyPodNode: String? = nil) -> [LiveNode] {
+        guard nodes.contains(where: \.attributes.canDeliver) else { return nodes }
+        return nodes.filter { $0.attributes.canDeliver || $0.name == onlyPodNode && $0.attributes.servesOwnPods }
     }
 
     /// Those of the `nodes` that are `preferred`; all if none is.
-    private static func narrow(_ nodes: [Voter], to preferred: TrafficNodes) -> [Voter] {
+    private static func preferredNodesOrAll(_ nodes: [LiveNode], preferred: TrafficNodes) -> [LiveNode] {
         guard preferred != .everywhere, nodes.contains(where: { preferred.includes($0.name) }) else { return nodes }
         return nodes.filter { preferred.includes($0.name) }
     }
 
     /// The `nodes` in the subnet of `address`. If there are none, those with an interface named in their settings; of
     /// these only the ones whose named interface has no address, if there are any.
-    static func neighbours(of address: IPAddress, among nodes: [Voter]) -> [Voter] {
-        let near = nodes.filter { $0.presence.reaches(address) }
+    static func nodesInSubnet(of address: IPAddress, among nodes: [LiveNode]) -> [LiveNode] {
+        let near = nodes.filter { $0.attributes.hasSubnet(containing: address) }
         guard near.isEmpty else { return near }
-        let named = nodes.filter(\.presence.hasNamedInterface)
-        let unnumbered = named.filter(\.presence.hasUnnumberedInterface)
+        let named = nodes.filter(\.attributes.hasNamedInterface)
+        let unnumbered = named.filter(\.attributes.hasUnnumberedInterface)
         return unnumbered.isEmpty ? named : unnumbered
     }
 
@@ -107,87 +110,94 @@ package struct Election: Hashable, Sendable {
     /// the hash order alone: it owns the address if it comes first, else it is no candidate. `first` is the Service's
     /// first address. Nodes that are not `ready` are a last resort. `onlyPodNode` is the owner if it has all the pods.
     package func candidates(
-        for address: IPAddress, besides first: IPAddress? = nil, servedBy serve: TrafficNodes,
-        ready: TrafficNodes = .everywhere, keeper onlyPodNode: String? = nil
+        for address: IPAddress, firstAddress first: IPAddress? = nil, servedBy serve: TrafficNodes,
+        ready: TrafficNodes = .everywhere, onlyPodNode: String? = nil
     ) -> Candidates {
         // A MetalLB speaker chooses once for all addresses of a Service.
-        let subject = followsMetalLB ? first ?? address : address
-        var eligible = Self.neighbours(of: subject, among: voters.filter { serve.includes($0.name) })
+        let subject = usesMetalLBRule ? first ?? address : address
+        var eligible = Self.nodesInSubnet(of: subject, among: eligibleNodes.filter { serve.includes($0.name) })
         if eligible.isEmpty {
-            eligible = Self.neighbours(of: subject, among: reserves.filter { serve.includes($0.name) })
+            eligible = Self.nodesInSubnet(of: subject, among: fallbackNodes.filter { serve.includes($0.name) })
         }
         guard !eligible.isEmpty else {
-            let others = Self.neighbours(of: subject, among: barred.filter { serve.includes($0.name) })
+            let others = Self.nodesInSubnet(of: subject, among: ineligibleNodes.filter { serve.includes($0.name) })
             return Candidates(
-                voters: [], haveRegisters: !followsMetalLB,
-                hindrance: hindrance(of: others) ?? .noNeighbour(among: serve))
+                nodes: [], usesOwnerRecords: !usesMetalLBRule,
+                unservedReason: unservedReason(forIneligible: others) ?? .noNeighbour(among: serve))
         }
-        guard !followsMetalLB else {
-            return Candidates(voters: deputies(of: eligible, for: subject), haveRegisters: false, subject: subject)
+        guard !usesMetalLBRule else {
+            return Candidates(
+                nodes: candidatesUnderMetalLBRule(among: eligible, for: subject), usesOwnerRecords: false,
+                orderingAddress: subject)
         }
-        let order = followsFirst ? first ?? address : address
-        let able = Self.narrow(Self.forwarders(among: eligible, keeper: onlyPodNode), to: prefersReady ? ready : .everywhere)
+        let order = ordersByFirstAddress ? first ?? address : address
+        let able = Self.preferredNodesOrAll(
+            Self.nodesThatCanForward(among: eligible, onlyPodNode: onlyPodNode),
+            preferred: prefersReady ? ready : .everywhere)
         var candidates = Self.candidates(among: able, for: order)
-        if order != address { candidates.subject = order }
+        if order != address { candidates.orderingAddress = order }
         return candidates
     }
 
     /// The live node `name`, if only this node's view of the API server keeps it out of the `candidates` for `address`.
     /// `isLocal` says that only nodes with an endpoint can announce.
-    package func voter(
-        _ name: String, overlookedAmong candidates: Candidates, for address: IPAddress, isLocal: Bool
-    ) -> Voter? {
-        guard candidates.haveRegisters, !candidates.include(name) else { return nil }
-        let others = (voters + barred).filter { $0.name == name && $0.knowsRegisters }
-        let near = Self.neighbours(of: address, among: candidates.voters + others)
+    package func candidateIfViewIsStale(
+        _ name: String, missingFrom candidates: Candidates, for address: IPAddress, isLocal: Bool
+    ) -> LiveNode? {
+        guard candidates.usesOwnerRecords, !candidates.contains(name) else { return nil }
+        let others = (eligibleNodes + ineligibleNodes).filter { $0.name == name && $0.exchangesRecords }
+        let near = Self.nodesInSubnet(of: address, among: candidates.nodes + others)
         // Even with a defect, it may know that no other node has an endpoint any more. While no node reaches the API
         // server, all know the same.
         let mayKnowMore =
-            isLocal && others.contains { $0.presence.view == .current || $0.presence.defect == .staleView }
-        return (mayKnowMore ? near : Self.forwarders(among: near)).first { $0.name == name }
+            isLocal && others.contains { $0.attributes.view == .current || $0.attributes.defect == .staleView }
+        return (mayKnowMore ? near : Self.nodesThatCanForward(among: near)).first { $0.name == name }
     }
 
     /// The candidates for `address` among the `able` nodes. If its hash order begins with a node that exchanges no
     /// owner records with this one, the order alone decides; that node does the same.
-    static func candidates(among able: [Voter], for address: IPAddress) -> Candidates {
-        let recordPeers = able.filter(\.knowsRegisters)
-        guard recordPeers.count < able.count else { return Candidates(voters: able, haveRegisters: true) }
-        let leader = Self.order(able.map(\.name), for: address.description).first
+    static func candidates(among able: [LiveNode], for address: IPAddress) -> Candidates {
+        let recordPeers = able.filter(\.exchangesRecords)
+        guard recordPeers.count < able.count else { return Candidates(nodes: able, usesOwnerRecords: true) }
+        let leader = Self.sortedByHash(able.map(\.name), for: address.description).first
         return recordPeers.contains { $0.name == leader }
-            ? Candidates(voters: recordPeers, haveRegisters: true) : Candidates(voters: able, haveRegisters: false)
+            ? Candidates(nodes: recordPeers, usesOwnerRecords: true) : Candidates(nodes: able, usesOwnerRecords: false)
     }
 
     /// The `nodes` that advertise an address to routers, of those that pass `isFit`, ascending. Throws the reason if
     /// there are none. Nodes that are not `ready` are a last resort. `onlyPodNode` has all the pods.
-    package func speakers(
-        among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, keeper onlyPodNode: String? = nil,
+    package func bgpSpeakers(
+        among nodes: TrafficNodes, ready: TrafficNodes = .everywhere, onlyPodNode: String? = nil,
         where isFit: (String) -> Bool
-    ) throws(Hindrance) -> [String] {
-        var fit = voters.filter { !$0.isStalled && nodes.includes($0.name) && isFit($0.name) }
-        if fit.isEmpty { fit = reserves.filter { nodes.includes($0.name) && isFit($0.name) } }
-        let speakers = Self.forwarders(among: fit, keeper: onlyPodNode)
-        guard speakers.isEmpty else { return Self.narrow(speakers, to: ready).map(\.name) }
-        throw hindrance(of: barred.filter { nodes.includes($0.name) && isFit($0.name) }) ?? .noSpeaker(among: nodes)
+    ) throws(UnservedReason) -> [String] {
+        var fit = eligibleNodes.filter { !$0.isStalled && nodes.includes($0.name) && isFit($0.name) }
+        if fit.isEmpty { fit = fallbackNodes.filter { nodes.includes($0.name) && isFit($0.name) } }
+        let speakers = Self.nodesThatCanForward(among: fit, onlyPodNode: onlyPodNode)
+        guard speakers.isEmpty else { return Self.preferredNodesOrAll(speakers, preferred: ready).map(\.name) }
+        throw unservedReason(forIneligible: ineligibleNodes.filter { nodes.includes($0.name) && isFit($0.name) })
+            ?? .noSpeaker(among: nodes)
     }
 
-    private func hindrance(of nodes: [Voter]) -> Hindrance? {
-        let found = nodes.compactMap { node in bars[node.name].map { Hindrance.Barred(node: node.name, reason: $0) } }
+    private func unservedReason(forIneligible nodes: [LiveNode]) -> UnservedReason? {
+        let found = nodes.compactMap { node in
+            ineligibleReasons[node.name].map { UnservedReason.IneligibleNode(node: node.name, reason: $0) }
+        }
         return found.isEmpty ? nil : .barred(found)
     }
 
     /// The nodes among which the hash order decides while MetalLB speakers run. A speaker leaves an address to the
     /// first node even if that node cannot deliver traffic. In that case the lbd nodes with a healthy kube-proxy take
     /// its place.
-    private func deputies(of eligible: [Voter], for subject: IPAddress) -> [Voter] {
-        let leader = Self.order(eligible.map(\.name), for: subject.description).first
-        let isLeaderUnfit = eligible.contains { $0.name == leader && !$0.presence.canDeliver }
+    private func candidatesUnderMetalLBRule(among eligible: [LiveNode], for subject: IPAddress) -> [LiveNode] {
+        let leader = Self.sortedByHash(eligible.map(\.name), for: subject.description).first
+        let isLeaderUnfit = eligible.contains { $0.name == leader && !$0.attributes.canDeliver }
         guard isLeaderUnfit else { return eligible }
-        let healthy = eligible.filter { $0.presence.kubeProxy == .healthy }
+        let healthy = eligible.filter { $0.attributes.kubeProxy == .healthy }
         return healthy.isEmpty ? eligible : healthy
     }
 
     /// `nodes` by ascending SHA-256 of `NODE#SUBJECT`.
-    package static func order(_ nodes: [String], for subject: String) -> [String] {
+    package static func sortedByHash(_ nodes: [String], for subject: String) -> [String] {
         nodes.map { node in (digest: SHA256.digest("\(node)#\(subject)".utf8), node: node) }
             .sorted { $0.digest.lexicographicallyPrecedes($1.digest) }
             .map(\.node)

@@ -29,7 +29,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     /// A node keeps announcing an address that another has taken over.
     package static let neverConcedes = Mutation(rawValue: 512)
     /// A node that was away announces at once, without a resync.
-    package static let ignoresAbsence = Mutation(rawValue: 1_024)
+    package static let skipsResync = Mutation(rawValue: 1_024)
     /// Deleting custom resources removes the addresses of Services at once.
     package static let hasNoOrphanGrace = Mutation(rawValue: 2_048)
     /// A daemon that stops does not wait until other nodes have taken its addresses.
@@ -65,7 +65,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     /// A node that reaches no peer never probes its gateway again.
     package static let trustsOldReplies = Mutation(rawValue: 1 << 22)
     /// An owner that returns after the grace time is not asked for its connections.
-    package static let forgetsAbsentOwners = Mutation(rawValue: 1 << 23)
+    package static let forgetsLateOwners = Mutation(rawValue: 1 << 23)
     /// An address with session affinity does not go back after a short outage.
     package static let keepsAfterHiccup = Mutation(rawValue: 1 << 29)
 }

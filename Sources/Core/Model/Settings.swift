@@ -97,7 +97,7 @@ public struct Settings: Hashable, Sendable {
     package func serves(_ service: Service) -> Bool {
         guard service.isLoadBalancer else { return false }
         if service.loadBalancerClass == loadBalancerClass { return true }
-        // The leader has taken it over: see `Allocator.takesOver`.
+        // The leader has taken it over: see `Allocator.shouldTakeOverUnserved`.
         return mayTakeOver(service) && service.annotations[Service.poolAnnotation] != nil
     }
 

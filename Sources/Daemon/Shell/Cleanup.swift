@@ -46,7 +46,7 @@ package enum Cleanup {
             placement.start()
             placement.end()
             if let state {
-                let networks = LocalNetworks(configuration.interfaces.look(at: try interfaces(on: loop)))
+                let networks = LocalNetworks(configuration.interfaces.links(for: try interfaces(on: loop)))
                 isDone =
                     withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks, tell: emit) }
                     && isDone

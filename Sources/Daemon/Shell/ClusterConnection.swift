@@ -13,13 +13,13 @@ import Wire
 final class ClusterConnection {
     /// How long to wait after a change of the kubeconfig before reading it: install(1) deletes the file, writes it, and
     /// then changes its owner.
-    private static let settlingTime = Duration.milliseconds(200)
+    private static let debounceTime = Duration.milliseconds(200)
     /// How often the kubeconfig is read in any case: a symbolic link may change its target without notice in the
     /// folder.
-    private static let lookPeriod = Duration.seconds(60)
-    private static let lookSlack = Duration.seconds(5)
+    private static let pollPeriod = Duration.seconds(60)
+    private static let pollSlack = Duration.seconds(5)
     /// How long the API server may be unreachable or refuse the kubeconfig before a new one is fetched.
-    private static let patience = Duration.seconds(5)
+    private static let rejoinTimeout = Duration.seconds(5)
 
     /// How many random bytes the Secret gets: as many as MetalLB uses.
     private static let secretBytes = 128
@@ -33,13 +33,13 @@ final class ClusterConnection {
     private let onChange: (Change) -> Void
     private let onOutcome: (UInt64, Outcome) -> Void
     private var watch: FolderSource?
-    private var settled: EventLoop.Timer?
-    private var look: EventLoop.Timer?
+    private var debounceTimer: EventLoop.Timer?
+    private var pollTimer: EventLoop.Timer?
     private var credentials: Credentials?
-    private var joiner: Joiner?
-    private var isAbsent = false
+    private var joiner: KubeconfigFetcher?
+    private var isFileMissing = false
     private var watchesRoutes = false
-    private var acceptance = Acceptance()
+    private var acceptance = KubeconfigAcceptance()
     /// Why there is no kubeconfig that works, if lbd-join@.service knows.
     private var advice: String?
     /// The Secret with the key of the gossip.
@@ -63,42 +63,42 @@ final class ClusterConnection {
         self.onOutcome = onOutcome
         let (folder, name) = FilePath.split(path)
         do {
-            settled = try loop.timer { [unowned self] in read() }
+            debounceTimer = try loop.timer { [unowned self] in reloadKubeconfig() }
             watch = try loop.watch(folder: folder) { [unowned self] changed in
-                if changed == name { settled?.arm(at: loop.now.advanced(by: Self.settlingTime)) }
+                if changed == name { debounceTimer?.arm(at: loop.now.advanced(by: Self.debounceTime)) }
             }
         } catch {
             // Not a lasting problem: the kubeconfig is read every `pollPeriod` in any case.
             report.warn("\(error): it may take up to a minute to detect a new kubeconfig")
         }
-        look = try? loop.timer(slack: Self.lookSlack) { [unowned self] in read() }
-        joiner = try? Joiner(loop: loop) { [unowned self] answer in
+        pollTimer = try? loop.timer(slack: Self.pollSlack) { [unowned self] in reloadKubeconfig() }
+        joiner = try? KubeconfigFetcher(loop: loop) { [unowned self] answer in
             advice = answer
-            read()
+            reloadKubeconfig()
         }
     }
 
     /// Reads the kubeconfig, and connects anew if it has changed.
-    func read() {
-        look?.arm(at: loop.now.advanced(by: Self.lookPeriod))
-        if access(path, R_OK) != 0, Sandbox.isInForce, let objection = Sandbox.objection(toReading: path) {
+    func reloadKubeconfig() {
+        pollTimer?.arm(at: loop.now.advanced(by: Self.pollPeriod))
+        if access(path, R_OK) != 0, Sandbox.isActive, let objection = Sandbox.objection(toReading: path) {
             return report.problem(.kubeconfig, "no kubeconfig at \(path): \(objection)")
         }
-        if access(path, F_OK) != 0, errno == ENOENT { return reportAbsence() }
-        isAbsent = false
+        if access(path, F_OK) != 0, errno == ENOENT { return handleMissingKubeconfig() }
+        isFileMissing = false
         if let objection = DaemonUser.objection(toReading: path) {
             return report.problem(.kubeconfig, "\(path): \(objection)")
         }
         do {
             let fresh = try Kubeconfig.load(path)
             guard fresh != credentials else {
-                followAcceptance()
+                fetchKubeconfigIfRejected()
                 return report.problem(.kubeconfig, advice)
             }
             credentials = fresh
             advice = nil
-            acceptance = Acceptance()
-            joiner?.begin(after: Self.patience, anew: true)
+            acceptance = KubeconfigAcceptance()
+            joiner?.start(after: Self.rejoinTimeout, anew: true)
             connect(fresh)
         } catch {
             // The present connection goes on: the file may be in the middle of an edit.
@@ -107,24 +107,24 @@ final class ClusterConnection {
     }
 
     /// Reports the missing kubeconfig. The first time, it has lbd-join@.service try to fetch one instead.
-    private func reportAbsence() {
-        if !isAbsent, let joiner {
-            isAbsent = true
-            return joiner.begin(after: .zero, anew: true)
+    private func handleMissingKubeconfig() {
+        if !isFileMissing, let joiner {
+            isFileMissing = true
+            return joiner.start(after: .zero, anew: true)
         }
         let advice = advice ?? "run `lbd enroll` on a host where kubectl works, and save its output at this path"
         report.problem(.kubeconfig, "no kubeconfig at \(path): \(advice)")
     }
 
     /// Has a new kubeconfig fetched while the server does not accept this one, and stops that once it does.
-    private func followAcceptance() {
+    private func fetchKubeconfigIfRejected() {
         // Open connections outlive the file.
-        guard !isAbsent else { return }
-        guard acceptance.isGiven else {
-            joiner?.begin(after: Self.patience)
+        guard !isFileMissing else { return }
+        guard acceptance.isAccepted else {
+            joiner?.start(after: Self.rejoinTimeout)
             return
         }
-        joiner?.end()
+        joiner?.stop()
         if advice != nil {
             advice = nil
             report.problem(.kubeconfig, nil)
@@ -147,7 +147,7 @@ final class ClusterConnection {
 
     /// Creates the Secret of the gossip with the `known` secret, or else with random bytes; without a connection the
     /// write ends as unanswered.
-    func createSecret(_ number: UInt64, _ known: [UInt8]?) {
+    func createGossipSecret(_ number: UInt64, _ known: [UInt8]?) {
         do {
             // In base64, as in MetalLB's instructions.
             let bytes = try known ?? Array(Data(try Random.bytes(Self.secretBytes)).base64EncodedString().utf8)
@@ -200,13 +200,13 @@ final class ClusterConnection {
                 connection = try Connection(
                     loop: loop, credentials: credentials, configuration: scope,
                     onChange: { [unowned self] change in
-                        acceptance.note(change)
-                        followAcceptance()
+                        acceptance.recordWatchEvent(change)
+                        fetchKubeconfigIfRejected()
                         onChange(change)
                     },
                     onOutcome: { [unowned self] number, outcome in
-                        acceptance.note(outcome)
-                        followAcceptance()
+                        acceptance.recordWriteOutcome(outcome)
+                        fetchKubeconfigIfRejected()
                         onOutcome(number, outcome)
                     })
             }

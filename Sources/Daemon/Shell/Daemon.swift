@@ -27,11 +27,11 @@ package final class Daemon: FeatureHost {
     package let loop: Loop
     package let report: Reporter
     private let supervision: Supervision
-    private let monitor: Monitor
+    private let monitor: StatusEndpoints
     private let state: StateFolder
     private let files: FileWriter
     private var configuration: Configuration
-    private var balancer: Balancer.Instance
+    private var balancer: Balancer.LoadBalancer
     private var rng: PRNG
     private var events = Mailbox<Balancer.Event>()
 
@@ -40,10 +40,10 @@ package final class Daemon: FeatureHost {
     private var network: LocalNetwork?
     private var cluster: ClusterConnection?
     private var gossip: Gossip?
-    private var clients: ClientKeeper?
-    private var peers: Peers?
+    private var clients: ClientTableSync?
+    private var bgpSessions: BGPSessions?
     private var dhcp: DHCP.ClientTransport?
-    private var proxyHealth: ProxyHealth?
+    private var proxyHealth: KubeProxyHealth?
     private var hostChecks: [HostCheck] = []
     private var poolsFile: PoolsFile?
     private var poolResources: PoolResources?
@@ -61,9 +61,9 @@ package final class Daemon: FeatureHost {
             report = Reporter(loop: loop)
             supervision = try Supervision(loop: loop, report: report)
             files = try FileWriter(loop: loop)
-            monitor = try Monitor(state: state, files: files, loop: loop)
+            monitor = try StatusEndpoints(state: state, files: files, loop: loop)
             rng = PRNG(seed: try Random.seed())
-            balancer = Balancer.Instance(
+            balancer = Balancer.LoadBalancer(
                 configuration.balancerSettings(installationID: state.installationID, instance: try Random.seed()))
         } catch {
             throw .system(error)
@@ -73,18 +73,18 @@ package final class Daemon: FeatureHost {
 
     /// Runs until a signal ends it; the result is the process's exit status. SIGHUP reads the settings at `path` again.
     package func run(settingsAt path: String?) throws(DaemonError) -> Int32 {
-        supervision.avoidDelays()
+        supervision.enableRealTimeAndLockMemory()
         do throws(Errno) {
             try supervision.watchSignals(
-                deliver: { [unowned self] in handle($0) }, reload: { [unowned self] in reload(path) })
+                deliver: { [unowned self] in handle($0) }, reload: { [unowned self] in reloadSettings(path) })
             // This timer runs before everything else that is ready. A leader that wakes past its deadline must close
             // its connections before their sockets are served.
             deadline = try loop.timer(priority: -100) { [unowned self] in
-                self.network?.receiveReplies()
+                self.network?.readQueuedARPReplies()
                 handle(.timer)
             }
             report.problem(.state, state.problem)
-            let handover = RuntimeFolder(configuration.runtime).takeHandover()
+            let handover = RuntimeFolder(configuration.runtime).readAndDeleteHandover()
             let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in handle($0) }
             self.network = network
             var tables: NFTables?
@@ -92,15 +92,15 @@ package final class Daemon: FeatureHost {
                 if name == NFTables.storedName {
                     tables = NFTables(adopting: descriptor)
                 } else {
-                    network.adopt(descriptor, storedAs: name)
+                    network.adoptSocket(descriptor, storedAs: name)
                 }
             }
             let gossip = try startGossip()
             self.gossip = gossip
-            clients = ClientKeeper(network.announcer, gossip, kept: state.clients, loop: loop) { [unowned self] in
-                keep($0, at: state.clientsPath, "the list of clients is")
+            clients = ClientTableSync(network.announcer, gossip, kept: state.clients, loop: loop) { [unowned self] in
+                writeStateFile($0, at: state.clientsPath, "the list of clients is")
             }
-            peers = try Peers(
+            bgpSessions = try BGPSessions(
                 loop: loop, listenAt: configuration.bgpListen, report: report, isRestart: handover != nil,
                 handovers: handover?.watches ?? [:],
                 readSecret: { [unowned self] name in cluster?.readSecret(name) }
@@ -112,29 +112,29 @@ package final class Daemon: FeatureHost {
                 // Without encryption, any host could make this node rewrite connections.
                 if configuration.gossip.isEncrypted { features.append(try ConnectionMover(host: self)) }
                 features.append(try ForwardingWatch(host: self))
-                let rules = ProxyRules(loop: loop) { [unowned self] in
+                let rules = KubeProxyRules(loop: loop) { [unowned self] in
                     for feature in features { feature.update([.kubeProxy]) }
                 }
-                proxyHealth = try ProxyHealth(loop: loop, rules: rules) { [unowned self] in
+                proxyHealth = try KubeProxyHealth(loop: loop, rules: rules) { [unowned self] in
                     handle(.kubeProxy(isHealthy: $0))
                 }
             }
             try network.start { [unowned self] links in
-                if let links { gossip.linksChanged(links) }
+                if let links { gossip.updateLinks(links) }
                 monitor.web?.ownAddress = balancer.ownAddress
-                supervision.becomeReady()
+                supervision.notifySystemdReady()
             }
-            if configuration.kubernetes.isEnabled { try startFilesAndCluster() }
+            if configuration.kubernetes.isEnabled { try startPoolsAndCluster() }
             if configuration.kubernetes.isEnabled, configuration.bypasses {
                 features.append(try Bypasser(host: self, inherited: tables))
             }
-            try startAccount()
+            try startAppsAndNotifications()
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
             features.append(
                 try PingResponder(host: self, hostAddresses: configuration.hostAddresses.flatMap(\.addresses)))
-            openStatus()
-            if let metrics = configuration.metrics { try startWeb(metrics) }
+            openStatusSocket()
+            if let metrics = configuration.metrics { try startWebServer(metrics) }
             try supervision.startWatchdog()
             return try loop.run()
         } catch {
@@ -142,26 +142,29 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    private func startAccount() throws(Errno) {
-        let apps = try AppReporter(host: self, hasCluster: configuration.kubernetes.isEnabled) { [unowned self] in facts
+    private func startAppsAndNotifications() throws(Errno) {
+        let apps = try AppReporter(host: self, hasCluster: configuration.kubernetes.isEnabled) { [unowned self] in
+            baseStatusBuilder
         }
         features.append(apps)
         if let notifier = try Notifier(host: self, configuration.notifications) {
-            apps.onIncidents = { [weak notifier] in notifier?.follow($0, nowSeconds: $1) }
+            apps.onIncidents = { [weak notifier] in notifier?.updateIncidents($0, nowSeconds: $1) }
             features.append(notifier)
         }
     }
 
     private var apps: AppReporter? { features.lazy.compactMap { $0 as? AppReporter }.first }
 
-    private func openStatus() {
-        let status = { [unowned self] () -> @Sendable () -> NodeStatus in { [account = account] in account().status } }
-        report.problem(.statusSocket, monitor.openStatus(in: configuration.runtime, loop: loop, status: status))
+    private func openStatusSocket() {
+        let status = { [unowned self] () -> @Sendable () -> NodeStatus in
+            { [account = fullStatusBuilder] in account().status }
+        }
+        report.problem(.statusSocket, monitor.openStatusSocket(in: configuration.runtime, loop: loop, status: status))
     }
 
     /// A closure that builds the whole status, and the availability history of the apps and nodes.
-    private var account: @Sendable () -> (status: NodeStatus, past: Availability) {
-        { [facts = facts, account = apps?.account] in
+    private var fullStatusBuilder: @Sendable () -> (status: NodeStatus, past: Availability) {
+        { [facts = baseStatusBuilder, account = apps?.account] in
             var status = facts()
             let past = account?(&status) ?? Availability()
             return (status, past)
@@ -170,11 +173,11 @@ package final class Daemon: FeatureHost {
 
     /// A closure that builds the input of `fullStatusBuilder`. It works on a copy: with thousands of Services it takes
     /// too long for the loop.
-    private var facts: @Sendable () -> NodeStatus {
+    private var baseStatusBuilder: @Sendable () -> NodeStatus {
         let (node, hasCluster) = (configuration.node, configuration.kubernetes.isEnabled)
         let (balancer, loads, now) = (balancer, network?.announcer.loads ?? [:], loop.now)
         let (problems, lastError, page) = (report.problemTexts, report.lastError, report.page)
-        let (placement, traffic, peers) = (network?.placementStatus, gossip?.traffic, peers?.statuses ?? [])
+        let (placement, traffic, peers) = (network?.placementStatus, gossip?.traffic, bgpSessions?.statuses ?? [])
         let parts = features.map(\.statusPart)
         return {
             var status = NodeStatus(
@@ -187,12 +190,12 @@ package final class Daemon: FeatureHost {
     }
 
     /// A closure that builds the metrics, also from a copy.
-    private var figures: @Sendable () -> Figures {
-        let (account, balancer, counts) = (account, balancer, monitor.counts)
+    private var metricsBuilder: @Sendable () -> Figures {
+        let (account, balancer, counts) = (fullStatusBuilder, balancer, monitor.counts)
         let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
-        let (bgpUpdates, missedBeats) = (peers?.updates ?? [:], gossip?.missedBeats ?? 0)
+        let (bgpUpdates, missedBeats) = (bgpSessions?.updates ?? [:], gossip?.missedHeartbeats ?? 0)
         let dropped = [
-            "arp": network?.announcer.droppedCount, "bfd": peers?.droppedCount, "gossip": gossip?.droppedCount,
+            "arp": network?.announcer.droppedCount, "bfd": bgpSessions?.droppedCount, "gossip": gossip?.droppedCount,
             "kubernetes": cluster?.droppedCount,
             "mdns": features.compactMap { $0 as? NamePublisher }.first?.droppedCount,
         ].compactMapValues { $0 }
@@ -203,20 +206,20 @@ package final class Daemon: FeatureHost {
             (figures.pools, figures.shortage) = (balancer.poolStatuses, balancer.shortage)
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
-            (figures.bgpUpdates, figures.missedBeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
+            (figures.bgpUpdates, figures.missedHeartbeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
             (figures.availability, figures.rescheduling) = (past, rescheduling)
             return figures
         }
     }
 
-    private func startWeb(_ metrics: Configuration.Metrics) throws(Errno) {
+    private func startWebServer(_ metrics: Configuration.Metrics) throws(Errno) {
         monitor.web = try WebServer(
             metrics, node: configuration.node, loop: loop, worker: monitor.worker, report: report,
             networks: { [unowned self] in
                 (own: network?.networks ?? [], pods: balancer.podNetworks, mdns: view.networks)
             },
             served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
-            figures: { [unowned self] in figures }, history: { [history = monitor.history] in history.entries })
+            figures: { [unowned self] in metricsBuilder }, history: { [history = monitor.history] in history.entries })
         monitor.web?.ownAddress = balancer.ownAddress
     }
 
@@ -224,12 +227,12 @@ package final class Daemon: FeatureHost {
         try Gossip(
             configuration, number: balancer.settings.instance, kept: state.gossip, loop: loop, report: report,
             save: { [unowned self] contents in
-                keep(contents, at: state.gossipPath, "the gossip members and secret are")
+                writeStateFile(contents, at: state.gossipPath, "the gossip members and secret are")
             },
             secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in
                 if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
-                if case .heartbeat(.silent) = event { network?.receiveReplies() }
+                if case .heartbeat(.silent) = event { network?.readQueuedARPReplies() }
                 handle(event)
             })
     }
@@ -249,26 +252,26 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    private func startFilesAndCluster() throws(Errno) {
+    private func startPoolsAndCluster() throws(Errno) {
         let kubernetes = configuration.kubernetes
         let poolsFile = try PoolsFile(
             configuration.pools, mirroring: kubernetes.configMapName, loop: loop, files: files,
             report: report, deliver: { [unowned self] event in handle(event) })
         self.poolsFile = poolsFile
-        poolsFile.read(again: true)
+        poolsFile.reload(again: true)
         poolResources = try PoolResources(
-            loop: loop, onRead: { resources in poolsFile.read(.resources(resources)) },
-            onConfigMap: { [unowned self] change in clusterChanged(change) })
+            loop: loop, onRead: { resources in poolsFile.parseClusterPools(.resources(resources)) },
+            onConfigMap: { [unowned self] change in handleClusterChange(change) })
         let cluster = ClusterConnection(
             kubernetes, allocation: configuration.allocate, watchesSecret: configuration.gossip.isEncrypted,
             loop: loop, report: report,
-            onChange: { [unowned self] change in clusterChanged(change) },
+            onChange: { [unowned self] change in handleClusterChange(change) },
             onOutcome: { [unowned self] number, outcome in
                 monitor.counts.finish(number, outcome, at: loop.now)
                 handle(.wrote(WriteID(number), outcome))
             })
         self.cluster = cluster
-        cluster.read()
+        cluster.reloadKubeconfig()
         if configuration.publishesNames {
             features.append(try NamePublisher(host: self, leaseNamespace: balancer.settings.leaseNamespace))
         }
@@ -278,7 +281,7 @@ package final class Daemon: FeatureHost {
 
     /// SIGHUP: reads all files again. Of the settings only `interfaces` takes effect at once, and the others at the
     /// next start.
-    private func reload(_ path: String?) {
+    private func reloadSettings(_ path: String?) {
         ServiceManager.reloading(monotonicMicroseconds: loop.monotonicMicroseconds)
         let load: @Sendable () -> Result<Configuration, ConfigurationError> = {
             do throws(ConfigurationError) { return .success(try Configuration.load(path)) } catch {
@@ -303,31 +306,35 @@ package final class Daemon: FeatureHost {
             let first = error.diagnostics.first?.description ?? "\(error)"
             report.problem(.settings, "keeping the previous settings: \(first)")
         }
-        openStatus()
-        poolsFile?.read(again: true)
+        openStatusSocket()
+        poolsFile?.reload(again: true)
         gossip?.readSecretFile()
-        cluster?.read()
+        cluster?.reloadKubeconfig()
         ServiceManager.ready()
     }
 
-    private func clusterChanged(_ change: Change) {
-        monitor.counts.note(change)
-        if poolResources?.holdsBack(change) == true { return }
+    private func handleClusterChange(_ change: Change) {
+        monitor.counts.countChange(change)
+        if poolResources?.applyOrDeferChange(change) == true { return }
         if case .upserted(.secret(let secret)) = change, secret.metadata.key != cluster?.gossipSecret {
-            peers?.adopt(secret)
+            bgpSessions?.updatePassword(from: secret)
             return
         }
-        gossip?.follow(change)
-        if change.kind == .configMap { poolsFile?.read(.configMap(change)) } else { handle(.change(change)) }
+        gossip?.handleClusterChange(change)
+        if change.kind == .configMap {
+            poolsFile?.parseClusterPools(.configMap(change))
+        } else {
+            handle(.change(change))
+        }
     }
 
     private func handle(_ event: Balancer.Event) {
         events.append(event)
         var changes: Set<ViewPart> = []
         while let event = events.begin() {
-            let directives = balancer.handle(event, at: loop.now, using: &rng, noting: &changes)
-            network?.place(directives)
-            for directive in directives { carryOut(directive) }
+            let directives = balancer.handle(event, at: loop.now, using: &rng, changes: &changes)
+            network?.addAddressesToInterfaces(for: directives)
+            for directive in directives { execute(directive) }
             events.end()
         }
         // Last, so that no feature delays a failover.
@@ -335,48 +342,48 @@ package final class Daemon: FeatureHost {
         for feature in features { feature.update(changes) }
     }
 
-    private func carryOut(_ directive: Directive) {
+    private func execute(_ directive: Directive) {
         switch directive {
         case .write(let id, let write):
             monitor.counts.begin(id.rawValue, at: loop.now)
             cluster?.write(id.rawValue, write)
-        case .createSecret(let id, _): cluster?.createSecret(id.rawValue, gossip?.fileSecret)
+        case .createSecret(let id, _): cluster?.createGossipSecret(id.rawValue, gossip?.fileSecret)
         case .gossip(let event): gossip?.handle(event)
         case .withdraw(let isWithdrawn): gossip?.isWithdrawn = isWithdrawn
         case .heartbeat(let event): gossip?.handle(event)
-        case .post(let bytes, to: let audience): gossip?.post(bytes, to: audience)
-        case .beat(on: let interfaces): gossip?.beat(on: interfaces)
+        case .post(let bytes, to: let audience): gossip?.sendDatagram(bytes, to: audience)
+        case .beat(on: let interfaces): gossip?.setHeartbeatInterfaces(interfaces)
         case .fetchConnections(let request): for feature in features { feature.prepare(request) }
-        case .dhcp(let event): askServers(event)
-        case .speak(let speaking): peers?.handle(speaking)
+        case .dhcp(let event): forwardToDHCPClient(event)
+        case .speak(let speaking): bgpSessions?.handle(speaking)
         case .network(let directive):
-            network?.carryOut(directive)
-            for check in hostChecks { check.heed(directive) }
+            network?.execute(directive)
+            for check in hostChecks { check.adjustCheckRate(for: directive) }
             if case .listen = directive { monitor.web?.ownAddress = balancer.ownAddress }
         case .dropConnections(let reason): cluster?.dropConnections(reason: reason)
         case .wake(let instant): deadline?.arm(at: instant, yieldingFrom: loop.now)
-        case .mirror(let source): poolsFile?.mirror(source)
+        case .mirror(let source): poolsFile?.writeMirror(of: source)
         case .record(let record): report.record(record)
         case .moved(let move):
-            monitor.history.note(move)
-            monitor.counts.note(move, at: configuration.node)
+            monitor.history.recordMove(move)
+            monitor.counts.countTakeover(move, at: configuration.node)
         case .status(let text):
             report.status(text)
-            apps?.noteChange()
-        case .save(let saved): save(saved)
-        case .bequeath(let handover): bequeath(handover)
+            apps?.scheduleUpdate()
+        case .save(let saved): saveBalancerState(saved)
+        case .bequeath(let handover): handOverToNextProcess(handover)
         case .exit:
-            network?.end()
+            network?.removePlacedAddresses()
             stopFeatures(isRestart: false)
             monitor.history.save()
-            clients?.save()
+            clients?.saveIfChanged()
             files.flush(within: .seconds(2))
             loop.exit(0)
         }
     }
 
     /// Passes an event to the DHCP client, which the first event creates.
-    private func askServers(_ event: DHCP.Client.Event) {
+    private func forwardToDHCPClient(_ event: DHCP.Client.Event) {
         do throws(Errno) {
             if dhcp == nil {
                 let client = try DHCP.ClientTransport(loop: loop) { [unowned self] report in handle(.dhcp(report)) }
@@ -391,13 +398,13 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    private func bequeath(_ handover: RestartHandover) {
-        network?.bequeath()
+    private func handOverToNextProcess(_ handover: RestartHandover) {
+        network?.handOverToNextProcess()
         ServiceManager.synchronize(within: .milliseconds(500))
         var handover = handover
-        handover.watches = peers?.handovers ?? [:]
+        handover.watches = bgpSessions?.handovers ?? [:]
         do {
-            try RuntimeFolder(configuration.runtime).leave(handover)
+            try RuntimeFolder(configuration.runtime).writeHandover(handover)
         } catch {
             report.warn("\(error); after the restart, no address is announced until the API server responds")
         }
@@ -420,12 +427,12 @@ package final class Daemon: FeatureHost {
         cluster?.call(call, completion: completion)
     }
 
-    package func tell(_ report: FeatureReport) { handle(.feature(report)) }
+    package func reportToBalancer(_ report: FeatureReport) { handle(.feature(report)) }
 
-    package func post(_ bytes: [UInt8], to node: String) { gossip?.post(bytes, to: .member(node)) }
+    package func sendDatagram(_ bytes: [UInt8], to node: String) { gossip?.sendDatagram(bytes, to: .member(node)) }
 
-    package func carries(_ client: IPAddress, at address: IPAddress) -> Bool? {
-        network?.announcer.carries(client, at: address)
+    package func isShareNode(for client: IPAddress, at address: IPAddress) -> Bool? {
+        network?.announcer.isShareNode(for: client, at: address)
     }
 
     package var runtimeFolder: String { configuration.runtime }
@@ -434,15 +441,15 @@ package final class Daemon: FeatureHost {
 
     package func save(_ table: [String: [String]], as key: String) {
         state.tables[key] = table.isEmpty ? nil : table
-        save(balancer.saved)
+        saveBalancerState(balancer.saved)
     }
 
-    private func save(_ saved: Saved) {
-        keep(state.encode(saved), at: state.savedPath, "the list of announced addresses is")
+    private func saveBalancerState(_ saved: Saved) {
+        writeStateFile(state.encode(saved), at: state.savedPath, "the list of announced addresses is")
     }
 
     /// Writes a file of the state folder. `subject` names the contents in the message about a failure.
-    private func keep(_ contents: [UInt8], at path: String, _ subject: String) {
+    private func writeStateFile(_ contents: [UInt8], at path: String, _ subject: String) {
         guard state.problem == nil else { return }
         files.write(path: path, contents: contents, mode: 0o600) { [unowned self] result in
             if case .failure(let error) = result {

@@ -16,14 +16,14 @@ import Wire
 /// through one port.
 final class Gossip {
     /// How long the secret may be unknown before that is reported.
-    private static let patience = Duration.seconds(30)
+    private static let missingSecretTimeout = Duration.seconds(30)
     /// The longest that this node delays joining the group while it is not ready to announce.
-    private static let longestWait = Duration.seconds(10)
+    private static let maximumJoinDelay = Duration.seconds(10)
     /// How often to check whether the default route has changed, and whether some gossip could not be read.
-    private static let lookPeriod = Duration.seconds(10)
+    private static let tickPeriod = Duration.seconds(10)
     /// How long after a heartbeat this node is not woken for others. It is longer than the heartbeat interval, so a
     /// node that sends heartbeats reads the others when it wakes for its own.
-    private static let networkRest = Heartbeat.Timing().interval.scaled(5, over: 4)
+    private static let multicastReadPause = Heartbeat.Timing().interval.scaled(5, over: 4)
 
     private let settings: Configuration.Gossip
     /// The families of the addresses that can be reached from where this node listens.
@@ -46,9 +46,9 @@ final class Gossip {
     private(set) var fileSecret: [UInt8]?
     /// The cluster's secret, where this node has another one from a file. Nodes without the file use it.
     private var clusterSecrets: [[UInt8]]
-    private var rendezvous: Rendezvous
-    private var outsiders: Outsiders
-    private var kept: KeptGossip
+    private var rendezvous: MemberDiscovery
+    private var outsiders: ForeignHosts
+    private var kept: SavedGossipState
     private var links: [Link] = []
     /// The InternalIPs of this node's Node. Until they are known, this is the address that the others were given before
     /// the boot.
@@ -67,11 +67,11 @@ final class Gossip {
     }
     /// Whether the port is to be opened anew, without any members.
     private var isPortOutdated = false
-    private let namesakes: NamesakeWatch
+    private let duplicateNames: DuplicateNameProber
     private var unreadable = UnreadableGossip()
     /// Whether this node stays out of the group until it is ready to announce. MetalLB's speakers give addresses up as
     /// soon as a new member appears, even one that does not announce yet.
-    private var waitsToAnswer: Bool
+    private var waitsUntilReady: Bool
 
     /// Called with each client message from another daemon, and that daemon's address.
     var onClientMessage: (ClientMessage, SocketAddress) -> Void = { _, _ in }
@@ -83,10 +83,10 @@ final class Gossip {
         didSet { onHosts(hosts) }
     }
 
-    private var heartbeat: Heartbeat.Instance
-    private var beatTimer: EventLoop.Timer?
+    private var heartbeat: Heartbeat.FailureDetector
+    private var heartbeatTimer: EventLoop.Timer?
     /// Events that wait while another is handled: a report may cause the next event immediately.
-    private var beatEvents = Mailbox<Heartbeat.Event>()
+    private var heartbeatEvents = Mailbox<Heartbeat.Event>()
     private var rng: PRNG
 
     /// `number` distinguishes this process from earlier and later ones, and `kept` is the gossip state from before the
@@ -95,7 +95,7 @@ final class Gossip {
     ///
     /// - Throws: `Errno` if the kernel has no random numbers, or the loop cannot add a timer.
     init(
-        _ configuration: Configuration, number: UInt64, kept: KeptGossip, loop: Loop, report: Reporter,
+        _ configuration: Configuration, number: UInt64, kept: SavedGossipState, loop: Loop, report: Reporter,
         save: @escaping ([UInt8]) -> Void, secretName: @escaping () -> ObjectKey,
         deliver: @escaping (Balancer.Event) -> Void
     ) throws(Errno) {
@@ -115,25 +115,25 @@ final class Gossip {
         secrets = SecretRotation(kept: settings.takesClusterSecret ? kept.secrets : [], at: loop.now)
         families =
             settings.bind.family == .ipv6 && settings.bind.rawValue == 0 ? [.ipv4, .ipv6] : [settings.bind.family]
-        rendezvous = Rendezvous(
+        rendezvous = MemberDiscovery(
             node: node, configured: settings.join, port: settings.port, families: families, remembered: kept.peers,
             at: loop.now)
-        outsiders = Outsiders(kept: hasCluster ? kept.outsiders : [:])
-        heartbeat = Heartbeat.Instance(name: node, instance: number)
-        namesakes = try NamesakeWatch(name: node, instance: number, loop: loop)
+        outsiders = ForeignHosts(kept: hasCluster ? kept.outsiders : [:])
+        heartbeat = Heartbeat.FailureDetector(name: node, instance: number)
+        duplicateNames = try DuplicateNameProber(name: node, instance: number, loop: loop)
         rng = PRNG(seed: try Random.seed())
-        waitsToAnswer = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
-        timer = try loop.timer { [unowned self] in look() }
-        namesakes.send = { [unowned self] bytes, address in transport?.sendDirectly(bytes, to: address) }
+        waitsUntilReady = hasCluster && (kept.peers.isEmpty || kept.hasSpeakers)
+        timer = try loop.timer { [unowned self] in runPeriodicTasks() }
+        duplicateNames.send = { [unowned self] bytes, address in transport?.sendDirectly(bytes, to: address) }
         // Runs before any ARP request is handled: after this process was paused, it detects that other nodes may have
         // taken over.
-        beatTimer = try loop.timer(priority: -50) { [unowned self] in
+        heartbeatTimer = try loop.timer(priority: -50) { [unowned self] in
             // Read queued heartbeats first, so that no node is declared dead because of unread ones.
             transport?.receiveMulticast()
-            if heartbeat.missesPackets(at: loop.now) { transport?.receiveAll() }
+            if heartbeat.hasOverduePeer(at: loop.now) { transport?.receiveAll() }
             handle(Heartbeat.Event.timer)
         }
-        look()
+        runPeriodicTasks()
         readSecretFile()
     }
 
@@ -148,22 +148,22 @@ final class Gossip {
             }
             otherForms = file.otherForms
             fileSecret = file.secret
-            adopt(file.secret)
+            adoptSecret(file.secret)
         } catch {
             report.problem(.gossipSecret, "\(error): keeping the previous gossip secret")
         }
     }
 
     /// Handles a change of the Nodes, the Leases or the Secret from the API server.
-    func follow(_ change: Change) {
-        for (host, name) in outsiders.follow(change, at: loop.now) {
-            if let event = rendezvous.invite(name, at: host) { transport?.handle(event) }
+    func handleClusterChange(_ change: Change) {
+        for (host, name) in outsiders.applyClusterChange(change, at: loop.now) {
+            if let event = rendezvous.addSeed(forNode: name, at: host) { transport?.handle(event) }
         }
-        if let event = rendezvous.follow(change) { transport?.handle(event) }
+        if let event = rendezvous.handleClusterChange(change) { transport?.handle(event) }
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name == node:
             nodeAddresses = object.internalAddresses
-            updateAddress()
+            updateAddressAndJoin()
         case .upserted(.secret(let secret)):
             guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
                 let problem =
@@ -173,36 +173,36 @@ final class Gossip {
             guard settings.isEncrypted else { return }
             guard settings.takesClusterSecret else {
                 clusterSecrets = [bytes]
-                return look()
+                return runPeriodicTasks()
             }
-            adopt(bytes)
+            adoptSecret(bytes)
         default:
             break
         }
     }
 
-    private func adopt(_ secret: [UInt8]) {
-        secrets.adopt(secret, at: loop.now)
+    private func adoptSecret(_ secret: [UInt8]) {
+        secrets.beginRotation(to: secret, at: loop.now)
         report.problem(.gossipSecret, nil)
-        look()
+        runPeriodicTasks()
     }
 
     /// Sets the current interfaces.
-    func linksChanged(_ fresh: [Link]) {
+    func updateLinks(_ fresh: [Link]) {
         links = fresh
-        rendezvous.follow(fresh)
-        transport?.hear(on: rendezvous.listening)
-        updateAddress()
+        rendezvous.updateInterfaces(fresh)
+        transport?.hear(on: rendezvous.multicastInterfaces)
+        updateAddressAndJoin()
     }
 
     // MARK: Directives of the Balancer
 
     /// Passes an event to the gossip protocol.
     func handle(_ event: SWIM.Event) {
-        rendezvous.keep(event)
-        if case .metadata(let bytes) = event, waitsToAnswer, Balancer.Instance.takesPart(by: bytes) {
-            waitsToAnswer = false
-            updateAddress()
+        rendezvous.cacheOwnGossipState(from: event)
+        if case .metadata(let bytes) = event, waitsUntilReady, Balancer.LoadBalancer.takesPart(by: bytes) {
+            waitsUntilReady = false
+            updateAddressAndJoin()
         }
         guard let transport else {
             if event == .leave { deliver(.gossip(.hasLeft)) }
@@ -212,74 +212,75 @@ final class Gossip {
     }
 
     /// Sends a direct message.
-    func post(_ bytes: [UInt8], to audience: Audience) {
+    func sendDatagram(_ bytes: [UInt8], to audience: Audience) {
         guard let transport, !isWithdrawn else { return }
         for destination in rendezvous.destinations(for: audience, at: loop.now) {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
-            case .member(let address): if admits(address) { transport.sendDirectly(bytes, to: address) }
+            case .member(let address): if admitPeer(address) { transport.sendDirectly(bytes, to: address) }
             }
         }
     }
 
     /// Sends heartbeats on these interfaces from now on.
-    func beat(on interfaces: [UInt32]) {
-        rendezvous.beating = Set(interfaces)
+    func setHeartbeatInterfaces(_ interfaces: [UInt32]) {
+        rendezvous.heartbeatInterfaces = Set(interfaces)
     }
 
     /// Passes an event to the failure detector, and executes its directives.
     func handle(_ event: Heartbeat.Event) {
-        beatEvents.append(event)
-        while let event = beatEvents.begin() {
+        heartbeatEvents.append(event)
+        while let event = heartbeatEvents.begin() {
             for directive in heartbeat.handle(event, at: loop.now, using: &rng) {
                 switch directive {
-                case .send(let packet, to: let audience): post(packet.bytes, to: audience)
-                case .wake(at: let instant): beatTimer?.arm(at: instant)
+                case .send(let packet, to: let audience): sendDatagram(packet.bytes, to: audience)
+                case .wake(at: let instant): heartbeatTimer?.arm(at: instant)
                 case .report(let report): deliver(.heartbeat(report))
                 }
             }
-            beatEvents.end()
+            heartbeatEvents.end()
         }
     }
 
     /// Handles a direct message that came from `source` and waited for `age`.
-    private func receive(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
+    private func handleDatagram(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
         let packet = try? Heartbeat.Packet(bytes)
         if let packet {
-            noteClaim(to: packet.sender, by: packet.instance, at: source.address)
-            guard packet.sender != node else { return hearNamesake(packet, from: source) }
+            recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
+            guard packet.sender != node else { return handleDuplicateName(packet, from: source) }
         }
-        guard admits(source) else { return }
+        guard admitPeer(source) else { return }
         guard let packet else {
             let message = try? ClientMessage(bytes, at: loop.now)
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
         }
-        if let event = rendezvous.hear(packet.sender, at: source) { transport?.handle(event) }
+        if let event = rendezvous.recordSenderAddress(packet.sender, at: source) { transport?.handle(event) }
         handle(.received(packet, age: age))
     }
 
     /// Records the node names that `peer` claims in `members`, and returns whether to exchange gossip with it.
-    private func admits(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
+    private func admitPeer(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
         if let own = members.first(where: { $0.address.address == peer.address }) {
-            noteClaim(to: own.node, by: Balancer.Instance.daemon(inMetadata: own.metadata), at: peer.address)
+            recordNodeNameClaim(
+                to: own.node, by: Balancer.LoadBalancer.daemon(inMetadata: own.metadata), at: peer.address)
         }
         for member in members where member.node == node && !rendezvous.ownAddresses.contains(member.address.address) {
-            guard let daemon = Balancer.Instance.daemon(inMetadata: member.metadata) else { continue }
-            namesakes.suspect(daemon, at: member.address)
+            guard let daemon = Balancer.LoadBalancer.daemon(inMetadata: member.metadata) else { continue }
+            duplicateNames.addSuspect(daemon, at: member.address)
         }
-        return !isWithdrawn && !outsiders.includes(peer.address, at: loop.now)
+        return !isWithdrawn && !outsiders.isBlocked(peer.address, at: loop.now)
     }
 
     /// Records that the `daemon` at `host` claims to be the node `name`.
-    private func noteClaim(to name: String, by daemon: UInt64?, at host: IPAddress) {
+    private func recordNodeNameClaim(to name: String, by daemon: UInt64?, at host: IPAddress) {
         guard !rendezvous.ownAddresses.contains(host) else { return }
-        outsiders.hear(name, daemon: daemon, at: host, now: loop.now)
+        outsiders.recordNodeNameClaim(name, daemon: daemon, at: host, now: loop.now)
     }
 
-    private func hearNamesake(_ packet: Heartbeat.Packet, from source: SocketAddress) {
+    private func handleDuplicateName(_ packet: Heartbeat.Packet, from source: SocketAddress) {
         guard let address, !rendezvous.ownAddresses.contains(source.address) else { return }
         let own = SocketAddress(address, port: settings.port)
-        guard let other = namesakes.hear(packet, from: source, own: own) else { return }
+        guard let other = duplicateNames.handlePacket(packet, from: source, own: own) else { return }
         // Without a Node the lower address keeps the name, so both hosts have to compare the same two.
         if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
         deliver(.gossip(.nameTaken(by: other)))
@@ -290,66 +291,68 @@ final class Gossip {
     /// Sends these messages to all other daemons, or to the one that listens at `address`.
     func send(_ messages: [ClientMessage], to address: SocketAddress? = nil) {
         for bytes in messages.map({ $0.bytes(at: loop.now) }) {
-            if let address { transport?.sendDirectly(bytes, to: address) } else { post(bytes, to: .group) }
+            if let address { transport?.sendDirectly(bytes, to: address) } else { sendDatagram(bytes, to: .group) }
         }
     }
 
     /// Updates the set of node addresses, and requests the client table from each daemon once.
-    private func meetNodes() {
+    private func syncNodesAndRequestClients() {
         if hosts != rendezvous.hosts { hosts = rendezvous.hosts }
-        for address in rendezvous.takeUnasked() { send([.wanted], to: address) }
+        for address in rendezvous.drainDaemonsToAskForClients() { send([.wanted], to: address) }
     }
 
     // MARK: Membership
 
     /// Makes the changes and checks that are due.
-    private func look() {
+    private func runPeriodicTasks() {
         if isPortOutdated { transport = nil }
         isPortOutdated = false
         secrets.advance(to: loop.now)
-        updateAddress()
-        if mayGossip { useSecrets() }
-        keep()
-        meetNodes()
-        if transport == nil, startedAt.advanced(by: Self.patience) <= loop.now { tellWhatIsMissing() }
-        tellUnreadable()
-        timer?.arm(at: min(secrets.nextDeadline ?? .init(nanoseconds: .max), loop.now.advanced(by: Self.lookPeriod)))
+        updateAddressAndJoin()
+        if mayGossip { applySecretsToTransport() }
+        saveStateIfChanged()
+        syncNodesAndRequestClients()
+        if transport == nil, startedAt.advanced(by: Self.missingSecretTimeout) <= loop.now {
+            reportMissingSecretOrAddress()
+        }
+        reportUnreadableGossip()
+        timer?.arm(at: min(secrets.nextDeadline ?? .init(nanoseconds: .max), loop.now.advanced(by: Self.tickPeriod)))
     }
 
-    private func useSecrets() {
+    private func applySecretsToTransport() {
         transport?.use(
             secrets.current, accepting: secrets.others + otherForms,
             alongside: clusterSecrets.filter { $0 != secrets.current })
     }
 
-    private func updateAddress() {
-        guard let fresh = addressToTell, fresh != address || transport == nil else { return }
+    private func updateAddressAndJoin() {
+        guard let fresh = advertisedAddress, fresh != address || transport == nil else { return }
         address = fresh
         let there = SocketAddress(fresh, port: settings.port)
         if let transport { return transport.handle(.address(there)) }
         // Without the interfaces it is not known which address is this host's.
         guard mayGossip, !links.isEmpty,
-            !waitsToAnswer || startedAt.advanced(by: Self.longestWait) <= loop.now
+            !waitsUntilReady || startedAt.advanced(by: Self.maximumJoinDelay) <= loop.now
         else { return }
         do throws(Errno) {
             let transport = try SWIM.Transport(
                 loop: loop, name: node, address: there, listeningAt: SocketAddress(settings.bind, port: settings.port),
-                secret: secrets.current, accepting: secrets.others + otherForms, networkRest: Self.networkRest,
+                secret: secrets.current, accepting: secrets.others + otherForms, networkRest: Self.multicastReadPause,
                 // A node that sends heartbeats wakes up this often anyway.
                 timerSlack: Heartbeat.Timing().interval)
             self.transport = transport
-            useSecrets()
-            for event in rendezvous.introduction() { transport.handle(event) }
-            transport.onDirect = { [unowned self] bytes, source, age in receive(bytes, from: source, age: age) }
-            transport.admits = { [unowned self] peer, members in admits(peer, members: members) }
-            transport.hear(on: rendezvous.listening)
-            transport.onReport = { [unowned self] report in learn(report) }
+            applySecretsToTransport()
+            for event in rendezvous.initialGossipEvents() { transport.handle(event) }
+            transport.onDirect = { [unowned self] bytes, source, age in handleDatagram(bytes, from: source, age: age) }
+            transport.admits = { [unowned self] peer, members in admitPeer(peer, members: members) }
+            transport.hear(on: rendezvous.multicastInterfaces)
+            transport.onReport = { [unowned self] report in handleGossipReport(report) }
             transport.onTrouble = { [report, deliver] error in
                 report.problem(.gossipPort, error.map { "\($0): no gossip; trying again" })
                 deliver(.gossipPort(isOpen: error == nil))
             }
             transport.open()
-            transport.handle(rendezvous.join())
+            transport.handle(rendezvous.makeJoinEvent())
         } catch {
             report.problem(.gossipPort, "\(error): no gossip")
         }
@@ -359,7 +362,7 @@ final class Gossip {
     private var mayGossip: Bool { secrets.current != nil || !settings.isEncrypted }
 
     /// The address to give the others for this node.
-    private var addressToTell: IPAddress? {
+    private var advertisedAddress: IPAddress? {
         let bind = settings.bind
         guard bind.rawValue == 0 else { return bind }
         let known = nodeAddresses.first { families.contains($0.family) && rendezvous.ownAddresses.contains($0) }
@@ -371,18 +374,20 @@ final class Gossip {
         return usable.flatMap(\.interface.addresses).map(\.address).first { families.contains($0.family) }
     }
 
-    private func learn(_ report: SWIM.Report) {
+    private func handleGossipReport(_ report: SWIM.Report) {
         // That may be an old address of this very host. Only a reply to `duplicateNames` counts.
         if case .nameTaken = report { return }
-        if case .changed(let member) = report, member.name != node, member.status == .alive { secrets.confirm() }
-        if let event = rendezvous.follow(report, at: loop.now) { transport?.handle(event) }
-        keep()
-        meetNodes()
+        if case .changed(let member) = report, member.name != node, member.status == .alive {
+            secrets.markCurrentSecretInUse()
+        }
+        if let event = rendezvous.handleGossipReport(report, at: loop.now) { transport?.handle(event) }
+        saveStateIfChanged()
+        syncNodesAndRequestClients()
         deliver(.gossip(report))
     }
 
-    private func keep() {
-        let fresh = KeptGossip(
+    private func saveStateIfChanged() {
+        let fresh = SavedGossipState(
             secrets: settings.takesClusterSecret ? secrets.kept : clusterSecrets, peers: rendezvous.remembered,
             address: address ?? kept.address, hasSpeakers: rendezvous.hasSpeakers, outsiders: outsiders.kept)
         guard fresh != kept else { return }
@@ -393,7 +398,7 @@ final class Gossip {
     // MARK: Status and metrics
 
     /// How often two heartbeats in a row of another node were missed.
-    var missedBeats: UInt64 { heartbeat.inquiryCount }
+    var missedHeartbeats: UInt64 { heartbeat.inquiryCount }
 
     /// How many gossip messages and heartbeats were dropped.
     var droppedCount: UInt64 { heartbeat.droppedCount + (transport?.droppedCount ?? 0) }
@@ -403,12 +408,12 @@ final class Gossip {
         guard report.problems[.gossipPort] == nil, !isWithdrawn else { return nil }
         return transport.map { transport in
             NodeStatus.GossipTraffic(
-                transport.counters, strangers: unreadable.strangers.map(\.description),
-                unreached: rendezvous.isMulticastEnough ? heartbeat.unreachedMembers(at: loop.now) : [])
+                transport.counters, strangers: unreadable.unknownSenders.map(\.description),
+                unreached: rendezvous.isMulticastEnough ? heartbeat.membersWithoutMulticast(at: loop.now) : [])
         }
     }
 
-    private func tellWhatIsMissing() {
+    private func reportMissingSecretOrAddress() {
         if !mayGossip, report.problems[.gossipSecret] == nil {
             let problem =
                 hasCluster
@@ -425,17 +430,19 @@ final class Gossip {
     }
 
     /// A second cluster on the same network is reported once. A host of this group with another secret is a problem.
-    private func tellUnreadable() {
+    private func reportUnreadableGossip() {
         guard let transport else { return }
-        for host in unreadable.note(transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now) {
+        for host in unreadable.recordSenders(
+            transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now)
+        {
             report.inform(
-                "\(unreadableText(host)); that host is not a node of this cluster, so this is harmless",
+                "\(unreadableGossipMessage(for: host)); that host is not a node of this cluster, so this is harmless",
                 .gossipUnreadable)
         }
-        report.problem(.gossipUnreadable, unreadable.member.map(unreadableText))
+        report.problem(.gossipUnreadable, unreadable.member.map(unreadableGossipMessage))
     }
 
-    private func unreadableText(_ host: IPAddress) -> String {
+    private func unreadableGossipMessage(for host: IPAddress) -> String {
         let reason =
             settings.isEncrypted
             ? "it is unencrypted, or encrypted with a different secret"

@@ -14,7 +14,7 @@ final class LocalNetwork {
 
     /// The settings `interfaces`.
     var patterns: InterfacePatterns {
-        didSet { if let interfaces { update(interfaces) } }
+        didSet { if let interfaces { updateInterfaces(interfaces) } }
     }
 
     private let loop: Loop
@@ -24,9 +24,9 @@ final class LocalNetwork {
     private let hostAddresses: Set<IPAddress>
     private let placement: PlacementTransport
     let announcer: AnnouncerTransport
-    private let senders: SenderReader
+    private let senders: ConntrackReader
     private let resolver: ResolverTransport
-    private let introductions: Introductions
+    private let vendorLookups: VendorLookupQueue
     private let prober: ProberTransport
     private var connections: [SocketAddress: TCPProbe] = [:]
     private var monitor: MonitorTransport?
@@ -51,18 +51,18 @@ final class LocalNetwork {
             isSupported ? mode : .none,
             hostAddresses: isSupported ? hostAddresses : [], loop: loop)
         announcer = try AnnouncerTransport(loop: loop, refreshInterval: .seconds(configuration.refreshSeconds))
-        senders = try SenderReader(for: announcer, loop: loop)
+        senders = try ConntrackReader(for: announcer, loop: loop)
         resolver = try ResolverTransport(loop: loop) { deliver(.asked($0)) }
-        let vendorLookups = try Introductions(
+        let vendorLookups = try VendorLookupQueue(
             loop: loop, onVendor: { deliver(.vendor($0, $1)) }, deliver: { deliver(.probed($0)) })
-        self.introductions = vendorLookups
-        prober = try ProberTransport(loop: loop) { [unowned vendorLookups] in vendorLookups.introduce($0) }
-        announcer.onTrouble = { [unowned self] in report.problem(.answering, troubleText($0)) }
+        self.vendorLookups = vendorLookups
+        prober = try ProberTransport(loop: loop) { [unowned vendorLookups] in vendorLookups.deliverAfterLookup($0) }
+        announcer.onTrouble = { [unowned self] in report.problem(.answering, socketErrorMessage($0)) }
         placement.onProblem = { report.problem(.placement, $0) }
     }
 
     /// Takes over a socket that the previous daemon left.
-    func adopt(_ descriptor: consuming FileDescriptor, storedAs name: String) {
+    func adoptSocket(_ descriptor: consuming FileDescriptor, storedAs name: String) {
         if ProberTransport.isStored(as: name) {
             prober.adopt(descriptor, storedAs: name)
         } else {
@@ -78,8 +78,8 @@ final class LocalNetwork {
     func start(onLinks: @escaping ([Link]?) -> Void) throws(Errno) {
         self.onLinks = onLinks
         placement.start()
-        tellWhatPlacingMeans()
-        let monitor = try MonitorTransport(loop: loop) { [unowned self] in update($0) }
+        logPlacementWarnings()
+        let monitor = try MonitorTransport(loop: loop) { [unowned self] in updateInterfaces($0) }
         monitor.onProblem = { [report] text in
             report.warn(text)
             onLinks(nil)
@@ -93,10 +93,10 @@ final class LocalNetwork {
         (interfaces ?? []).contains { $0.addresses.contains { $0.address == address } }
     }
 
-    private func update(_ fresh: [Interface]) {
+    private func updateInterfaces(_ fresh: [Interface]) {
         let used = senders.uplinks
         interfaces = fresh
-        let links = patterns.look(at: fresh)
+        let links = patterns.links(for: fresh)
         for interface in fresh where !interface.isUp && used.contains(interface.index) {
             report.notifyAndKeep(HistoryEntry.linkLoss(of: interface.name), .linkLost)
         }
@@ -110,7 +110,9 @@ final class LocalNetwork {
         placement.update(interfaces: fresh)
         let upInterfaces = fresh.compactMap { interface in
             interface.isUp
-                ? interface.macAddress.map { (interface.index, Resolver.Station($0, addresses: interface.addresses)) }
+                ? interface.macAddress.map {
+                    (interface.index, Resolver.LocalInterface($0, addresses: interface.addresses))
+                }
                 : nil
         }
         resolver.update(interfaces: Dictionary(upInterfaces) { $1 })
@@ -122,13 +124,13 @@ final class LocalNetwork {
     // MARK: Directives of the Balancer
 
     /// Places the addresses that these directives take, before they are announced to any other host.
-    func place(_ directives: [Directive]) {
+    func addAddressesToInterfaces(for directives: [Directive]) {
         for case .network(.take(let claim)) in directives { placement.take(claim.address, on: claim.interfaceIndex) }
         placement.settle()
     }
 
     /// Executes a directive.
-    func carryOut(_ directive: NetworkDirective) {
+    func execute(_ directive: NetworkDirective) {
         switch directive {
         case .take(let claim):
             // Placed again: the same event may have released the address before it took it.
@@ -144,14 +146,15 @@ final class LocalNetwork {
         case .share(let address, let share): announcer.share(address, share)
         case .proxy(let address, let proxy): announcer.proxy(address, proxy)
         case .checkKernel:
-            deliver(.kernel(isAnswering: KernelSettings.answersForServices(patterns.look(at: interfaces ?? []))))
-        case .answer(let isOn): answer(isOn)
-        case .answerWaiting: announcer.answerWaiting()
+            deliver(
+                .kernel(isAnswering: KernelSettings.kernelRepliesForServices(patterns.links(for: interfaces ?? []))))
+        case .answer(let isOn): setAnnouncing(isOn)
+        case .answerWaiting: announcer.replyToQueuedRequests()
         case .announceAll: announcer.announceAll()
         case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
         case .findGateways(on: let interfaces): findGateways(on: interfaces)
-        case .ask(let question): resolver.ask(question)
-        case .connect(let address): connect(to: address)
+        case .ask(let question): resolver.resolve(question)
+        case .connect(let address): startTCPProbe(to: address)
         case .probe(let probe): prober.probe(probe)
         case .watch(on: let interfaces): prober.watched = Set(interfaces)
         case .listen(for: let ranges):
@@ -161,7 +164,7 @@ final class LocalNetwork {
         }
     }
 
-    private func connect(to address: SocketAddress) {
+    private func startTCPProbe(to address: SocketAddress) {
         var options = TCPOptions()
         options.priority = HostState.probePriority
         let probe = TCPProbe(address, options: options)
@@ -173,9 +176,9 @@ final class LocalNetwork {
     }
 
     /// Reads the queued ARP and NDP replies, so that no host counts as unreachable because of an unread one.
-    func receiveReplies() { resolver.receiveWaiting() }
+    func readQueuedARPReplies() { resolver.receiveWaiting() }
 
-    private func answer(_ isOn: Bool) {
+    private func setAnnouncing(_ isOn: Bool) {
         if isOn {
             placement.answer(true)
             placement.settle()
@@ -213,14 +216,14 @@ final class LocalNetwork {
     }
 
     /// Leaves the placed addresses and the sockets to the next daemon.
-    func bequeath() {
+    func handOverToNextProcess() {
         placement.keep()
-        announcer.bequeath()
-        prober.bequeath()
+        announcer.storeSocketsForRestart()
+        prober.storeSocketsForRestart()
     }
 
     /// Removes the placed addresses for good.
-    func end() {
+    func removePlacedAddresses() {
         placement.end()
     }
 
@@ -240,7 +243,7 @@ final class LocalNetwork {
         mode == .none ? nil : NodeStatus.Placement(mode: mode.rawValue, addresses: placement.held.map(\.description))
     }
 
-    private func tellWhatPlacingMeans() {
+    private func logPlacementWarnings() {
         let warning =
             "if lbd is killed or hangs, this node's kernel keeps answering ARP for its addresses for up to "
             + "\(Placement.lifetimeSeconds) s, while their new owner answers too"
@@ -257,7 +260,7 @@ final class LocalNetwork {
         }
     }
 
-    private func troubleText(_ errors: [UInt32: Errno]) -> String? {
+    private func socketErrorMessage(_ errors: [UInt32: Errno]) -> String? {
         guard !errors.isEmpty else { return nil }
         return errors.sorted { $0.key < $1.key }.map { index, error in
             let name = interfaces?.first { $0.index == index }?.name ?? "interface \(index)"

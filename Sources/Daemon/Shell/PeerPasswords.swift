@@ -9,7 +9,7 @@ final class PeerPasswords {
     /// How often Secrets are read while one is missing.
     private static let searchPeriod = Duration.seconds(5)
     /// How often they are read otherwise.
-    private static let lookPeriod = Duration.seconds(60)
+    private static let refreshPeriod = Duration.seconds(60)
 
     private let loop: Loop
     private let read: (String) -> Void
@@ -19,9 +19,9 @@ final class PeerPasswords {
     private var needed: Set<String> = []
     private var known: [String: String] = [:]
     /// How often in a row a Secret was missing when it was time to read again.
-    private var vainLooks = 0
+    private var failedReads = 0
     /// After how many failed reads that is reported: at the start the API server may be unreachable.
-    private static let patience = 3
+    private static let failedReadLimit = 3
     /// The Secrets whose password is not known yet, ascending.
     private var missing: [String] { needed.filter { known[$0] == nil }.sorted() }
 
@@ -37,27 +37,27 @@ final class PeerPasswords {
         self.read = read
         self.onChange = onChange
         self.onMissing = onMissing
-        timer = try loop.timer(slack: .seconds(1)) { [unowned self] in look() }
+        timer = try loop.timer(slack: .seconds(1)) { [unowned self] in pollSecrets() }
     }
 
     /// Sets the Secrets that hold the routers' passwords, and reads them if the set has changed.
-    func need(_ secrets: Set<String>) {
+    func setRequiredSecrets(_ secrets: Set<String>) {
         guard secrets != needed else { return }
         needed = secrets
         known = known.filter { secrets.contains($0.key) }
-        look()
+        pollSecrets()
     }
 
-    private func look() {
-        vainLooks = missing.isEmpty ? 0 : vainLooks + 1
-        if vainLooks == 0 || vainLooks > Self.patience { onMissing(missing.first) }
+    private func pollSecrets() {
+        failedReads = missing.isEmpty ? 0 : failedReads + 1
+        if failedReads == 0 || failedReads > Self.failedReadLimit { onMissing(missing.first) }
         guard !needed.isEmpty else { return }
         for name in needed.sorted() { read(name) }
-        timer?.arm(at: loop.now.advanced(by: missing.isEmpty ? Self.lookPeriod : Self.searchPeriod))
+        timer?.arm(at: loop.now.advanced(by: missing.isEmpty ? Self.refreshPeriod : Self.searchPeriod))
     }
 
     /// Stores the password of a Secret that was read, if it is required.
-    func adopt(_ secret: Secret) {
+    func storePassword(from secret: Secret) {
         let name = secret.metadata.key.name
         guard needed.contains(name), let bytes = secret.password, let text = String(validating: bytes, as: UTF8.self),
             known[name] != text
@@ -68,7 +68,7 @@ final class PeerPasswords {
     }
 
     /// `peering` with its password; nil while that is not known.
-    func complete(_ peering: Peering) -> Peering? {
+    func addingPassword(to peering: Peering) -> Peering? {
         guard let secret = peering.peer.passwordSecret else { return peering }
         var complete = peering
         guard let password = known[secret] else { return nil }
@@ -77,7 +77,7 @@ final class PeerPasswords {
     }
 
     /// `peering` as the Balancer knows it.
-    func strip(_ peering: Peering) -> Peering {
+    func removingPassword(from peering: Peering) -> Peering {
         var stripped = peering
         if peering.peer.passwordSecret != nil { stripped.peer.password = "" }
         return stripped

@@ -9,17 +9,17 @@ import System
 /// They take precedence over the ConfigMap. At the start its changes are deferred until it is known whether there are
 /// any resources, or its pools would be active for a moment.
 final class PoolResources {
-    private static let settlingTime = Duration.milliseconds(500)
+    private static let debounceTime = Duration.milliseconds(500)
     /// How long the ConfigMap waits at most. A server may not say whether it has the resources.
-    private static let patience = Duration.seconds(3)
+    private static let configMapTimeout = Duration.seconds(3)
 
     private let loop: Loop
     private let onRead: ([CustomResource]) -> Void
     private let onConfigMap: (Change) -> Void
-    private var settled: EventLoop.Timer?
+    private var debounceTimer: EventLoop.Timer?
     private var limit: EventLoop.Timer?
     private var manifests = ClusterManifests()
-    private var inForce: [CustomResource] = []
+    private var active: [CustomResource] = []
     /// The changes of the ConfigMap that wait; nil once they do not wait any more.
     private var waiting: [Change]? = []
 
@@ -33,35 +33,35 @@ final class PoolResources {
         self.loop = loop
         self.onRead = onRead
         self.onConfigMap = onConfigMap
-        settled = try loop.timer { [unowned self] in read() }
-        limit = try loop.timer { [unowned self] in release() }
+        debounceTimer = try loop.timer { [unowned self] in deliverResourcesIfChanged() }
+        limit = try loop.timer { [unowned self] in flushConfigMapChanges() }
     }
 
     /// Applies a change of a custom resource. Returns true if the change is deferred: one of the ConfigMap, until it is
     /// known whether there are custom resources.
-    func holdsBack(_ change: Change) -> Bool {
+    func applyOrDeferChange(_ change: Change) -> Bool {
         if waiting != nil, change.kind == .configMap {
-            if waiting?.isEmpty == true { limit?.arm(at: loop.now.advanced(by: Self.patience)) }
+            if waiting?.isEmpty == true { limit?.arm(at: loop.now.advanced(by: Self.configMapTimeout)) }
             waiting?.append(change)
             return true
         }
         guard Kind.custom.contains(change.kind) else { return false }
         manifests.apply(change)
-        let hasNothing = waiting != nil && manifests.inForce.isEmpty
-        settled?.arm(at: loop.now.advanced(by: hasNothing ? .zero : Self.settlingTime))
+        let hasNothing = waiting != nil && manifests.activeResources.isEmpty
+        debounceTimer?.arm(at: loop.now.advanced(by: hasNothing ? .zero : Self.debounceTime))
         return false
     }
 
-    private func read() {
+    private func deliverResourcesIfChanged() {
         guard manifests.isAnswered else { return }
-        if manifests.isComplete, manifests.inForce.text != inForce.text {
-            inForce = manifests.inForce
-            onRead(inForce)
+        if manifests.isComplete, manifests.activeResources.text != active.text {
+            active = manifests.activeResources
+            onRead(active)
         }
-        release()
+        flushConfigMapChanges()
     }
 
-    private func release() {
+    private func flushConfigMapChanges() {
         let changes = waiting ?? []
         waiting = nil
         changes.forEach(onConfigMap)

@@ -43,13 +43,13 @@ package final class PoolsFile {
         self.files = files
         self.report = report
         parser = try PoolsParser(loop: loop, report: report) { [unowned self] input, event in
-            note(input)
+            updateMirrorSource(input)
             deliver(event)
         }
         let (folder, name) = FilePath.split(path)
         do {
             watch = try loop.watch(folder: folder) { [unowned self] changed in
-                if changed == name { read(again: false) }
+                if changed == name { reload(again: false) }
             }
         } catch {
             watchProblem = "\(error): changes to \(path) take effect only after `systemctl reload lbd`"
@@ -58,14 +58,14 @@ package final class PoolsFile {
     }
 
     /// Reads the file and delivers its pools; with `again`, even if it has not changed.
-    func read(again: Bool) {
+    func reload(again: Bool) {
         let bytes: [UInt8]
         do {
             bytes = try File.read(path, limit: YAML.maximumLength + 1)
         } catch {
             let wasThere = contents != nil
             contents = nil
-            if error.code == ENOENT, mirrored != nil { return putBack() }
+            if error.code == ENOENT, mirrored != nil { return restoreMirror() }
             isUnreadable = error.code != ENOENT || wasThere
             let gone = "\(path) was deleted, so its pools are lost when lbd restarts: write it again"
             report.problem(.pools, error.code != ENOENT ? "\(error)" : wasThere ? gone : watchProblem)
@@ -76,13 +76,13 @@ package final class PoolsFile {
         guard again || bytes != contents else { return }
         contents = bytes
         if let mirrored {
-            if bytes != mirrored.bytes { putBack() }
+            if bytes != mirrored.bytes { restoreMirror() }
         } else {
             parser?.parse(.file(bytes, path: path))
         }
     }
 
-    private func putBack() {
+    private func restoreMirror() {
         guard let mirrored else { return }
         report.warn(
             "\(path) mirrors the \(mirrored.origin), so make your edits there; the file has been restored",
@@ -91,21 +91,21 @@ package final class PoolsFile {
     }
 
     /// Parses and delivers the cluster's pools, or an event of their watch.
-    func read(_ input: PoolsParser.Input) { parser?.parse(input) }
+    func parseClusterPools(_ input: PoolsParser.Input) { parser?.parse(input) }
 
-    private func note(_ input: PoolsParser.Input) {
+    private func updateMirrorSource(_ input: PoolsParser.Input) {
         switch input {
         case .resources(let resources):
             hasResources = !resources.isEmpty
-            if !hasResources { endMirror(of: PoolsParser.resources) }
+            if !hasResources { stopMirroring(PoolsParser.resources) }
         case .configMap(.upserted(.configMap(let object))): configMap = "ConfigMap \(object.metadata.key)"
-        case .configMap(.deleted): endMirror(of: configMap)
+        case .configMap(.deleted): stopMirroring(configMap)
         case .configMap, .file: break
         }
     }
 
     /// Writes the text of `source`, which is now active, to the file.
-    func mirror(_ source: PoolsSource) {
+    func writeMirror(of source: PoolsSource) {
         guard var text = source.text else { return }
         var (origin, isThere) = (PoolsParser.resources, hasResources)
         if case .configMap = source { (origin, isThere) = (configMap, true) }
@@ -118,7 +118,7 @@ package final class PoolsFile {
     }
 
     /// Stops mirroring `origin`, which is gone: the file stays as it is and is the source again.
-    private func endMirror(of origin: String) {
+    private func stopMirroring(_ origin: String) {
         if mirrored?.origin == origin { mirrored = nil }
     }
 

@@ -34,7 +34,7 @@ final class PoolsParser {
     private let report: Reporter
     private let deliver: (Input, Balancer.Event) -> Void
     /// The pools that were valid at the last parse; nil while the worker has them.
-    private var right: RightPools? = RightPools()
+    private var lastValid: RightPools? = RightPools()
     /// At most one text of each source.
     private var waiting: [Input] = []
     /// The last reported warnings about ignored parts of the pools.
@@ -56,11 +56,11 @@ final class PoolsParser {
     }
 
     private func parseNext() {
-        guard let before = right, !waiting.isEmpty else { return }
+        guard let before = lastValid, !waiting.isEmpty else { return }
         let input = waiting.removeFirst()
-        right = nil
-        worker.run({ Parsed(input, after: before) }) { [unowned self] parsed in
-            right = parsed.right
+        lastValid = nil
+        worker.run({ ParsedPools(input, after: before) }) { [unowned self] parsed in
+            lastValid = parsed.right
             if let new = parsed.warnings, new != warnings {
                 warnings = new
                 new.forEach { report.warn($0.description) }
@@ -72,7 +72,7 @@ final class PoolsParser {
 }
 
 /// The result of parsing an input.
-private struct Parsed: Sendable {
+private struct ParsedPools: Sendable {
     var right: RightPools
     var event = Balancer.Event.resourcesVanished
     /// nil unless a valid text was read.
@@ -81,21 +81,21 @@ private struct Parsed: Sendable {
     init(_ input: PoolsParser.Input, after right: RightPools) {
         self.right = right
         switch input {
-        case .file(let bytes, let path): event = read(bytes, file: path) { _ in .file }
-        case .resources(let resources): if !resources.isEmpty { event = read(resources) }
-        case .configMap(.upserted(.configMap(let configMap))): event = read(configMap)
+        case .file(let bytes, let path): event = parseYAML(bytes, file: path) { _ in .file }
+        case .resources(let resources): if !resources.isEmpty { event = parseResources(resources) }
+        case .configMap(.upserted(.configMap(let configMap))): event = parseConfigMap(configMap)
         case .configMap(let change): event = .change(change)
         }
     }
 
-    private mutating func read(_ resources: [CustomResource]) -> Balancer.Event {
+    private mutating func parseResources(_ resources: [CustomResource]) -> Balancer.Event {
         do {
             var found: [Diagnostic] = []
             let reading = try right.read(resources, file: PoolsParser.resources) { found.append($0) }
             warnings = found
             let about = resources.filter { $0.kind == .ipAddressPool }.map(ResourceReference.init)
             let text = Mirror.text(of: reading.pools, manifests: reading.text)
-            return .pools(reading.pools, from: .resources(text: text, about: about), mistakes: reading.mistakes)
+            return .pools(reading.pools, from: .resources(text: text, about: about), mistakes: reading.problems)
         } catch {
             guard let first = error.diagnostics.first, let line = first.location?.line,
                 let resource = resources.resource(atLine: line)
@@ -105,7 +105,7 @@ private struct Parsed: Sendable {
         }
     }
 
-    private mutating func read(_ configMap: ConfigMap) -> Balancer.Event {
+    private mutating func parseConfigMap(_ configMap: ConfigMap) -> Balancer.Event {
         let name = "ConfigMap \(configMap.metadata.key)"
         guard let text = configMap.config else {
             let problem =
@@ -113,16 +113,18 @@ private struct Parsed: Sendable {
                 + "--from-file=config=FILE, and save the file as UTF-8"
             return .poolsRefused(problem: problem, from: .configMap(configMap.metadata, text: ""))
         }
-        return read(Array(text.utf8), file: name) { .configMap(configMap.metadata, text: $0) }
+        return parseYAML(Array(text.utf8), file: name) { .configMap(configMap.metadata, text: $0) }
     }
 
     /// `source` makes the source of the pools from the text for the mirror.
-    private mutating func read(_ bytes: [UInt8], file: String, from source: (String) -> PoolsSource) -> Balancer.Event {
+    private mutating func parseYAML(_ bytes: [UInt8], file: String, from source: (String) -> PoolsSource)
+        -> Balancer.Event
+    {
         do {
             var found: [Diagnostic] = []
             let reading = try right.read(bytes, file: file) { found.append($0) }
             warnings = found
-            return .pools(reading.pools, from: source(reading.text), mistakes: reading.mistakes)
+            return .pools(reading.pools, from: source(reading.text), mistakes: reading.problems)
         } catch {
             return .poolsRefused(problem: error.first, from: source(""))
         }

@@ -142,12 +142,12 @@ struct RuntimeFolder {
 
     /// Writes the handover for the next daemon. The file exists when this returns: writes that are queued for a slow SD
     /// card do not delay it.
-    func leave(_ handover: RestartHandover) throws(Errno) {
+    func writeHandover(_ handover: RestartHandover) throws(Errno) {
         try AtomicFile.write(path: handoverPath, contents: Self.encode(handover), mode: 0o600, isDurable: false)
     }
 
     /// Reads what the last daemon left, and deletes it: a later start finds nothing.
-    func takeHandover() -> RestartHandover? {
+    func readAndDeleteHandover() -> RestartHandover? {
         let bytes = try? System.File.read(handoverPath, limit: Self.limitBytes)
         unlink(handoverPath)
         return bytes.flatMap(Self.decode)

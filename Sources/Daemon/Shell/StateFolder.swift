@@ -16,7 +16,7 @@ final class StateFolder {
     /// The features' data, by their keys in the same file.
     var tables: [String: [String: [String]]]
     /// The gossip's data from the last daemon.
-    let gossip: KeptGossip
+    let gossip: SavedGossipState
     /// The previous daemon's client table, as `ClientTableSync` writes it; nil if there is none.
     let clients: [UInt8]?
     /// Why nothing will be kept; nil if there is no problem.
@@ -40,7 +40,7 @@ final class StateFolder {
     init(_ path: String) throws(DaemonError) {
         self.path = path
         do throws(Errno) {
-            (lock, installationID) = try Self.open(path)
+            (lock, installationID) = try Self.createAndLock(path)
             problem = nil
         } catch {
             if error.code == EWOULDBLOCK { throw .alreadyRunning(path: path) }
@@ -52,12 +52,14 @@ final class StateFolder {
         let values = file.flatMap { try? JSONDecoder().decode([String: Value].self, from: Data($0)) }
         tables = values?.compactMapValues(\.table) ?? [:]
         let remembered = tables.removeValue(forKey: "remembered") ?? [:]
-        var saved = tables.removeValue(forKey: "announced").map { Self.saved(announced: $0, remembered: remembered) }
+        var saved = tables.removeValue(forKey: "announced").map {
+            Self.decodeSaved(announced: $0, remembered: remembered)
+        }
         let leases = tables.removeValue(forKey: "leases") ?? [:]
-        saved?.leases = Self.leases(leases)
+        saved?.leases = Self.decodeDHCPLeases(leases)
         self.saved = saved
         let bytes = try? System.File.read("\(path)/gossip.json", limit: 1 << 20)
-        gossip = bytes.flatMap { KeptGossip($0) } ?? KeptGossip()
+        gossip = bytes.flatMap { SavedGossipState($0) } ?? SavedGossipState()
         clients = try? System.File.read("\(path)/clients", limit: 1 << 20)
     }
 
@@ -79,7 +81,7 @@ final class StateFolder {
     }
 
     /// `remembered` has the `namespace/name` of Services, by address.
-    private static func saved(announced: [String: [String]], remembered: [String: [String]]) -> Saved {
+    private static func decodeSaved(announced: [String: [String]], remembered: [String: [String]]) -> Saved {
         // Entries without a valid address or Service name are left out.
         let valid = remembered.compactMap { text, names -> (IPAddress, [ObjectKey])? in
             let keys = names.compactMap { ObjectKey($0) }.sorted()
@@ -90,7 +92,7 @@ final class StateFolder {
     }
 
     /// `table` has the cluster's ID and the holder of each lease, by address.
-    private static func leases(_ table: [String: [String]]) -> Saved.Leases {
+    private static func decodeDHCPLeases(_ table: [String: [String]]) -> Saved.Leases {
         var leases = Saved.Leases()
         for (text, fields) in table.sorted(by: { $0.key < $1.key }) where fields.count >= 2 {
             guard let address = IPAddress(text) else { continue }
@@ -99,13 +101,13 @@ final class StateFolder {
         return leases
     }
 
-    private static func open(_ path: String) throws(Errno) -> (LockFile, String) {
+    private static func createAndLock(_ path: String) throws(Errno) -> (LockFile, String) {
         try Folder.make(path, mode: 0o700)
         let lock = try LockFile("\(path)/lock")
-        return (lock, try installationID(in: path))
+        return (lock, try loadOrCreateInstallationID(in: path))
     }
 
-    private static func installationID(in path: String) throws(Errno) -> String {
+    private static func loadOrCreateInstallationID(in path: String) throws(Errno) -> String {
         let file = "\(path)/instance"
         if let bytes = try? System.File.read(file, limit: 64) {
             let text = String(decoding: bytes, as: UTF8.self).filter { $0.isHexDigit }

@@ -21,7 +21,7 @@ final class Supervision {
 
     /// Requests real-time scheduling and locks the code in memory, so that the daemon waits neither for the CPU nor for
     /// the disk. A failure is only logged.
-    func avoidDelays() {
+    func enableRealTimeAndLockMemory() {
         locker = try? Worker(loop: loop)
         locker?.run {
             Result { () throws(Errno) in try CodeLock.lock() }
@@ -52,7 +52,7 @@ final class Supervision {
 
     /// Tells the service manager that the daemon is ready. This is when the interfaces are known, or cannot be; the
     /// files have been read by then.
-    func becomeReady() {
+    func notifySystemdReady() {
         guard !isReady else { return }
         isReady = true
         ServiceManager.ready()

@@ -40,9 +40,9 @@ struct Account {
         for each in before where isOverdue(each) { end(each) }
         var rest = Dictionary<String, OpenIncident>(current.map { ($0.incident.id, $0) }) { $1 }
         for name in conditions.keys.sorted() {
-            follow(node: name, rest.removeValue(forKey: Fault.incident(ofNode: name)), status)
+            updateIncident(ofNode: name, rest.removeValue(forKey: Fault.incident(ofNode: name)), status)
         }
-        followApps(rest, status)
+        updateAppIncidents(rest, status)
         status.incidents = open.isEmpty ? nil : open.map(\.incident)
         status.nodes = conditions.sorted { $0.key < $1.key }.map(health)
     }
@@ -63,7 +63,7 @@ struct Account {
         return NodeStatus.NodeHealth(name: name, state: state, reason: reason)
     }
 
-    private mutating func follow(node name: String, _ before: OpenIncident?, _ status: NodeStatus) {
+    private mutating func updateIncident(ofNode name: String, _ before: OpenIncident?, _ status: NodeStatus) {
         let id: String = Fault.incident(ofNode: name)
         let isIsolated: Bool = name == situation.nodeName && situation.isIsolated
         let condition: NodeCondition = conditions[name] ?? .unknown
@@ -96,14 +96,14 @@ struct Account {
             next.incident.effects = "This node cannot tell which apps are down."
             return open.append(next)
         }
-        note(down[id] ?? [], in: &next)
-        followServices(of: &next, on: name)
+        recordAffectedApps(down[id] ?? [], in: &next)
+        updateAffectedServices(of: &next, on: name)
         next.incident.effects = Effects(next, down: down[id] ?? [], status, situation, apps: inventory).ofNode(name)
         open.append(next)
     }
 
     /// Records which Services are down with the node, and which apps have moved away from it.
-    private func followServices(of open: inout OpenIncident, on node: String) {
+    private func updateAffectedServices(of open: inout OpenIncident, on node: String) {
         let id: String = open.incident.id
         let isDown = { (key: ObjectKey) in faults.ofPods(of: key)?.incidents.contains(id) == true }
         for key in open.services.compactMap({ ObjectKey($0) }) where !isDown(key) {
@@ -128,7 +128,7 @@ struct Account {
     // MARK: Apps
 
     /// Updates the incidents that are no node's. `before` has them, and those of nodes that were deleted.
-    private mutating func followApps(_ before: [String: OpenIncident], _ status: NodeStatus) {
+    private mutating func updateAppIncidents(_ before: [String: OpenIncident], _ status: NodeStatus) {
         let order: [String] = before.values.sorted {
             ($0.incident.start, $0.incident.id) < ($1.incident.start, $1.incident.id)
         }
@@ -154,14 +154,14 @@ struct Account {
             let isStarting: Bool =
                 situation.hasJustBooted && before[id]?.incident.kind ?? Incident.starting == Incident.starting
             (next.incident.kind, next.lastSeen) = (isStarting ? Incident.starting : outage.kind, nil)
-            note(entries, in: &next)
+            recordAffectedApps(entries, in: &next)
             let behind: String? = Effects(next, down: entries, status, situation, apps: inventory).ofController
             next.incident.effects = shortened("\(first.app.object): \(outage.cause).") + (behind.map { " \($0)" } ?? "")
             open.append(next)
         }
     }
 
-    private func note(_ entries: [Inventory.Entry], in open: inout OpenIncident) {
+    private func recordAffectedApps(_ entries: [Inventory.Entry], in open: inout OpenIncident) {
         open.incident.apps = Array(Words.distinct(entries.map(\.app.name)).prefix(Self.nameLimit))
         open.affected = Array(Words.distinct(open.affected + open.incident.apps).prefix(Self.nameLimit))
     }

@@ -65,7 +65,7 @@ struct Chronicle: Sendable {
     /// Adds the account to `status`, and keeps it. Returns the incidents that have ended.
     @discardableResult
     mutating func update(_ status: inout NodeStatus, in situation: Situation, at moment: Moment) -> [Incident] {
-        follow(moment)
+        correctForTimeJump(moment)
         let now: Int = moment.seconds
         let account = Account(&status, in: situation, after: open, nowSeconds: now)
         open = account.open
@@ -87,7 +87,7 @@ struct Chronicle: Sendable {
     }
 
     /// Notices that the clock was set. The time in which it was wrong is not known, and its incidents get true times.
-    private mutating func follow(_ moment: Moment) {
+    private mutating func correctForTimeJump(_ moment: Moment) {
         let step: Int = last.map { moment.seconds - $0.seconds - (moment.steadySeconds - $0.steadySeconds) } ?? 0
         last = moment
         if abs(step) > Self.stepSeconds {

@@ -57,7 +57,7 @@ struct Faults {
         if let nodes = unanswered[key] { return fault(of: key, on: nodes) }
         guard places.allSatisfy({ conditions[$0] == .unreachable || conditions[$0] == .unknown }) else { return nil }
         var fault: Fault = .doubt(
-            .nodeDown, cause: "its pods are on \(places.named), whose state this node does not know",
+            .nodeDown, cause: "its pods are on \(places.nodeListText), whose state this node does not know",
             advice: "Run lbd doctor on another node.")
         fault.outage.nodes = places.sorted()
         return fault
@@ -69,7 +69,7 @@ struct Faults {
             var outage = Overview.Outage(nodesDown: failed)
             let isOffline: Bool = failed.contains { conditions[$0] == .unreachable }
             if !isOffline {
-                outage.cause = "Kubernetes on \(failed.named) is not responding, so its pods get no traffic"
+                outage.cause = "Kubernetes on \(failed.nodeListText) is not responding, so its pods get no traffic"
                 outage.advice = "Check that k3s or the kubelet runs there."
             }
             let words: String = isOffline ? "its node is offline" : "its node has failed"
@@ -77,7 +77,7 @@ struct Faults {
         }
         let open: [String] = nodes.intersection(openNodes).sorted().map(Fault.incident)
         let outage = Overview.Outage(
-            .noEndpoints, cause: "its pods are not ready yet after the outage of \(nodes.named)",
+            .noEndpoints, cause: "its pods are not ready yet after the outage of \(nodes.nodeListText)",
             advice: "Wait a minute, then check them:", command: "kubectl get pods -n \(key.namespace)")
         return Fault(outage: outage, words: "starting", incidents: open.isEmpty ? ["pods/\(key)"] : open)
     }
@@ -141,14 +141,14 @@ struct Faults {
             behind?.outage.cause = "it needs the ingress controller \(key): \(cause)"
             behind?.controller = key
         }
-        let own: Fault? = mistake(in: rule, of: route)
+        let own: Fault? = configurationFault(in: rule, of: route)
         let isTraefik: Bool =
             route.kind == .ingressRoute || controller.flatMap { routing.services[$0.key] }?.isTraefik == true
         return [own, behind].first { $0?.state == .down }
             ?? own ?? behind ?? doubt(about: rule, in: route, isTraefik: isTraefik)
     }
 
-    private func mistake(in rule: WebRoute.Rule, of route: WebRoute) -> Fault? {
+    private func configurationFault(in rule: WebRoute.Rule, of route: WebRoute) -> Fault? {
         let key: ObjectKey = route.metadata.key
         func invalid(_ words: String, _ cause: String, _ advice: String) -> Fault {
             let outage = Overview.Outage(.badRoute, cause: cause, advice: advice, command: route.describeCommand)

@@ -20,7 +20,7 @@ struct Links {
 
     /// Whether the entrances of a route get tiles.
     mutating func wantsTiles(_ route: WebRoute) -> Bool {
-        let unknown = Spelling.unknownAnnotations(
+        let unknown = Spelling.unknownAnnotationWarnings(
             route.annotations.keys, among: ["names", "tile", "title", "web-port"])
         notes += unknown.prefix(1).map { "\(route.title): \($0)" }
         return wantsTile(route.annotations, of: route.title, ports: nil)
@@ -58,7 +58,7 @@ struct Links {
             let port = ports == nil ? "a port number" : "the name or number of one of its TCP ports"
             ignored.append((WebPort.annotation, "\(port), with `https:` before it for TLS"))
         }
-        let wish = annotations[Service.tileAnnotation].flatMap(Service.trimmed)?.lowercased() ?? "true"
+        let wish = annotations[Service.tileAnnotation].flatMap(Service.trimmingWhitespace)?.lowercased() ?? "true"
         if Bool(wish) == nil { ignored.append((Service.tileAnnotation, "`false` to hide the tile")) }
         for (annotation, expected) in ignored {
             let text = shortened(annotations[annotation] ?? "", limit: TextLimit.name)

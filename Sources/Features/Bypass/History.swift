@@ -47,7 +47,7 @@ struct History: Hashable, Codable, Sendable {
     }
 
     /// Records the present `ports`. Returns the nodes of which an endpoint has just been dropped.
-    mutating func note(_ ports: [ServicePort], _ failures: [String: Failure]) -> Set<String> {
+    mutating func updateEndpoints(_ ports: [ServicePort], _ failures: [String: Failure]) -> Set<String> {
         var serving: [ServicePort.ID: Set<SocketAddress>] = [:]
         for port in ports {
             serving[port.id, default: []].formUnion(port.servingAddresses)

@@ -20,11 +20,11 @@ struct Host {
     var isAlive: Bool { state?.daemon == .alive && state?.reachability == .reachable }
 
     /// Applies the verdict, which is nil for this node. Until `reconnectedAt`, kube-proxy may lack the API server.
-    mutating func follow(_ new: HostState?, reconnectedAt: Instant?, at now: Instant) {
+    mutating func updateState(_ new: HostState?, reconnectedAt: Instant?, at now: Instant) {
         if let new, let cause = cause(after: new) { incident.enter(cause, daemon: new.process, at: now) }
         state = new
-        if let liveProcess { incident.hear(daemon: liveProcess, at: now) }
-        incident.follow(reconnectedAt: reconnectedAt, mayReset: new?.isCertain == true, at: now)
+        if let liveProcess { incident.recordLiveDaemon(liveProcess, at: now) }
+        incident.updateTimers(reconnectedAt: reconnectedAt, mayReset: new?.isCertain == true, at: now)
         incident.advance(to: now)
     }
 

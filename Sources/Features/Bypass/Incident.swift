@@ -58,7 +58,7 @@ struct Incident {
 
     /// Stops and starts the timers. Time without the API server does not count, since Kubernetes learns nothing then;
     /// `reconnectedAt` is nil meanwhile, and otherwise when kube-proxy will have the server back.
-    mutating func follow(reconnectedAt: Instant?, mayReset: Bool, at now: Instant) {
+    mutating func updateTimers(reconnectedAt: Instant?, mayReset: Bool, at now: Instant) {
         func deadline(_ running: Instant?, _ limit: Duration) -> Instant? {
             reconnectedAt.map { max($0, running ?? now.advanced(by: limit)) }
         }
@@ -90,7 +90,7 @@ struct Incident {
     }
 
     /// Records that this process is heard on the node.
-    mutating func hear(daemon: UInt64, at now: Instant) {
+    mutating func recordLiveDaemon(_ daemon: UInt64, at now: Instant) {
         if let due = settlesAt, now < due { return }
         if failure?.cause == .recovering, failure?.daemon == daemon { failure?.isIntact = true }
     }
@@ -99,7 +99,7 @@ struct Incident {
     mutating func confirm(daemon: UInt64) { if failure?.isRouted == true { failure?.daemon = daemon } }
 
     /// Records how the probe of an endpoint has ended.
-    mutating func hear(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
+    mutating func recordProbeResult(_ result: ConnectOutcome, from endpoint: SocketAddress, _ target: Probes.Target) {
         guard var changed = failure, changed.cause == .recovering else { return }
         switch result {
         // No NetworkPolicy keeps a node from its own pods, so this one is gone.
@@ -113,7 +113,7 @@ struct Incident {
     }
 
     /// Records that Kubernetes has dropped an endpoint.
-    mutating func noteDrop(at now: Instant) {
+    mutating func recordDroppedEndpoint(at now: Instant) {
         failure?.isLagging = true
         lagEndsAt = nil
         if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }

@@ -39,9 +39,9 @@ struct Plan: Sendable {
         _ surroundings: Surroundings
     ) {
         (self.failures, self.surroundings, outcome.history) = (failures, surroundings, history)
-        outcome.newDrops = outcome.history.note(ports, failures)
+        outcome.newDrops = outcome.history.updateEndpoints(ports, failures)
         for node in outcome.newDrops { self.failures[node]?.isLagging = true }
-        let judge = Judge(ports, self.failures, outcome.history)
+        let judge = EndpointEvaluator(ports, self.failures, outcome.history)
         for port in ports where !port.frontends.isEmpty || port.isIngressBackend {
             let avoided = judge.avoided(in: port)
             for each in avoided { watch(each, of: port) }
@@ -80,7 +80,7 @@ struct Plan: Sendable {
     }
 
     /// The endpoints that are to get the connections of `port`.
-    private static func living(in port: ServicePort, besides avoided: [Standing]) -> [ServicePort.Endpoint] {
+    private static func living(in port: ServicePort, besides avoided: [AvoidedEndpoint]) -> [ServicePort.Endpoint] {
         let addresses = Set(avoided.map(\.endpoint.address))
         let others = port.endpoints.filter { !addresses.contains($0.address) }
         let ready = others.filter { $0.condition == .ready }
@@ -93,7 +93,7 @@ struct Plan: Sendable {
             ? others.filter { $0.condition == .draining } : doubtful.filter { $0.kind == .unrouted }.map(\.endpoint)
     }
 
-    private mutating func add(_ port: ServicePort, avoiding avoided: [Standing], isLagging: Bool) {
+    private mutating func add(_ port: ServicePort, avoiding avoided: [AvoidedEndpoint], isLagging: Bool) {
         let living = Self.living(in: port, besides: avoided)
         let replacesPods = port.isIngressBackend && port.transport == .tcp
         guard !living.isEmpty else {
@@ -103,7 +103,7 @@ struct Plan: Sendable {
             }
             let unreachable = port.endpoints.filter { $0.node.flatMap { failures[$0] }?.cause == .unreachable }
             let recovering = avoided.filter { $0.cause == .recovering && $0.kind == .suspect }.map(\.endpoint)
-            for endpoint in unreachable + recovering { note(port, at: endpoint) { $0.isDown = true } }
+            for endpoint in unreachable + recovering { recordImpact(on: port, at: endpoint) { $0.isDown = true } }
             return
         }
         let livingAddresses = Set(living.map(\.address.address))
@@ -111,7 +111,9 @@ struct Plan: Sendable {
         guard !dead.isEmpty || isLagging else { return }
         let suspects = dead.filter { $0.kind == .suspect }.map(\.endpoint)
         guard let transport = port.transport else {
-            for endpoint in suspects { note(port, at: endpoint) { $0.exception = "lbd does not redirect SCTP" } }
+            for endpoint in suspects {
+                recordImpact(on: port, at: endpoint) { $0.exception = "lbd does not redirect SCTP" }
+            }
             return
         }
         let local = living.filter { $0.node == surroundings.nodeName && !$0.isOnHostNetwork }
@@ -125,7 +127,9 @@ struct Plan: Sendable {
             table.dead[destination] = Set(dead.map(\.endpoint.address.address))
         }
         for each in dead { deadNodes[each.endpoint.address.address] = each.node }
-        for endpoint in suspects where !port.frontends.isEmpty { note(port, at: endpoint) { $0.isRedirected = true } }
+        for endpoint in suspects where !port.frontends.isEmpty {
+            recordImpact(on: port, at: endpoint) { $0.isRedirected = true }
+        }
         guard replacesPods else { return }
         let replaced = dead.filter { !$0.isReused }
         // An earlier bypass may have sent a connection for any of the pods to one that is dead now.
@@ -137,7 +141,7 @@ struct Plan: Sendable {
     }
 
     /// Redirects the connections that ingress controllers make to a dead pod's own address.
-    private mutating func replace(_ dead: Standing, of port: ServicePort, by living: [SocketAddress]) {
+    private mutating func replace(_ dead: AvoidedEndpoint, of port: ServicePort, by living: [SocketAddress]) {
         let destination = Destination(transport: .tcp, address: dead.endpoint.address)
         // For a pod of several Services, only a pod of all of them will do.
         let common = table.routes[destination].map { living.filter($0.living.contains) } ?? living
@@ -145,7 +149,7 @@ struct Plan: Sendable {
         let distinction = dead.endpoint.distinction
         table.routes[destination] = distinction == nil ? Route(scope: .node, choice: .sticky, living: common) : .nowhere
         guard dead.kind == .suspect else { return }
-        note(port, at: dead.endpoint) {
+        recordImpact(on: port, at: dead.endpoint) {
             guard let distinction else {
                 $0.isRedirected = true
                 return
@@ -155,7 +159,7 @@ struct Plan: Sendable {
     }
 
     /// Has an endpoint of a recovering node probed. For a dropped one, that shows whether a pod has its address.
-    private mutating func watch(_ avoided: Standing, of port: ServicePort) {
+    private mutating func watch(_ avoided: AvoidedEndpoint, of port: ServicePort) {
         guard avoided.cause == .recovering else { return }
         let isAwaited = avoided.kind != .dropped || failures[avoided.node]?.isPresumed == true && !avoided.isReused
         if isAwaited { outcome.awaited.insert(avoided.node) }
@@ -167,8 +171,8 @@ struct Plan: Sendable {
             isOnHostNetwork: endpoint.isOnHostNetwork)
     }
 
-    private mutating func note(
-        _ port: ServicePort, at endpoint: ServicePort.Endpoint, _ change: (inout Outcome.Impact) -> Void
+    private mutating func recordImpact(
+        on port: ServicePort, at endpoint: ServicePort.Endpoint, _ change: (inout Outcome.Impact) -> Void
     ) {
         guard let node = endpoint.node else { return }
         let isKnown = outcome.impacts[node]?.last?.service == port.service

@@ -26,7 +26,7 @@ struct Probes {
     var nextDeadline: Instant? { targets.isEmpty ? nil : dueAt }
 
     /// The endpoints to connect to now.
-    mutating func takeDue(at now: Instant) -> [SocketAddress] {
+    mutating func drainDue(at now: Instant) -> [SocketAddress] {
         guard !targets.isEmpty, dueAt <= now else { return [] }
         dueAt = now.advanced(by: Self.period)
         if waiting.isEmpty { waiting = targets.keys.sorted() }

@@ -14,10 +14,11 @@ struct Report: Sendable {
     private var failures: [String: Failure] = [:]
 
     /// Records the outcome of the plan for the failures `new`. Returns the lines and Events for what has changed.
-    mutating func adopt(_ fresh: Outcome, of new: [String: Failure], writesEvents: Bool) -> [Instance.Directive] {
+    mutating func adopt(_ fresh: Outcome, of new: [String: Failure], writesEvents: Bool) -> [BypassController.Directive]
+    {
         let old = self
         (outcome, failures) = (fresh, new)
-        var directives: [Instance.Directive] = []
+        var directives: [BypassController.Directive] = []
         if let problem = outcome.problem, problem != old.outcome.problem {
             directives.append(.log("\(problem): failed nodes are not bypassed", .cannotBypass))
         }
@@ -51,11 +52,11 @@ struct Report: Sendable {
             + "Service\(services.count == 1 ? "" : "s"): \(names.joined(separator: ", "))"
     }
 
-    private func details(of node: String, _ cause: Failure.Cause, writesEvents: Bool) -> [Instance.Directive] {
+    private func details(of node: String, _ cause: Failure.Cause, writesEvents: Bool) -> [BypassController.Directive] {
         let impacts = outcome.impacts[node] ?? []
         let notable = impacts.filter { $0.isDown || $0.exception != nil }
         let worstFirst = notable + impacts.lazy.filter { !$0.isDown && $0.exception == nil }.prefix(Self.eventLimit)
-        return worstFirst.prefix(Self.eventLimit).flatMap { impact -> [Instance.Directive] in
+        return worstFirst.prefix(Self.eventLimit).flatMap { impact -> [BypassController.Directive] in
             let text = entry(impact, node, cause, seconds: 0).sentence
             let reason = impact.isDown ? "EndpointsUnreachable" : "BypassingNode"
             return (impact.exception != nil ? [.log(text, .cannotBypass)] : [])

@@ -18,7 +18,9 @@ struct Leftovers {
     private var probed: Set<SocketAddress> = []
 
     /// The `listing` without the connections to pods that are gone. Has its unlisted endpoints probed.
-    mutating func remove(from listing: Listing, at now: Instant, _ directives: inout [Instance.Directive]) -> Listing {
+    mutating func remove(from listing: Listing, at now: Instant, _ directives: inout [HandoverController.Directive])
+        -> Listing
+    {
         gone = gone.filter { now < $0.value }
         for endpoint in listing.unlisted.sorted() where probed.count < Self.limit && probed.insert(endpoint).inserted {
             directives.append(.connect(endpoint))
@@ -29,7 +31,7 @@ struct Leftovers {
     }
 
     /// Records how a probe has ended.
-    mutating func note(_ outcome: ConnectOutcome, of endpoint: SocketAddress, at now: Instant) {
+    mutating func recordProbeResult(_ outcome: ConnectOutcome, of endpoint: SocketAddress, at now: Instant) {
         probed.remove(endpoint)
         gone[endpoint] = outcome == .accepted ? nil : now.advanced(by: Self.lifetime)
     }

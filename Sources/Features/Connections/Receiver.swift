@@ -90,13 +90,13 @@ struct Receiver {
     }
 
     /// The requests after a failover that have been carried out since the last call.
-    mutating func takeRecovered() -> [HandoverRequest] {
+    mutating func drainRecovered() -> [HandoverRequest] {
         defer { recovered = [] }
         return recovered
     }
 
     /// Handles a reply.
-    mutating func receive(_ reply: Message, at now: Instant, _ directives: inout [Instance.Directive]) {
+    mutating func receive(_ reply: Message, at now: Instant, _ directives: inout [HandoverController.Directive]) {
         guard reply.number == call?.message.number, reply.sender == call?.node, let (round, step) = current else {
             return
         }
@@ -110,7 +110,7 @@ struct Receiver {
                         + "client by an interface that lbd does not use", &directives)
             } else if hasMore, !connections.isEmpty, listing.connections.count < Listing.limit {
                 current?.step = .listing(listing, page: page + 1)
-                ask(reply.sender, .next(page: page + 1), at: now)
+                startRequest(to: reply.sender, .next(page: page + 1), at: now)
             } else if round.mayCancel {
                 (current, call) = ((round, .checking(listing, [])), nil)
                 let wanted = listing.connections.filter { round.request.addresses.contains($0.destination.address) }
@@ -121,14 +121,16 @@ struct Receiver {
             }
         case (.checking(let listing, let rest), .done): check(listing, rest, at: now, &directives)
         case (.checking, .unknown): postpone(Installation.untracked(on: reply.sender), &directives)
-        case (.telling(let rest), .done): tell(rest, at: now, &directives)
+        case (.telling(let rest), .done): startNextRequestOrEndRound(rest, at: now, &directives)
         case (_, .busy): if !round.isOverdue(at: now) { call?.attemptCount = 0 }
         default: break
         }
     }
 
     /// Handles the end of a `Directive.examine` or `install`.
-    mutating func finish(_ installation: Installation, at now: Instant, _ directives: inout [Instance.Directive]) {
+    mutating func finish(
+        _ installation: Installation, at now: Instant, _ directives: inout [HandoverController.Directive]
+    ) {
         guard let (round, step) = current, call == nil else { return }
         if round.mayCancel, installation.moved.isEmpty, installation.strandedCount > 0 || installation.problem != nil {
             let reason =
@@ -140,11 +142,11 @@ struct Receiver {
         }
         current?.round.movedCount += installation.moved.count
         current?.round.strandedCount += installation.strandedCount
-        tell(installation.requests(donor: round.request.donor), at: now, &directives)
+        startNextRequestOrEndRound(installation.requests(donor: round.request.donor), at: now, &directives)
     }
 
     /// Begins a round, and sends or repeats a request, if that is due.
-    mutating func act(at now: Instant, _ directives: inout [Instance.Directive]) {
+    mutating func act(at now: Instant, _ directives: inout [HandoverController.Directive]) {
         if let call, call.dueAt <= now, call.attemptCount == Self.attemptLimit { giveUp(call, at: now, &directives) }
         if current == nil { beginRound(at: now) }
         guard let call, call.dueAt <= now else { return }
@@ -154,7 +156,7 @@ struct Receiver {
     }
 
     /// Sends `hold` to the participants, if that is due. Returns whether it was.
-    mutating func renewHold(at now: Instant, _ directives: inout [Instance.Directive]) -> Bool {
+    mutating func renewHold(at now: Instant, _ directives: inout [HandoverController.Directive]) -> Bool {
         if let holdAt, now < holdAt { return false }
         let rounds = (waiting + (current.map { [$0.round] } ?? [])).filter { !$0.mayCancel && !$0.isOverdue(at: now) }
         holdAt = rounds.isEmpty ? nil : now.advanced(by: Self.holdPeriod)
@@ -171,24 +173,24 @@ struct Receiver {
         let round = waiting.remove(at: index)
         guard let first = round.request.addresses.min(), let last = round.request.addresses.max() else { return }
         current = (round, .listing(Listing(), page: 0))
-        ask(round.request.donor, .list(first...last), at: now)
+        startRequest(to: round.request.donor, .list(first...last), at: now)
     }
 
-    private mutating func ask(_ node: String, _ body: Message.Body, at now: Instant) {
+    private mutating func startRequest(to node: String, _ body: Message.Body, at now: Instant) {
         number &+= 1
         call = Call(message: Message(sender: nodeName, number: number, body), node: node, dueAt: now)
     }
 
     private mutating func check(
         _ listing: Listing, _ checks: ArraySlice<Installation.Check>, at now: Instant,
-        _ directives: inout [Instance.Directive]
+        _ directives: inout [HandoverController.Directive]
     ) {
         guard let next = checks.first else { return install(listing, &directives) }
         current?.step = .checking(listing, checks.dropFirst())
-        ask(next.node, .check(next.entries), at: now)
+        startRequest(to: next.node, .check(next.entries), at: now)
     }
 
-    private mutating func install(_ listing: Listing, _ directives: inout [Instance.Directive]) {
+    private mutating func install(_ listing: Listing, _ directives: inout [HandoverController.Directive]) {
         guard var round = current?.round else { return }
         let addresses = Set(round.request.addresses)
         let new = listing.connections.filter {
@@ -199,22 +201,23 @@ struct Receiver {
         directives.append(.install(new, participants: round.request.participants.union([nodeName]), mode))
     }
 
-    private mutating func tell(
-        _ requests: [(node: String, body: Message.Body)], at now: Instant, _ directives: inout [Instance.Directive]
+    private mutating func startNextRequestOrEndRound(
+        _ requests: [(node: String, body: Message.Body)], at now: Instant,
+        _ directives: inout [HandoverController.Directive]
     ) {
         guard let next = requests.first else { return endRound(hasFailed: false, at: now, &directives) }
         current?.step = .telling(Array(requests.dropFirst()))
-        ask(next.node, next.body, at: now)
+        startRequest(to: next.node, next.body, at: now)
     }
 
-    private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [Instance.Directive]) {
+    private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [HandoverController.Directive]) {
         guard let (round, step) = current else { return }
         if case .telling(let rest) = step {
             // Half of a handover would break the connections, so a node gets the grace time, unless the owner must go.
             let isUrgent = !round.request.isOptional && !round.request.isFailover
             let isLate = isUrgent || round.dueAt.advanced(by: HostState.graceTime) <= now
             let again = isLate ? [] : [(call.node, call.message.body)] + rest.filter { $0.node == call.node }
-            return tell(rest.filter { $0.node != call.node } + again, at: now, &directives)
+            return startNextRequestOrEndRound(rest.filter { $0.node != call.node } + again, at: now, &directives)
         }
         guard !round.mayCancel else {
             return postpone("\"\(call.node)\" does not reply, or its lbd is too old", &directives)
@@ -222,7 +225,8 @@ struct Receiver {
         endRound(hasFailed: true, at: now, &directives)
     }
 
-    private mutating func endRound(hasFailed: Bool, at now: Instant, _ directives: inout [Instance.Directive]) {
+    private mutating func endRound(hasFailed: Bool, at now: Instant, _ directives: inout [HandoverController.Directive])
+    {
         guard var round = current?.round else { return }
         (current, call) = (nil, nil)
         if round.index == 0, !hasFailed {
@@ -249,7 +253,7 @@ struct Receiver {
                     + "\"\(round.request.donor)\"\(rest)", .connectionsMoved))
     }
 
-    private mutating func postpone(_ reason: String, _ directives: inout [Instance.Directive]) {
+    private mutating func postpone(_ reason: String, _ directives: inout [HandoverController.Directive]) {
         guard let request = current?.round.request else { return }
         (current, call) = (nil, nil)
         release(request.donor, &directives)
@@ -263,7 +267,7 @@ struct Receiver {
     }
 
     /// Tells the previous owner that it may exit, unless another round needs it.
-    private func release(_ donor: String, _ directives: inout [Instance.Directive]) {
+    private func release(_ donor: String, _ directives: inout [HandoverController.Directive]) {
         guard !waiting.contains(where: { $0.request.donor == donor }) else { return }
         directives.append(.send(Message(sender: nodeName, number: number, .end), to: donor))
     }

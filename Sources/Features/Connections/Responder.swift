@@ -29,7 +29,7 @@ struct Responder {
     var nextDeadline: Instant? { callers.values.lazy.map(\.endsAt).min() }
 
     /// Handles a request.
-    mutating func receive(_ request: Message, at now: Instant, _ directives: inout [Instance.Directive]) {
+    mutating func receive(_ request: Message, at now: Instant, _ directives: inout [HandoverController.Directive]) {
         let (name, known) = (request.sender, callers[request.sender])
         guard request.body != .end else {
             callers[name] = nil
@@ -63,7 +63,7 @@ struct Responder {
     mutating func keep(_ name: String, at now: Instant) { callers[name]?.endsAt = now.advanced(by: Self.idleTime) }
 
     /// The kernel has made the list for the node `name`.
-    mutating func finish(for name: String, listing: Listing, _ directives: inout [Instance.Directive]) {
+    mutating func finish(for name: String, listing: Listing, _ directives: inout [HandoverController.Directive]) {
         let parts = listing.connections.isEmpty ? [[]] : Message.pages(of: listing.connections)
         let pages = parts.indices.map {
             Message.Body.page(parts[$0], hasMore: $0 < parts.count - 1, isCut: listing.isCut)
@@ -73,7 +73,8 @@ struct Responder {
     }
 
     /// The kernel has done the job for the node `name`.
-    mutating func finish(for name: String, with body: Message.Body, _ directives: inout [Instance.Directive]) {
+    mutating func finish(for name: String, with body: Message.Body, _ directives: inout [HandoverController.Directive])
+    {
         callers[name]?.reply = body
         reply(to: name, &directives)
     }
@@ -81,7 +82,7 @@ struct Responder {
     /// Forgets the callers that have been idle.
     mutating func act(at now: Instant) { callers = callers.filter { now < $0.value.endsAt } }
 
-    private func reply(to name: String, _ directives: inout [Instance.Directive]) {
+    private func reply(to name: String, _ directives: inout [HandoverController.Directive]) {
         guard let caller = callers[name] else { return }
         directives.append(.send(Message(sender: nodeName, number: caller.number, caller.reply ?? .busy), to: name))
     }

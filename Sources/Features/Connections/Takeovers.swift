@@ -35,7 +35,7 @@ struct Takeovers {
 
     private struct Takeover {
         /// The nodes that may have connections of the address, or pods of those.
-        var absent: Set<String>
+        var unreachableNodes: Set<String>
         /// Those of them that are back.
         var returned: Set<String> = []
         /// Those that have handed their connections over since the last one returned.
@@ -88,26 +88,26 @@ struct Takeovers {
         let isHeld = request.isFailover && !mutations.contains(.hasNoGrace)
         for address in request.addresses {
             let old = byAddress[address]
-            let absent = request.absent.union(old.map { $0.absent.subtracting($0.fetched) } ?? [])
+            let absent = request.absent.union(old.map { $0.unreachableNodes.subtracting($0.fetched) } ?? [])
             let endsAt = isHeld ? now.advanced(by: HostState.graceTime) : old?.endsAt ?? now
             // Those that are back already wait for the next review, in case one of them takes the address too.
             let returned = absent.intersection(request.participants).subtracting([request.donor])
-            byAddress[address] = Takeover(absent: absent, returned: returned, since: now, endsAt: endsAt)
+            byAddress[address] = Takeover(unreachableNodes: absent, returned: returned, since: now, endsAt: endsAt)
         }
         if request.isFailover { requested += request.addresses }
         surroundings.participants = request.participants
         surroundings.owned.subtract(request.addresses)
     }
 
-    mutating func follow(_ new: Surroundings, at now: Instant) {
+    mutating func updateSurroundings(_ new: Surroundings, at now: Instant) {
         // The connections to the pods of a node that fails later have to wait for that node too.
         for (address, takeover) in byAddress
-        where !takeover.absent.isEmpty && !new.unreachable.isSubset(of: takeover.absent) {
-            byAddress[address]?.absent.formUnion(new.unreachable)
+        where !takeover.unreachableNodes.isEmpty && !new.unreachable.isSubset(of: takeover.unreachableNodes) {
+            byAddress[address]?.unreachableNodes.formUnion(new.unreachable)
         }
         let exposed = !new.isCutOff ? [] : surroundings.isCutOff ? new.owned.subtracting(surroundings.owned) : new.owned
         for address in exposed where byAddress[address] == nil {
-            byAddress[address] = Takeover(absent: [], since: now, endsAt: now)
+            byAddress[address] = Takeover(unreachableNodes: [], since: now, endsAt: now)
         }
         (surroundings, hasChanged) = (new, true)
     }
@@ -124,7 +124,7 @@ struct Takeovers {
     }
 
     /// The end of a `Directive.findPods`: the ports whose pods are all on these nodes without a live daemon.
-    mutating func note(_ nodes: [SocketAddress: Set<String>], at now: Instant) {
+    mutating func recordPortsAwaitingPods(_ nodes: [SocketAddress: Set<String>], at now: Instant) {
         for (port, nodes) in nodes where byAddress[port.address] != nil && nodes.isSubset(of: surroundings.unreachable)
         {
             waiting[port] = now.advanced(by: HostState.graceTime)
@@ -133,7 +133,7 @@ struct Takeovers {
     }
 
     /// Does what is due. Returns the handovers to begin.
-    mutating func act(at now: Instant, _ directives: inout [Instance.Directive]) -> [HandoverRequest] {
+    mutating func act(at now: Instant, _ directives: inout [HandoverController.Directive]) -> [HandoverRequest] {
         // With thousands of addresses, a pass for each message of a handover would delay the heartbeats.
         guard hasChanged || surroundings.isCutOff || nextDeadline.map({ $0 <= now }) == true else { return [] }
         hasChanged = false
@@ -145,8 +145,8 @@ struct Takeovers {
         let podless = Set<IPAddress>(waiting.keys.map(\.address))
         let isHolding: Bool = byAddress.contains { $1.holds($0, podless: podless, at: now) }
         let taken: Set<IPAddress> =
-            isDue ? addresses { !$1.absent.isEmpty && $1.holds($0, podless: podless, at: now) } : []
-        let requests = takeRequests(isRepeating: isDue, podless: podless, at: now)
+            isDue ? addresses { !$1.unreachableNodes.isEmpty && $1.holds($0, podless: podless, at: now) } : []
+        let requests = drainDueRequests(isRepeating: isDue, podless: podless, at: now)
         let isFetching = byAddress.contains {
             !$1.returned.isSubset(of: $1.fetched) && surroundings.owned.contains($0)
         }
@@ -166,14 +166,15 @@ struct Takeovers {
         Set(byAddress.compactMap { isIncluded($0, $1) ? $0 : nil })
     }
 
-    private mutating func takeRequests(isRepeating: Bool, podless: Set<IPAddress>, at now: Instant)
+    private mutating func drainDueRequests(isRepeating: Bool, podless: Set<IPAddress>, at now: Instant)
         -> [HandoverRequest]
     {
         var wanted: [String: [IPAddress]] = [:]
         for (address, var takeover) in byAddress {
-            let isQuiet: Bool = takeover.returned.isEmpty && takeover.absent.isDisjoint(with: surroundings.participants)
+            let isQuiet: Bool =
+                takeover.returned.isEmpty && takeover.unreachableNodes.isDisjoint(with: surroundings.participants)
             guard !isQuiet, surroundings.owned.contains(address) else { continue }
-            let returned = takeover.absent.intersection(surroundings.participants)
+            let returned = takeover.unreachableNodes.intersection(surroundings.participants)
             guard returned != takeover.returned || isRepeating else { continue }
             // The connections to the pods of a node that has only now returned could not move before.
             let hasNews = !returned.isSubset(of: takeover.returned)
@@ -204,8 +205,8 @@ struct Takeovers {
         waiting = waiting.filter { now < $0.value }
         let podless = Set<IPAddress>(waiting.keys.map(\.address))
         let over: Set<IPAddress> = addresses { address, takeover in
-            let isAwaited = !takeover.absent.isEmpty && !mutations.contains(.forgetsAbsentOwners)
-            let isComplete = !takeover.fetched.isEmpty && takeover.fetched == takeover.absent
+            let isAwaited = !takeover.unreachableNodes.isEmpty && !mutations.contains(.forgetsLateOwners)
+            let isComplete = !takeover.fetched.isEmpty && takeover.fetched == takeover.unreachableNodes
             return !(isAwaited || takeover.holds(address, podless: podless, at: now)) || isComplete
                 || takeover.since.advanced(by: Self.limit) <= now
         }
@@ -214,7 +215,7 @@ struct Takeovers {
     }
 
     /// Changes the kernel's table, one change at a time.
-    private mutating func apply(at now: Instant, _ directives: inout [Instance.Directive]) {
+    private mutating func apply(at now: Instant, _ directives: inout [HandoverController.Directive]) {
         guard !isApplying else { return }
         let wanted = Held(addresses: addresses { now < $1.endsAt }, ports: Set(waiting.keys))
         if wanted != held {
@@ -229,5 +230,5 @@ struct Takeovers {
 
 extension ClusterView {
     /// The other nodes whose daemons have run and are not heard now.
-    var silentNodes: Set<String> { Set(hosts.filter(\.value.isDaemonMissing).keys) }
+    var nodesMissingDaemon: Set<String> { Set(hosts.filter(\.value.isDaemonMissing).keys) }
 }

@@ -64,13 +64,15 @@ struct Observer: Hashable, Sendable {
                     }),
                 .init(
                     name: "served",
-                    rules: [[isStuck, Self.note(.stuck)]] + clients.map { [Self.source(in: $0), .goto("client")] }),
-                .init(name: "client", rules: [[Self.note(.asked)], [.match(.transport, [6]), Self.note(.opened)]]),
+                    rules: [[isStuck, Self.addToSet(.stuck)]] + clients.map { [Self.source(in: $0), .goto("client")] }),
+                .init(
+                    name: "client",
+                    rules: [[Self.addToSet(.asked)], [.match(.transport, [6]), Self.addToSet(.opened)]]),
                 // After all firewalls.
                 .init(
                     name: "forward", base: .init(hook: .forward, priority: 1_000),
-                    rules: unanswered.map { $0 + [isTranslated, Self.note(.passed)] } + [
-                        isReply + [Self.note(.answered)]
+                    rules: unanswered.map { $0 + [isTranslated, Self.addToSet(.passed)] } + [
+                        isReply + [Self.addToSet(.answered)]
                     ]),
             ])
     }
@@ -84,5 +86,7 @@ struct Observer: Hashable, Sendable {
         return .match(.source, first, mask: zip(first, last).map { ~($0 ^ $1) })
     }
 
-    private static func note(_ record: Record) -> Ruleset.Statement { .update([.replySource], set: record.rawValue) }
+    private static func addToSet(_ record: Record) -> Ruleset.Statement {
+        .update([.replySource], set: record.rawValue)
+    }
 }

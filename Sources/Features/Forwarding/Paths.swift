@@ -15,18 +15,18 @@ struct Paths {
         var confirmations = 0
         /// The other nodes' replies since the last reading.
         var replies: Set<Message.Body> = []
-        var hasWitness = false
+        var hasPeerReply = false
 
         /// One or two may be from before the far node failed, or from after it has recovered.
-        var isConfirmed: Bool { confirmations >= Instance.patience }
+        var isConfirmed: Bool { confirmations >= DataPathChecker.faultThreshold }
         /// Whether the other nodes have had the time to confirm it.
-        var isOverdue: Bool { failures > Instance.patience + 1 }
+        var isOverdue: Bool { failures > DataPathChecker.faultThreshold + 1 }
     }
 
     /// The most paths that are checked at a time for this node, and for others.
     private static let limit = 8
     /// How many nodes are asked after each failed attempt.
-    private static let witnessCount = 3
+    private static let indirectProberCount = 3
 
     private let nodeName: String
     private var checks: [Targets.Path: Check] = [:]
@@ -47,11 +47,11 @@ struct Paths {
 
     /// A lost route is this node's own fault unless others have lost it too, so it also counts if nobody replies.
     var diagnosis: Diagnosis? {
-        let own = checks.filter { $1.isConfirmed || ($1.isOverdue && !$1.hasWitness && lost.contains($0)) }
+        let own = checks.filter { $1.isConfirmed || ($1.isOverdue && !$1.hasPeerReply && lost.contains($0)) }
         return own.keys.min().map { lost.contains($0) ? .noRoute($0) : .unreachable($0) }
     }
 
-    mutating func hear(_ message: Message, _ targets: Targets) {
+    mutating func handleMessage(_ message: Message, _ targets: Targets) {
         guard targets.liveNodes.contains(message.sender) else { return }
         if message.body != .question {
             checks[message.path]?.replies.insert(message.body)
@@ -61,8 +61,10 @@ struct Paths {
     }
 
     /// Evaluates the last attempts and begins the next.
-    mutating func judge(_ reading: Reading, _ targets: Targets, at now: Instant) -> [Instance.Directive] {
-        var directives: [Instance.Directive] = []
+    mutating func evaluateAndProbe(_ reading: Reading, _ targets: Targets, at now: Instant) -> [DataPathChecker
+        .Directive]
+    {
+        var directives: [DataPathChecker.Directive] = []
         for (path, attempt) in attempts.sorted(by: { $0.key < $1.key }) {
             let isReached = attempt.ends.contains { reading.outcomes[$0, default: .failed] != .failed }
             let body: Message.Body = isReached ? .reached : attempt.hasRoute ? .silent : .unrouted
@@ -70,9 +72,9 @@ struct Paths {
             if isReached {
                 // Then the default route leads there.
                 if !attempt.hasRoute { routed.remove(path) }
-                (checks[path], trusted[path]) = (nil, now.advanced(by: Instance.pause))
+                (checks[path], trusted[path]) = (nil, now.advanced(by: DataPathChecker.pause))
             } else {
-                directives += noteFailure(on: path, targets)
+                directives += recordFailureAndAskPeers(on: path, targets)
             }
         }
         routed = routed.union(reading.routes.keys).filter { $0.node != nodeName && targets.liveNodes.contains($0.node) }
@@ -81,7 +83,7 @@ struct Paths {
         lost = routed.filter { targets.samples[$0] != nil && reading.routes[$0] == nil }
         trusted = trusted.filter { now < $0.value }
         checks = checks.filter {
-            targets.samples[$0] != nil && ($1.isConfirmed || now < $1.suspectedAt.advanced(by: Instance.pause))
+            targets.samples[$0] != nil && ($1.isConfirmed || now < $1.suspectedAt.advanced(by: DataPathChecker.pause))
         }
         let answered = targets.paths(to: reading.answered)
         for path in answered { checks[path] = nil }
@@ -94,28 +96,30 @@ struct Paths {
     }
 
     /// Returns the questions to other nodes.
-    private mutating func noteFailure(on path: Targets.Path, _ targets: Targets) -> [Instance.Directive] {
+    private mutating func recordFailureAndAskPeers(on path: Targets.Path, _ targets: Targets) -> [DataPathChecker
+        .Directive]
+    {
         guard var check = checks[path], !check.isConfirmed else { return [] }
         check.failures += 1
         if check.replies.contains(.reached) || (check.replies.contains(.silent) && lost.contains(path)) {
             check.confirmations += 1
         }
-        (check.hasWitness, check.replies) = (check.hasWitness || !check.replies.isEmpty, [])
+        (check.hasPeerReply, check.replies) = (check.hasPeerReply || !check.replies.isEmpty, [])
         checks[path] = check
         // They take turns, since some may be broken too.
         let others = targets.liveNodes.subtracting([nodeName, path.node]).sorted()
-        return (0..<min(Self.witnessCount, others.count)).map {
-            let prober = others[(check.failures * Self.witnessCount + $0) % others.count]
+        return (0..<min(Self.indirectProberCount, others.count)).map {
+            let prober = others[(check.failures * Self.indirectProberCount + $0) % others.count]
             return .post(Message(sender: nodeName, path: path, .question), to: prober)
         }
     }
 
     /// A reply from either the route's gateway or a pod will do: a firewall may guard the one, and a NetworkPolicy the
     /// other. The pod refuses that port, so its program notices nothing.
-    private mutating func beginAttempts(_ reading: Reading, _ targets: Targets) -> [Instance.Directive] {
+    private mutating func beginAttempts(_ reading: Reading, _ targets: Targets) -> [DataPathChecker.Directive] {
         attempts = [:]
         defer { askers = [:] }
-        return Set(checks.keys).union(askers.keys).sorted().flatMap { path -> [Instance.Directive] in
+        return Set(checks.keys).union(askers.keys).sorted().flatMap { path -> [DataPathChecker.Directive] in
             guard let pod = targets.samples[path] else { return [] }
             let route = reading.routes[path]
             let ends = [route?.gateway, pod].compactMap { $0.map { SocketAddress($0, port: targets.gossipPort) } }

@@ -19,16 +19,17 @@ struct Rules {
     init(family: AddressFamily) { self.family = family }
 
     var diagnosis: Diagnosis? {
-        missing == Instance.patience ? .noRules : failures >= Instance.patience ? .untranslated : nil
+        missing == DataPathChecker.faultThreshold
+            ? .noRules : failures >= DataPathChecker.faultThreshold ? .untranslated : nil
     }
 
-    mutating func note(_ targets: Targets, at now: Instant) {
+    mutating func updateTarget(_ targets: Targets, at now: Instant) {
         if let target, targets.clusterIPs.contains(target.address) { return }
         target = targets.clusterIPs.first { $0.address.family == family }.map { ($0, now) }
     }
 
     /// Returns the ClusterIP to try next. `isSuspected` says that clients' packets are not translated.
-    mutating func judge(_ reading: Reading, isSuspected: Bool, at now: Instant) -> SocketAddress? {
+    mutating func evaluate(_ reading: Reading, isSuspected: Bool, at now: Instant) -> SocketAddress? {
         let isTranslated = target.flatMap {
             reading.outcomes[$0.address] == .accepted ? true : reading.translations[$0.address]
         }
@@ -37,20 +38,20 @@ struct Rules {
         } else if isTranslated == true || reading.hasRules[family] == nil {
             // kube-proxy may have changed to iptables-legacy, whose rules nftables does not show.
             missing = nil
-        } else if let count = missing, count < Instance.patience {
+        } else if let count = missing, count < DataPathChecker.faultThreshold {
             missing = reading.isProxyHealthy ? count + 1 : 0
         }
         let isDue = target.map { now >= max(pausedUntil, $0.since.advanced(by: Self.syncTime)) } ?? false
         let begins = isSuspected && isDue
-        if begins { pausedUntil = now.advanced(by: Instance.pause) }
-        if isTranslated == true || (!reading.isProxyHealthy && failures < Instance.patience) {
+        if begins { pausedUntil = now.advanced(by: DataPathChecker.pause) }
+        if isTranslated == true || (!reading.isProxyHealthy && failures < DataPathChecker.faultThreshold) {
             failures = 0
         } else if isTranslated == nil {
             failures = max(failures - 1, 0)
         } else if missing ?? 0 == 0 {
             // The excess outlasts a result that is late.
-            failures = min(failures + 1, 2 * Instance.patience)
+            failures = min(failures + 1, 2 * DataPathChecker.faultThreshold)
         }
-        return begins || failures > 0 || missing ?? 0 >= Instance.patience - 1 ? target?.address : nil
+        return begins || failures > 0 || missing ?? 0 >= DataPathChecker.faultThreshold - 1 ? target?.address : nil
     }
 }

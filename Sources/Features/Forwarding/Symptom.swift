@@ -14,7 +14,9 @@ enum Symptom: Hashable, Comparable, Sendable {
     case unreachable(Targets.Path)
 
     /// How many readings must show it. kube-proxy may take 10 s to write the rules for a new Service.
-    var patience: Int { if case .untranslated = self { Instance.patience + 5 } else { Instance.patience } }
+    var readingThreshold: Int {
+        if case .untranslated = self { DataPathChecker.faultThreshold + 5 } else { DataPathChecker.faultThreshold }
+    }
 
     var service: ObjectKey? {
         switch self {

@@ -18,16 +18,16 @@ struct Warnings {
     private var toldAt: [Symptom: Instant] = [:]
 
     /// The symptoms to warn of now.
-    var current: [Symptom] { evidence.filter { $1.count >= $0.patience }.keys.sorted() }
+    var current: [Symptom] { evidence.filter { $1.count >= $0.readingThreshold }.keys.sorted() }
 
     /// Forgets the symptoms of what is gone.
-    mutating func note(_ targets: Targets) { evidence = evidence.filter { $0.key.concerns(targets) } }
+    mutating func pruneSymptoms(keeping targets: Targets) { evidence = evidence.filter { $0.key.concerns(targets) } }
 
     /// Counts one reading, and returns the warnings for the journal.
-    mutating func judge(seen: Set<Symptom>, refuted: Set<Symptom>, at now: Instant) -> [Symptom] {
+    mutating func updateSymptoms(seen: Set<Symptom>, refuted: Set<Symptom>, at now: Instant) -> [Symptom] {
         evidence = evidence.filter {
             !refuted.contains($0)
-                && now < $1.seenAt.advanced(by: $1.count < $0.patience ? Instance.pause : Self.lifetime)
+                && now < $1.seenAt.advanced(by: $1.count < $0.readingThreshold ? DataPathChecker.pause : Self.lifetime)
         }
         for symptom in seen.subtracting(refuted).sorted() where evidence[symptom] != nil || evidence.count < Self.limit
         {

@@ -100,7 +100,7 @@ struct NameTable {
 
         init(_ text: String, _ wish: Wish) {
             let valid = NameTable.localName(text)
-            (name, isValid, self.wish) = (valid ?? Service.trimmed(text) ?? text, valid != nil, wish)
+            (name, isValid, self.wish) = (valid ?? Service.trimmingWhitespace(text) ?? text, valid != nil, wish)
         }
     }
 
@@ -153,7 +153,7 @@ struct NameTable {
     @discardableResult
     private mutating func grant(_ claim: Claim) -> Bool {
         let (name, wish, service) = (claim.name, claim.wish, claim.wish.service)
-        if let reason = obstacle(to: claim) {
+        if let reason = omissionReason(for: claim) {
             if entries[service.metadata.key]?.contains(where: { $0.name == name }) == true { return true }
             omit(name, of: wish.title, reason)
             return false
@@ -169,7 +169,7 @@ struct NameTable {
         return true
     }
 
-    private func obstacle(to claim: Claim) -> Omission.Reason? {
+    private func omissionReason(for claim: Claim) -> Omission.Reason? {
         guard claim.isValid else { return claim.name.hasPrefix("*") ? .wildcard : .invalid }
         if nodeNames.contains(claim.name) { return .node }
         if let device = reservations.devices[claim.name] { return .device(device.address) }
@@ -188,7 +188,7 @@ struct NameTable {
 
     /// `text` in small letters and without a last dot; nil unless it is a host's name (RFC 1123) in `.local`.
     static func localName(_ text: String) -> String? {
-        guard text.utf8.count <= 512, var name = Service.trimmed(text)?.lowercased() else { return nil }
+        guard text.utf8.count <= 512, var name = Service.trimmingWhitespace(text)?.lowercased() else { return nil }
         if name.hasSuffix(".") { name.removeLast() }
         let areLabels = name.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
             .allSatisfy { (1...63).contains($0.count) && $0.allSatisfy(isInHostNames) }

@@ -98,7 +98,7 @@ struct Names {
             case .send(let message, to: let target, on: let channel):
                 directives.append(.send(message, to: target, on: channel))
             case .heard(let name, let address):
-                if !isOutdated { sightings.note(name, address, at: now) }
+                if !isOutdated { sightings.record(name, address, at: now) }
             }
         }
         return directives
@@ -134,7 +134,7 @@ struct Names {
         guard let confirmedAt = result.confirmedAt else { return directives }
         directives += respond(to: .confirmed(confirmedAt), at: now)
         let lease = view.leases[ReservationStore.leaseName]
-        if store.takeWrite(of: result.text, over: lease, isLeader: view.isLeader, at: now) {
+        if store.beginWriteIfDue(of: result.text, over: lease, isLeader: view.isLeader, at: now) {
             directives.append(.store(result.text))
         }
         if upkeepAt <= now {
@@ -149,7 +149,7 @@ struct Names {
         let new = isOutdated ? [:] : table?.addresses.filter { !$0.value.isEmpty } ?? addresses
         let saving: [Directive] = new == addresses ? [] : [.save(new.mapValues { $0.map(\.description) })]
         addresses = new
-        if view.phase == .aside { return saving + respond(to: .publish([:], withdrawing: false), at: now) }
+        if view.phase == .duplicateName { return saving + respond(to: .publish([:], withdrawing: false), at: now) }
         // A saved address may be another Service's by now, unless this node still announces it.
         let names = table == nil ? new.filter { !view.announced.isDisjoint(with: $0.value) } : new
         return saving + respond(to: .publish(names, withdrawing: withdrawing), at: now)

@@ -27,7 +27,7 @@ struct ReservationStore {
     }
 
     /// Whether to write `text` now: it differs, it is based on the `current` Lease, and it has waited long enough.
-    mutating func takeWrite(of text: String, over current: Lease?, isLeader: Bool, at now: Instant) -> Bool {
+    mutating func beginWriteIfDue(of text: String, over current: Lease?, isLeader: Bool, at now: Instant) -> Bool {
         guard current == lease, text != lease?.addresses ?? "" else {
             writeAt = nil
             return false

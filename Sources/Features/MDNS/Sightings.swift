@@ -13,7 +13,7 @@ struct Sightings {
 
     private var byName: [String: Sighting] = [:]
 
-    mutating func note(_ name: String, _ address: IPAddress, at now: Instant) {
+    mutating func record(_ name: String, _ address: IPAddress, at now: Instant) {
         var sighting = byName[name] ?? Sighting(address: address, firstAt: now, lastAt: now)
         // People know their devices by the IPv4 address.
         if address.family == .ipv4 { sighting.address = address }

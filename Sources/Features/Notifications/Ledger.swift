@@ -95,7 +95,7 @@ struct Ledger: Hashable, Sendable {
     }
 
     /// Records that the user has got `notices`, which were made at `time`.
-    mutating func note(_ notices: [Notice], madeAt time: Int) {
+    mutating func recordDelivered(_ notices: [Notice], madeAt time: Int) {
         for incident in notices.map(\.incident) {
             records[incident.key] = Record(isOpen: incident.end == nil, toldAt: time, start: incident.start)
         }

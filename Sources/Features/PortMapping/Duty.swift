@@ -13,7 +13,7 @@ struct Duty {
     }
 
     /// How long a renewal waits for the API server, before it goes by what was last known.
-    static let patience = Duration.seconds(15)
+    static let serverTimeout = Duration.seconds(15)
     /// How old the last sign of life of the watches may be. The leader renews its Lease every 2 s.
     private static let freshness = Duration.seconds(5)
 
@@ -26,10 +26,10 @@ struct Duty {
     var ranAt: Instant?
     /// Since when its rounds are due without being `isVerified`.
     var unverifiedSince: Instant?
-    var backoff = Backoff(first: Instance.shortestPause, longest: .seconds(30))
+    var backoff = Backoff(first: ForwardScheduler.shortestPause, longest: .seconds(30))
 
     /// When a round that waits for the API server goes ahead.
-    var patienceEnd: Instant? { unverifiedSince?.advanced(by: Self.patience) }
+    var serverDeadline: Instant? { unverifiedSince?.advanced(by: Self.serverTimeout) }
 
     mutating func hasten(to instant: Instant) { dueAt = min(dueAt ?? instant, instant) }
 

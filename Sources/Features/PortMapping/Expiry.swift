@@ -12,7 +12,7 @@ struct Expiry {
     var deadlines: [Instant] { lapses.values.map { $0.advanced(by: Self.margin) } }
 
     /// Records that exactly these entries are not renewed.
-    mutating func note(_ ending: [Entry], at now: Instant) {
+    mutating func setExpiring(_ ending: [Entry], at now: Instant) {
         let pairs = ending.compactMap { entry in
             entry.lifetime.map { (entry.forward, lapses[entry.forward] ?? now.advanced(by: $0)) }
         }

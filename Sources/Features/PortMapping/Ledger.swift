@@ -64,7 +64,7 @@ struct Ledger: Sendable {
     }
 
     /// The text to write now, if any.
-    mutating func takeWrite(at now: Instant) -> String? {
+    mutating func beginWriteIfDue(at now: Instant) -> String? {
         if let retryAt, now < retryAt { return nil }
         unwritten = unwritten.filter { $1 != stored[$0] }
         retryAt = unwritten.isEmpty ? nil : now.advanced(by: backoff.next())

@@ -49,10 +49,10 @@ struct Round: Equatable, Sendable {
             (entry.node, entry.isClosing) = (node, nil)
             do throws(Refusal) {
                 let (method, grant) = try router.add(entry)
-                entry.note(grant, by: method)
+                entry.recordGrant(grant, by: method)
                 if let lifetime = grant.lifetime { result.renewAfter = min(result.renewAfter, lifetime / 2) }
             } catch {
-                entry.note(error)
+                entry.recordRefusal(error)
             }
             result.wanted.append(entry)
         }
@@ -62,7 +62,7 @@ struct Round: Equatable, Sendable {
 }
 
 extension Entry {
-    fileprivate mutating func note(_ grant: Grant, by method: Method) {
+    fileprivate mutating func recordGrant(_ grant: Grant, by method: Method) {
         let external = grant.external.address
         (self.method, externalAddress, isPermanent) = (method, external, grant.lifetime == nil)
         problem = external.isPrivate ? Refusal.notPublic(external).text(for: forward) : nil
@@ -70,7 +70,7 @@ extension Entry {
         if seconds > lifetimeSeconds ?? Forward.lifetimeSeconds { lifetimeSeconds = UInt32(clamping: seconds) }
     }
 
-    fileprivate mutating func note(_ refusal: Refusal) {
+    fileprivate mutating func recordRefusal(_ refusal: Refusal) {
         guard case .unrecorded(let method, let isPermanent) = refusal else {
             (externalAddress, problem) = (nil, refusal.text(for: forward))
             return

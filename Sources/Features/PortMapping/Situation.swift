@@ -79,7 +79,7 @@ struct Situation {
             if let entry = ledger[forward], entry.problem != Entry.unasked { return entry.status }
             return forward.status(.pending, "\(Entry.unasked): if this lasts, \(cure)")
         }
-        let problems = wishes.mistakes.map {
+        let problems = wishes.problems.map {
             isAllowed ? $0.status : NodeStatus.Forward(service: $0.service, state: .off, reason: $0.text)
         }
         return (wanted + closing.map { $0.closingStatus(in: lease) } + problems).sorted { $0.service < $1.service }
@@ -113,6 +113,6 @@ extension Situation {
     }
 }
 
-extension Wishes.Mistake {
+extension Wishes.Problem {
     var status: NodeStatus.Forward { NodeStatus.Forward(service: service, state: .failed, reason: text) }
 }

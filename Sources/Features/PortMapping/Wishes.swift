@@ -8,7 +8,7 @@ struct Wishes: Sendable {
     static let annotations = [Service.forwardAnnotation, Service.forwardAllAnnotation]
 
     /// A part of an annotation that has no effect, and why.
-    struct Mistake: Hashable, Sendable {
+    struct Problem: Hashable, Sendable {
         var service: String
         var text: String
     }
@@ -26,7 +26,7 @@ struct Wishes: Sendable {
     private typealias Item = (transport: Forward.Transport, externalPort: UInt16, port: UInt16)
 
     var forwards: [Forward] = []
-    var mistakes: [Mistake] = []
+    var problems: [Problem] = []
     /// The former forwards of Services that wait for an IPv4 address, and keep their external ports meanwhile.
     var parked: [Forward] = []
 
@@ -48,14 +48,17 @@ extension Wishes {
         let rank = { (forward: Forward) in
             entries.filter { $0.forward.continues(forward) }.map { $0.method == nil ? 1 : 0 }.min() ?? 2
         }
-        for source in oldestFirst.dropFirst(Self.limit) { note(tooMany, source.service.metadata.key.description) }
+        for source in oldestFirst.dropFirst(Self.limit) {
+            recordProblem(tooMany, source.service.metadata.key.description)
+        }
         for (_, forward) in all.map({ (rank($0), $0) }).sorted(by: { $0.0 < $1.0 }) {
             if forwards.count == Self.limit {
-                note(tooMany, forward.service)
+                recordProblem(tooMany, forward.service)
             } else if let other = forwards.first(where: forward.collides) {
                 guard other != forward else { continue }
                 let place = "port \(other.target.port) of \(other.service)"
-                note("port \(forward.port) already goes to \(place): choose another external port", forward.service)
+                recordProblem(
+                    "port \(forward.port) already goes to \(place): choose another external port", forward.service)
             } else {
                 forwards.append(forward)
             }
@@ -64,9 +67,9 @@ extension Wishes {
         forwards = forwards.filter { !parked.contains($0) }.sorted()
     }
 
-    private mutating func note(_ text: String, _ service: String) {
-        let problem = Mistake(service: service, text: text)
-        if mistakes.count < Self.limit, !mistakes.contains(problem) { mistakes.append(problem) }
+    private mutating func recordProblem(_ text: String, _ service: String) {
+        let problem = Problem(service: service, text: text)
+        if problems.count < Self.limit, !problems.contains(problem) { problems.append(problem) }
     }
 
     private mutating func read(_ source: Source, _ entries: [Entry]) -> [Forward] {
@@ -81,7 +84,7 @@ extension Wishes {
         }
         guard let first = source.addresses.first else { return [] }
         guard source.isLayer2 else {
-            note("\(first) is announced only by BGP: use a layer 2 pool, or add the forward by hand", name)
+            recordProblem("\(first) is announced only by BGP: use a layer 2 pool, or add the forward by hand", name)
             return []
         }
         return items.flatMap { item in
@@ -89,9 +92,11 @@ extension Wishes {
                 $0.family == .ipv4 || !$0.isPrivate && item.externalPort == item.port
             }
             if usable.isEmpty, first.isPrivate {
-                note("\(first) is not routed on the Internet: give the Service an IPv4 or a global address", name)
+                recordProblem(
+                    "\(first) is not routed on the Internet: give the Service an IPv4 or a global address", name)
             } else if usable.isEmpty {
-                note("routers do not translate IPv6 ports: add the port \(item.externalPort) to the Service", name)
+                recordProblem(
+                    "routers do not translate IPv6 ports: add the port \(item.externalPort) to the Service", name)
             }
             return usable.map {
                 Forward(
@@ -111,17 +116,18 @@ extension Wishes {
         let isShort = text.utf8.count <= 32 * Self.portLimit
         let words = isShort ? text.split { $0 == "," || $0.isNewline }.map(\.trimmed).filter { !$0.isEmpty } : []
         guard isShort, words.count <= Self.portLimit else {
-            note("the limit is \(Self.portLimit) ports for a Service: list fewer in \(Service.forwardAnnotation)", name)
+            recordProblem(
+                "the limit is \(Self.portLimit) ports for a Service: list fewer in \(Service.forwardAnnotation)", name)
             return []
         }
         return words.compactMap { word in
             let quoted = "\"\(shortened(String(word), limit: 40))\" in \(Service.forwardAnnotation)"
             guard let item = Self.item(word) else {
-                note("\(quoted) is not a port: write a list such as \"443, 51820/udp, 8443:443\"", name)
+                recordProblem("\(quoted) is not a port: write a list such as \"443, 51820/udp, 8443:443\"", name)
                 return nil
             }
             guard ports.contains("\(item.port)/\(item.transport.rawValue)") else {
-                note(
+                recordProblem(
                     "\(quoted) is not a port of the Service, which has \(ports.prefix(8).joined(separator: ", "))", name
                 )
                 return nil

@@ -6,7 +6,7 @@ import Wire
 /// Taints lost nodes, evicts their pods, and removes the taints. It sends one request at a time, and checks the
 /// evidence again before each.
 struct Evictor {
-    typealias Directive = Instance.Directive
+    typealias Directive = LostNodeDetector.Directive
 
     /// The most evictions in `rateWindow`.
     static let rateLimit = 20
@@ -92,7 +92,7 @@ struct Evictor {
         evictionTimes.removeAll { $0.duration(to: now) > Self.rateWindow }
         var unrecorded: [Candidate] = []
         for (index, candidate) in cleared.enumerated() {
-            if let problem = survey.obstacle(to: candidate.pod, in: situation, down: down) {
+            if let problem = survey.replacementProblem(for: candidate.pod, in: situation, down: down) {
                 directives += report(candidate, objection: problem)
             } else if evictionTimes.count + unrecorded.count >= Self.rateLimit {
                 directives += report(candidate, objection: "lbd evicts at most \(Self.rateLimit) pods a minute")
@@ -135,7 +135,7 @@ struct Evictor {
             suspects[node]?.reviewAt = now
             return fail("cannot list the pods and nodes: \(problem)", status, on: node, at: now)
         case (.owner(let owner, of: let candidate), .owner(let workload)) where owner.uid == workload.metadata.uid:
-            return judge(candidate, by: workload, isDeployment: owner.kind == "Deployment")
+            return evaluateCandidate(candidate, by: workload, isDeployment: owner.kind == "Deployment")
         case (.evict(let candidate, _), .done):
             counts["evict", default: 0] += 1
             return report(candidate, objection: nil)
@@ -191,7 +191,9 @@ struct Evictor {
         return directives
     }
 
-    private mutating func judge(_ candidate: Candidate, by owner: Workload, isDeployment: Bool) -> [Directive] {
+    private mutating func evaluateCandidate(_ candidate: Candidate, by owner: Workload, isDeployment: Bool)
+        -> [Directive]
+    {
         if let objection = isDeployment ? owner.objectionOfDeployment : owner.objectionOfReplicaSet {
             return report(candidate, objection: objection)
         }
@@ -220,7 +222,7 @@ struct Evictor {
     }
 
     private mutating func report(_ candidate: Candidate, objection: String?) -> [Directive] {
-        guard let text = ledger?.note(candidate, objection: objection) else { return [] }
+        guard let text = ledger?.recordDecision(candidate, objection: objection) else { return [] }
         let (id, reason): (MessageID, _) = objection == nil ? (.podEvicted, "PodEvicted") : (.podStays, "PodNotEvicted")
         return [.log(text, id), .tell(.warning(about: candidate.service, reason: reason, message: text))]
     }

@@ -37,10 +37,10 @@ struct Image: Hashable, Sendable {
     private func isPulled(from service: Service, through routes: [WebRoute]) -> Bool {
         let hasPort = service.ports.contains { port == nil ? [80, 443].contains($0.number) : $0.number == port }
         if port != nil, service.proxying.ports.contains(where: { $0.nodePort == port }) { return true }
-        if let address = IPAddress(host) { return hasPort && service.has(address) }
+        if let address = IPAddress(host) { return hasPort && service.hasAddress(address) }
         let isRouted = routes.contains { route in
             route.backends.contains { $0.service == service.metadata.key }
-                || hasPort && route.addresses.compactMap { IPAddress($0) }.contains(where: service.has)
+                || hasPort && route.addresses.compactMap { IPAddress($0) }.contains(where: service.hasAddress)
         }
         let annotated = Service.hostNameAnnotations.compactMap { service.annotations[$0] }
             .flatMap { $0.lowercased().split { $0 == "," || $0.isWhitespace } }

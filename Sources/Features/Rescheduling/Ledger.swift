@@ -19,7 +19,7 @@ struct Ledger: Equatable {
     var text: String { leaseText(entries) }
 
     /// Records why a pod stays, or with nil that it is evicted. Returns the sentence for that, if it is news.
-    mutating func note(_ candidate: Candidate, objection: String?) -> String? {
+    mutating func recordDecision(_ candidate: Candidate, objection: String?) -> String? {
         var entry = NodeStatus.Rescheduling(
             node: candidate.node, state: objection == nil ? .evicted : .stays, pod: candidate.name,
             reason: objection.map { shortened($0) })

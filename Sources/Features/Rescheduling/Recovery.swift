@@ -5,7 +5,7 @@ import Wire
 /// Tracks the replacements of evicted pods until they have started. If one cannot get its image while the old node is
 /// back, it is evicted too: it has never run, and the scheduler may now choose the node that has the image.
 struct Recovery {
-    typealias Directive = Instance.Directive
+    typealias Directive = LostNodeDetector.Directive
 
     /// The most evictions of one pod's replacements.
     static let evictionLimit = 10
@@ -13,7 +13,7 @@ struct Recovery {
     /// outlast the usual termination of the old pod, which weighs against its node.
     private static let (shortPeriod, longPeriod) = (Duration.seconds(5), Duration.seconds(15))
     /// How long a record is kept without a Pending pod. The controller manager may have been on the lost node.
-    private static let patience = Duration.seconds(60)
+    private static let recordRetention = Duration.seconds(60)
 
     /// How many replacements this node has evicted.
     private(set) var count: UInt64 = 0
@@ -88,10 +88,12 @@ struct Recovery {
             guard !own.isEmpty else {
                 let since = quietSince[record.pod] ?? now
                 (quiet[record.pod], record.failure) = (since, nil)
-                return since.duration(to: now) < Self.patience ? record : nil
+                return since.duration(to: now) < Self.recordRetention ? record : nil
             }
             let free = own.filter { pod in !planned.contains { $0.candidate.pod.metadata.uid == pod.metadata.uid } }
-            if let pod = free.first(where: { $0.missingImage != nil }) { directives += follow(pod, &record, situation) }
+            if let pod = free.first(where: { $0.missingImage != nil }) {
+                directives += handleMissingImage(pod, &record, situation)
+            }
             return record
         }
         quietSince = quiet
@@ -100,7 +102,7 @@ struct Recovery {
     }
 
     /// Records that `pod` lacks its image, and plans its eviction or gives up.
-    private mutating func follow(_ pod: AppPod, _ record: inout Replacements.Record, _ situation: Situation)
+    private mutating func handleMissingImage(_ pod: AppPod, _ record: inout Replacements.Record, _ situation: Situation)
         -> [Directive]
     {
         guard let service = ObjectKey(record.service), let image = pod.missingImage else { return [] }

@@ -23,7 +23,7 @@ struct Survey {
     var pods: [String: [AppPod]] = [:]
 
     /// What would keep a replacement of `pod` from starting on some node that the scheduler may choose.
-    func obstacle(to pod: AppPod, in situation: Situation, down: Down) -> String? {
+    func replacementProblem(for pod: AppPod, in situation: Situation, down: Down) -> String? {
         let (nodes, neighbours) = (situation.nodes, Array(pods.values.joined()))
         var targets = nodes.values.filter(pod.spec.fits).sorted { $0.name < $1.name }
         if targets.isEmpty { return "no other node matches its nodeSelector, node affinity and tolerations" }
@@ -52,7 +52,7 @@ struct Survey {
 extension Survey.Down {
     /// Names the Service that a node with these DNS `servers` needs to pull `image`.
     fileprivate func dependency(of image: Image, resolvingBy servers: NameServers) -> String? {
-        if image.needsResolver, let resolver = servers.providers(among: services).first {
+        if image.needsResolver, let resolver = servers.backingServices(among: services).first {
             return "\(resolver), its only resolver"
         }
         return image.registry(among: services, routes: routes).map { "\($0), the registry" }

@@ -66,7 +66,7 @@ struct Suspect {
     }
 
     /// Applies the verdict about its host.
-    mutating func follow(_ host: HostState?) {
+    mutating func updateHostState(_ host: HostState?) {
         if host?.reachability == .unreachable, host?.isCertain == true {
             if !isSilent { state = .silent }
             return
@@ -77,7 +77,7 @@ struct Suspect {
     }
 
     /// Ends the round with the answer about the Lease.
-    mutating func note(_ answer: Step.Answer, at now: Instant) {
+    mutating func handleLeaseResponse(_ answer: Step.Answer, at now: Instant) {
         defer { roundAt = begunAt.advanced(by: period) }
         leaseProblem = if case .failed(_, let problem) = answer { problem } else { nil }
         guard case .lease(let new) = answer, isSilent else { return restartWait() }

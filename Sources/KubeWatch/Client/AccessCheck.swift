@@ -8,7 +8,7 @@ struct AccessCheck: Sendable {
     private(set) var requests: [RequestID: Kind] = [:]
 
     /// Gives up the previous requests, and asks about the kinds that are being watched.
-    mutating func ask(about reflectors: [Reflector], _ outbox: inout Outbox) {
+    mutating func sendChecks(for reflectors: [Reflector], _ outbox: inout Outbox) {
         for request in requests.keys.sorted() { outbox.append(.cancel(request)) }
         requests = [:]
         for reflector in reflectors where Self.kinds.contains(reflector.kind) && reflector.isWatching {

@@ -64,7 +64,7 @@ public struct Client: Sendable {
         }
         if reflectors.contains(where: { $0.history != outbox.history }) { relistAll(at: now) }
         updateWake()
-        return outbox.take()
+        return outbox.drain()
     }
 
     // MARK: Connections
@@ -91,7 +91,7 @@ public struct Client: Sendable {
     }
 
     /// The definitions of the custom resources were installed or removed.
-    private mutating func followDefinitions(at now: Instant) {
+    private mutating func syncWatchesWithDefinitions(at now: Instant) {
         for index in reflectors.indices where reflectors[index].kind.needsDefinitions {
             if isToBeWatched(reflectors[index]) {
                 reflectors[index].restart(at: now, &outbox)
@@ -121,11 +121,11 @@ public struct Client: Sendable {
     }
 
     /// A request failed without an answer. While a watch is open, only the request failed, not the connection.
-    private mutating func noteFailure() {
+    private mutating func recordRequestFailure() {
         if !reflectors.contains(where: \.isWatching) { isServerAway = true }
     }
 
-    private mutating func noteAnswer(at now: Instant) {
+    private mutating func recordServerResponse(at now: Instant) {
         guard isServerAway else { return }
         isServerAway = false
         // The server is back. Requests go out at once, and the next waits are short again if it is not quite ready.
@@ -151,7 +151,7 @@ public struct Client: Sendable {
     private mutating func receiveHead(_ id: RequestID, status: Int, retryAfter: String?, at now: Instant) {
         guard isUnderWay(id) else { return }
         lastHeard = now
-        noteAnswer(at: now)
+        recordServerResponse(at: now)
         if writes[id] != nil {
             writes[id]?.answer.receive(status: status, retryAfter: retryAfter)
         } else if survey?.request == id {
@@ -190,20 +190,20 @@ public struct Client: Sendable {
         } else if let write = writes.removeValue(forKey: id) {
             finish(write, failure: failure, at: now)
         } else if survey?.request == id {
-            if survey?.finish(failure: failure, at: now) == true { followDefinitions(at: now) }
+            if survey?.finish(failure: failure, at: now) == true { syncWatchesWithDefinitions(at: now) }
         } else if access.requests[id] != nil {
             access.finish(id)
         } else if let index = reflector(id) {
             let verdict = reflectors[index].finish(failure: failure, at: now, using: &rng, &outbox)
             if case .unreachable = verdict {
-                noteFailure()
+                recordRequestFailure()
             }
         }
     }
 
     private mutating func finish(_ write: PendingWrite, failure: String?, at now: Instant) {
         if let failure, write.answer.status == nil {
-            noteFailure()
+            recordRequestFailure()
             outbox.append(.wrote(write.number, .unanswered(reason: failure)))
             return
         }
@@ -218,7 +218,7 @@ public struct Client: Sendable {
         if write.readsSecret, write.answer.status == 200,
             case .object(let object)? = try? Schema.secret.decode(Item.self, from: write.answer.body)
         {
-            outbox.tell(.upserted(object))
+            outbox.reportChange(.upserted(object))
         }
         var outcome = write.answer.outcome
         if case .done(var metadata?) = outcome {
@@ -264,7 +264,7 @@ public struct Client: Sendable {
         giveUpWrites(at: now)
         checkReflectors(at: now, using: &rng)
         // Together, so that the process wakes only once for both.
-        if survey?.checkTime(at: now, &outbox) == true { access.ask(about: reflectors, &outbox) }
+        if survey?.checkTime(at: now, &outbox) == true { access.sendChecks(for: reflectors, &outbox) }
         if let due = probeDeadline, due <= now {
             probe = (outbox.send(.get, "/version"), now)
         }
@@ -297,7 +297,7 @@ public struct Client: Sendable {
         guard probe == nil else { return nil }
         let unproven = writes.values.map(\.sentAt).filter { $0 >= provenAt }.min()
         let silence = reflectors.contains(where: \.isWatching) ? lastHeard.advanced(by: Limit.silence) : nil
-        return [unproven?.advanced(by: Limit.patience), silence].compactMap { $0 }.min()
+        return [unproven?.advanced(by: Limit.writeProbeDelay), silence].compactMap { $0 }.min()
     }
 
     private mutating func updateWake() {

@@ -18,7 +18,7 @@ enum Limit {
     /// How long any other write may take. The server gives up after 34 s, of which an admission webhook may take 30 s.
     static let writeTime = Duration.seconds(35)
     /// How long a write may wait for its answer before the connection is probed.
-    static let patience = Duration.seconds(2)
+    static let writeProbeDelay = Duration.seconds(2)
     /// How long a probe may take.
     static let probe = Duration.seconds(3)
     /// How long a request of an `Exchange` may take by default. A busy server gives up by itself after 60 s, and an

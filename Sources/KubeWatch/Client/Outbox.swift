@@ -8,7 +8,7 @@ struct Outbox: Sendable {
     /// How many times the server's resourceVersions have gone back.
     var history: UInt32 = 0
     /// The last answer to say that the credentials are not accepted, and when it came.
-    private var stranger: (reason: String, at: Instant)?
+    private var credentialRefusal: (reason: String, at: Instant)?
     private var lastRequest: UInt64 = 0
 
     /// Sends a request and returns its ID.
@@ -24,26 +24,26 @@ struct Outbox: Sendable {
     }
 
     /// Reports a change.
-    mutating func tell(_ change: Change) {
+    mutating func reportChange(_ change: Change) {
         directives.append(.tell(change))
     }
 
     /// Records that the server does not accept the credentials. Returns the words for it.
     mutating func refuseCredentials(_ problem: String, at now: Instant) -> String {
         let reason = "\(Change.unauthorized) (\(problem))"
-        stranger = (reason, now)
+        credentialRefusal = (reason, now)
         return reason
     }
 
     /// Why a request ended without an answer. A server closes the connection of a client that it does not know, so that
     /// other requests on it are lost.
     func cause(ofLoss failure: String, at now: Instant) -> String {
-        guard let stranger, now < stranger.at.advanced(by: Limit.refusal) else { return failure }
-        return stranger.reason
+        guard let credentialRefusal, now < credentialRefusal.at.advanced(by: Limit.refusal) else { return failure }
+        return credentialRefusal.reason
     }
 
     /// Returns the directives and forgets them.
-    mutating func take() -> [Client.Directive] {
+    mutating func drain() -> [Client.Directive] {
         defer { directives = [] }
         return directives
     }

@@ -210,7 +210,7 @@ struct Reflector: Sendable {
     mutating func end(_ outbox: inout Outbox) {
         cancel(&outbox)
         resourceVersion = ""
-        for key in known.keys.sorted() { outbox.tell(.deleted(kind, key)) }
+        for key in known.keys.sorted() { outbox.reportChange(.deleted(kind, key)) }
         known = [:]
         sync(&outbox)
     }
@@ -243,7 +243,7 @@ struct Reflector: Sendable {
             isInterrupted = true
             isOwnDoing = false
             reportedReason = reason
-            outbox.tell(.interrupted(kind, reason: reason))
+            outbox.reportChange(.interrupted(kind, reason: reason))
         }
         finishList(outcome ?? .unanswered(reason: reason), &outbox)
         pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng, &outbox)
@@ -262,7 +262,7 @@ struct Reflector: Sendable {
             isForbidden = true
             isInterrupted = true
             isOwnDoing = false
-            outbox.tell(.forbidden(kind, message: message))
+            outbox.reportChange(.forbidden(kind, message: message))
         }
         finishList(.forbidden(message: message), &outbox)
         pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng, &outbox)
@@ -273,7 +273,7 @@ struct Reflector: Sendable {
         isInterrupted = false
         isForbidden = false
         isAbsent = false
-        outbox.tell(.synced(kind))
+        outbox.reportChange(.synced(kind))
     }
 
     /// Ends the writes that wait for the list with its outcome.

@@ -44,7 +44,7 @@ extension Reflector {
             if watching.answer.status == 200 {
                 let lines = watching.lines.append(bytes)
                 state = .watching(watching)
-                follow(lines, at: now, using: &rng, &outbox)
+                handleWatchLines(lines, at: now, using: &rng, &outbox)
             } else {
                 watching.answer.receive(bytes)
                 state = .watching(watching)
@@ -144,7 +144,7 @@ extension Reflector {
         }
         var seen = listing.seen
         for item in page.items {
-            if let key = tell(item, &outbox) {
+            if let key = reportObject(item, &outbox) {
                 seen.insert(key)
             }
         }
@@ -180,7 +180,7 @@ extension Reflector {
     ) {
         for key in known.keys.filter({ !seen.contains($0) }).sorted() {
             known[key] = nil
-            outbox.tell(.deleted(kind, key))
+            outbox.reportChange(.deleted(kind, key))
         }
         self.resourceVersion = resourceVersion
         revision = UInt64(resourceVersion)

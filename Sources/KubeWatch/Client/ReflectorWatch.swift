@@ -3,7 +3,7 @@ import Wire
 /// How a Reflector follows the lines of its watch.
 extension Reflector {
     /// Handles complete lines of the open watch.
-    mutating func follow(_ lines: [[UInt8]], at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox) {
+    mutating func handleWatchLines(_ lines: [[UInt8]], at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox) {
         guard let resource else { return }
         for bytes in lines {
             guard let line = try? resource.schema.decode(WatchLine.self, from: bytes) else {
@@ -13,7 +13,7 @@ extension Reflector {
                 relistAfterGone(at: now, using: &rng, &outbox)
                 return
             }
-            guard follow(line, at: now, using: &rng, &outbox) else { return }
+            guard handleWatchLine(line, at: now, using: &rng, &outbox) else { return }
         }
         guard case .watching(let watching) = state, watching.lines.isOverflowing else { return }
         outbox.droppedCount += 1
@@ -22,16 +22,16 @@ extension Reflector {
     }
 
     /// Handles one line; false if the watch is over.
-    private mutating func follow(
+    private mutating func handleWatchLine(
         _ line: WatchLine, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
     ) -> Bool {
         switch line {
         case .upserted(let item, let version):
-            tell(item, &outbox)
+            reportObject(item, &outbox)
             advance(to: version)
         case .deleted(let key, let version):
             if known.removeValue(forKey: key) != nil {
-                outbox.tell(.deleted(kind, key))
+                outbox.reportChange(.deleted(kind, key))
             }
             advance(to: version)
         case .bookmark(let version):
@@ -65,7 +65,7 @@ extension Reflector {
 
     /// Reports an object, and returns its key if that could be read.
     @discardableResult
-    mutating func tell(_ item: Item, _ outbox: inout Outbox) -> ObjectKey? {
+    mutating func reportObject(_ item: Item, _ outbox: inout Outbox) -> ObjectKey? {
         switch item {
         case .unreadable(let key):
             outbox.droppedCount += 1
@@ -79,10 +79,10 @@ extension Reflector {
                 return key
             }
             if let earlier, earlier.uid != uid {
-                outbox.tell(.deleted(kind, key))
+                outbox.reportChange(.deleted(kind, key))
             }
             known[key] = Known(uid: uid, revision: object.metadata.revision)
-            outbox.tell(.upserted(history == 0 ? object : object.of(history: history)))
+            outbox.reportChange(.upserted(history == 0 ? object : object.of(history: history)))
             return key
         }
     }

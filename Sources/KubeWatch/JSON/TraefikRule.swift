@@ -31,28 +31,28 @@ struct TraefikRule {
                     next.map { Match(host: one.host ?? $0.host, path: one.path ?? $0.path) }
                 }
                 all = Array(pairs.prefix(Self.matchLimit))
-            } while take("&&")
+            } while consume("&&")
             any += all.prefix(Self.matchLimit - any.count)
-        } while take("||")
+        } while consume("||")
         return any
     }
 
     private mutating func term(depth: Int) -> [Match]? {
         guard depth < Self.depthLimit else { return nil }
-        if take("!") { return term(depth: depth + 1).map { _ in [Match()] } }
-        if take("(") {
+        if consume("!") { return term(depth: depth + 1).map { _ in [Match()] } }
+        if consume("(") {
             let inner = alternatives(depth: depth + 1)
-            return take(")") ? inner : nil
+            return consume(")") ? inner : nil
         }
-        let name = take { Character(Unicode.Scalar($0)).isLetter }
-        guard take("(") else { return nil }
+        let name = consume { Character(Unicode.Scalar($0)).isLetter }
+        guard consume("(") else { return nil }
         var values: [String] = []
         repeat {
-            guard let quote = ["`", "\""].first(where: { take($0) }) else { return nil }
-            values.append(take { $0 != quote.utf8.first })
-            guard take(quote) else { return nil }
-        } while take(",")
-        guard take(")") else { return nil }
+            guard let quote = ["`", "\""].first(where: { consume($0) }) else { return nil }
+            values.append(consume { $0 != quote.utf8.first })
+            guard consume(quote) else { return nil }
+        } while consume(",")
+        guard consume(")") else { return nil }
         let matcher = name.lowercased()
         let isList = values.count > 1 && !["header", "headerregexp", "query", "queryregexp"].contains(matcher)
         if isList || matcher == "hostheader" { hasOldSyntax = true }
@@ -71,14 +71,14 @@ struct TraefikRule {
     }
 
     /// Skips white space, and then `token` if it is next.
-    private mutating func take(_ token: String) -> Bool {
+    private mutating func consume(_ token: String) -> Bool {
         rest = rest.drop { $0 <= UInt8(ascii: " ") }
         guard rest.starts(with: token.utf8) else { return false }
         rest = rest.dropFirst(token.utf8.count)
         return true
     }
 
-    private mutating func take(while matches: (UInt8) -> Bool) -> String {
+    private mutating func consume(while matches: (UInt8) -> Bool) -> String {
         let bytes = rest.prefix(while: matches)
         rest = rest.dropFirst(bytes.count)
         return String(decoding: bytes, as: UTF8.self)

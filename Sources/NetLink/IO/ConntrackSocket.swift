@@ -13,14 +13,14 @@ public struct ConntrackSocket: ~Copyable {
 
     /// The entry that packets from the connection's client to its destination match; nil if there is none.
     public func find(_ connection: TrackedConnection) throws(Errno) -> Flow? {
-        try socket.ask([connection.lookup]).first.flatMap { try? Flow($0) }
+        try socket.request([connection.lookup]).first.flatMap { try? Flow($0) }
     }
 
     /// Carries out requests of `TrackedConnection`, in one system call. One that fails does not stop the others.
     ///
     /// - Throws: `Errno` with the kernel's first refusal. It is none that an entry to delete does not exist.
     public func send(_ requests: Message...) throws(Errno) {
-        for (request, answer) in zip(requests, try socket.ask(requests)) where answer.type == Message.Kind.error {
+        for (request, answer) in zip(requests, try socket.request(requests)) where answer.type == Message.Kind.error {
             var reader = ByteReader(answer.payload)
             let code = 0 &- Int32(bitPattern: (try? reader.readNative()) ?? 0)
             if code == 0 || code == ENOENT && request.type == Flow.delete { continue }

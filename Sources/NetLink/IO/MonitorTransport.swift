@@ -47,7 +47,7 @@ public final class MonitorTransport {
         source = try loop.watch(socket.rawValue, for: .readable) { [unowned self] _ in receive() }
         timer = try loop.timer { [unowned self] in
             handle(.timer)
-            tell()
+            runPendingCallbacks()
         }
         handle(.started)
     }
@@ -74,7 +74,7 @@ public final class MonitorTransport {
                 break
             }
         }
-        tell()
+        runPendingCallbacks()
     }
 
     private func handle(_ event: Monitor.Event) {
@@ -98,14 +98,14 @@ public final class MonitorTransport {
         }
     }
 
-    private func tell() {
-        tellChange()
+    private func runPendingCallbacks() {
+        reportInterfacesIfChanged()
         guard notifiesPeers else { return }
         notifiesPeers = false
         onNotifyPeers()
     }
 
-    private func tellChange() {
+    private func reportInterfacesIfChanged() {
         guard hasChanged else { return }
         hasChanged = false
         let current = monitor.interfaces

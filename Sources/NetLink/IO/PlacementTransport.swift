@@ -90,7 +90,7 @@ public final class PlacementTransport {
     private func handle(_ event: Placement.Event) {
         for directive in placement.handle(event, at: loop.now) {
             switch directive {
-            case .look: look()
+            case .look: readKernelState()
             case .ask(let request): handle(.answered(request, code: perform(request)))
             case .wake(at: let instant): timer?.arm(at: instant)
             case .report(let problem): onProblem(problem.map(text))
@@ -126,7 +126,7 @@ public final class PlacementTransport {
         return isLocal
     }
 
-    private func look() {
+    private func readKernelState() {
         var device = Placement.Device.missing
         var held: Set<ScopedAddress> = []
         sequence &+= 1

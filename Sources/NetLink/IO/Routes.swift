@@ -40,7 +40,7 @@ public enum Routes {
             case .ipv4: .routeRequest(to: nowhere, by: index, sequence: 0)
             case .ipv6: .routeRequest(to: nowhere6, by: index, sequence: 0)
             }
-        guard let answer = try socket.ask([request]).first, answer.type == Message.Kind.newRoute,
+        guard let answer = try socket.request([request]).first, answer.type == Message.Kind.newRoute,
             let hop = try? NextHop(answer.payload), hop.interfaceIndex == index
         else { return nil }
         return hop.gateway
@@ -53,7 +53,7 @@ public enum Routes {
         let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
         var hops: [IPAddress: NextHop] = [:]
         for destination in destinations {
-            let answer = try socket.ask([.routeRequest(to: destination, sequence: 0)]).first
+            let answer = try socket.request([.routeRequest(to: destination, sequence: 0)]).first
             if answer?.type == Message.Kind.newRoute { hops[destination] = try? NextHop(answer?.payload ?? []) }
         }
         return hops
@@ -68,7 +68,7 @@ public enum Routes {
         request.flags = .request
         // ifi_index.
         request.payload.replaceSubrange(4..<8, with: withUnsafeBytes(of: index) { Array($0) })
-        guard let answer = try socket.ask([request], answerBytes: 4 * bufferBytes).first,
+        guard let answer = try socket.request([request], replyBytes: 4 * bufferBytes).first,
             answer.type == Message.Kind.newLink
         else { return nil }
         func first(_ type: UInt16, in bytes: ArraySlice<UInt8>) -> Attribute? {

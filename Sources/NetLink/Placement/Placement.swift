@@ -79,7 +79,7 @@ public struct Placement: Sendable {
         case .found(let found, let held):
             directives = adopt(found, held, at: now)
         case .interfaces(let interfaces):
-            directives = follow(interfaces, at: now)
+            directives = updateInterfaces(interfaces, at: now)
         case .take(let address, on: let index):
             guard mode != .none || hostAddresses.contains(address) else { break }
             claims[address, default: []].insert(index)
@@ -90,7 +90,7 @@ public struct Placement: Sendable {
             directives = place(address, at: now)
         case .answer(let isOn):
             isSilent = !isOn
-            directives = settle(at: now)
+            directives = reconcileAll(at: now)
         case .answered(let request, let code):
             directives = conclude(code, of: request, at: now)
         case .timer:
@@ -135,7 +135,7 @@ public struct Placement: Sendable {
     }
 
     /// Does the same for all addresses.
-    private mutating func settle(at now: Instant) -> [Directive] {
+    private mutating func reconcileAll(at now: Instant) -> [Directive] {
         guard hasLooked else { return [] }
         // All claims that go on after a restart have been taken by now, so the other addresses can go. New ones wait
         // until the interfaces are known.
@@ -191,31 +191,31 @@ public struct Placement: Sendable {
             directives = [.ask(.makeDevice)]
         case (.dummy, .foreign):
             (device, deviceProblem) = (nil, .foreignDevice)
-            lookAgain(at: now)
+            scheduleDeviceRetry(at: now)
         case (_, .ours(let index)):
             directives = [.ask(.removeDevice(index))]
         default:
             break
         }
-        directives += settle(at: now)
+        directives += reconcileAll(at: now)
         if !entries.isEmpty { wake(at: now) }
         return directives
     }
 
-    private mutating func lookAgain(at now: Instant) {
+    private mutating func scheduleDeviceRetry(at now: Instant) {
         let next = now.advanced(by: Self.deviceRetry)
         lookAt = next
         wake(at: next)
     }
 
-    private mutating func follow(_ interfaces: [Interface], at now: Instant) -> [Directive] {
+    private mutating func updateInterfaces(_ interfaces: [Interface], at now: Instant) -> [Directive] {
         names = Dictionary(interfaces.map { ($0.index, $0.name) }) { $1 }
         let fresh = Dictionary(
             interfaces.map { ($0.index, $0.addresses.filter { $0.address.family == .ipv4 }) }
         ) { $1 }
         guard let before = own else {
             own = fresh
-            return settle(at: now)
+            return reconcileAll(at: now)
         }
         guard fresh != before else { return [] }
         own = fresh
@@ -242,7 +242,7 @@ public struct Placement: Sendable {
         case .makeDevice:
             deviceProblem = code == 0 ? nil : .noDevice(code: code)
             if code == 0 { return [.look] }
-            lookAgain(at: now)
+            scheduleDeviceRetry(at: now)
             return []
         case .drop, .removeDevice:
             // An error is ignored: nothing needs to be removed that is not there.

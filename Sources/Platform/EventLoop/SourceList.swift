@@ -25,7 +25,7 @@ final class SourceList {
     }
 
     /// All sources as they are at `now`, in no order.
-    func look(at now: Instant) -> [Progress.Source] {
+    func snapshot(at now: Instant) -> [Progress.Source] {
         let sources = entries.values.map(\.source)
         let ready = Self.readyDescriptors(of: sources)
         return sources.map { source in

@@ -62,14 +62,14 @@ public final class TCPProbe {
     private func advance() -> Result<String, Errno>? {
         guard result == nil else { return result }
         do throws(Errno) {
-            if hasAsked { try receive() } else { try ask() }
+            if hasAsked { try receive() } else { try sendRequestIfConnected() }
         } catch {
             result = .failure(error)
         }
         return result
     }
 
-    private func ask() throws(Errno) {
+    private func sendRequestIfConnected() throws(Errno) {
         var writable = pollfd(fd: socket?.rawValue ?? -1, events: Int16(POLLOUT), revents: 0)
         guard poll(&writable, 1, 0) > 0 else { return }
         try socket?.finishConnecting()

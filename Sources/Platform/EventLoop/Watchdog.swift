@@ -27,14 +27,14 @@ public final class Watchdog {
         self.onChange = onChange
         interval = limit / Self.looksPerLimit
         // With the same priority as all others: with a lower one it could starve although the others do not.
-        let timer = try loop.timer { [unowned self] in look() }
+        let timer = try loop.timer { [unowned self] in checkProgress() }
         self.timer = timer
         timer.arm(at: loop.now)
     }
 
-    private func look() {
+    private func checkProgress() {
         timer?.arm(at: loop.now.advanced(by: interval))
-        let found = progress.stuckOwners(among: loop.sources.look(at: loop.now))
+        let found = progress.stuckOwners(among: loop.sources.snapshot(at: loop.now))
         if found.isEmpty { feed() }
         guard found != stuck else { return }
         stuck = found

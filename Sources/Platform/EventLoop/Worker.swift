@@ -18,7 +18,7 @@ public final class Worker {
         queue = try Queue()
         source = try loop.watch(queue.report.rawValue, for: .readable) { [weak self, queue] _ in
             // A completion may release the worker and its owner. The remaining ones must not run then.
-            for id in queue.takeFinished() { self?.complete(id) }
+            for id in queue.drainFinished() { self?.complete(id) }
         }
     }
 
@@ -35,7 +35,7 @@ public final class Worker {
         let id = nextID
         nextID += 1
         let result = Result<Value>()
-        completions[id] = { if let value = result.take() { completion(value) } }
+        completions[id] = { if let value = result.pop() { completion(value) } }
         guard queue.add(id, { result.set(work()) }) else { return }
         do throws(Errno) {
             try BackgroundThread.start("start a background thread") { [queue] in queue.serve() }
@@ -48,7 +48,7 @@ public final class Worker {
     func wait(atMost limit: Duration) {
         var request = pollfd(fd: queue.report.rawValue, events: Int16(POLLIN), revents: 0)
         poll(&request, 1, Int32(clamping: max(limit.nanoseconds / 1_000_000 + 1, 0)))
-        for id in queue.takeFinished() { complete(id) }
+        for id in queue.drainFinished() { complete(id) }
     }
 
     private func complete(_ id: UInt64) { completions.removeValue(forKey: id)?() }
@@ -60,7 +60,7 @@ private final class Result<Value: Sendable>: Sendable {
 
     func set(_ new: Value) { value.withLock { $0 = new } }
 
-    func take() -> Value? {
+    func pop() -> Value? {
         value.withLock { value in
             defer { value = nil }
             return value
@@ -117,7 +117,7 @@ private final class Queue: Sendable {
     }
 
     /// What was finished since the last call.
-    func takeFinished() -> [UInt64] {
+    func drainFinished() -> [UInt64] {
         var count: UInt64 = 0
         _ = read(report.rawValue, &count, MemoryLayout<UInt64>.size)
         return state.withLock { state in

@@ -100,7 +100,7 @@ public struct Client: Sendable {
             self.place = place
         case .lease(let identity, let address):
             guard leases[identity.hardwareAddress]?.isReleased ?? (leases.count < Self.leaseLimit) else { break }
-            let start = takeStart(at: now)
+            let start = reserveStartTime(at: now)
             leases[identity.hardwareAddress] = Lease(identity, of: address, at: start)
         case .verify(let identity):
             verify(identity.hardwareAddress, at: now)
@@ -131,7 +131,7 @@ public struct Client: Sendable {
     }
 
     /// The next free time for a first question.
-    private mutating func takeStart(at now: Instant) -> Instant {
+    private mutating func reserveStartTime(at now: Instant) -> Instant {
         let start = max(now, nextStartAt)
         nextStartAt = start.advanced(by: Self.interval)
         return start
@@ -139,7 +139,7 @@ public struct Client: Sendable {
 
     private mutating func verify(_ key: MACAddress, at now: Instant) {
         guard leases[key]?.isToVerify == false else { return }
-        let start = takeStart(at: now)
+        let start = reserveStartTime(at: now)
         leases[key]?.verify(at: start)
     }
 

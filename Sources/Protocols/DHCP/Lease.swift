@@ -12,7 +12,7 @@ struct Lease: Hashable, Sendable {
         /// The server's identifier.
         var server: IPv4Address
         /// The Ethernet address that its answers come from.
-        var station: MACAddress
+        var macAddress: MACAddress
     }
 
     private enum State: Hashable {
@@ -40,7 +40,7 @@ struct Lease: Hashable, Sendable {
     private static let attemptLimit = 3
     /// How long another offer is awaited if the first one is not of the address asked for; and an answer about the
     /// name.
-    private static let patience = Duration.seconds(1)
+    private static let replyTimeout = Duration.seconds(1)
     /// How long to wait after another host was found at the address (section 3.1, step 5).
     private static let declinePause = Duration.seconds(10)
     /// The shortest time between two renewals, whatever the server asks for, unless the lease is too short for that.
@@ -142,7 +142,7 @@ struct Lease: Hashable, Sendable {
         case .bound:
             begin(.verifying(isRefused: false), using: &rng)
         case .verifying(isRefused: true):
-            noteRefusal(&directives)
+            recordRefusal(&directives)
             begin(.selecting(offer: nil), using: &rng)
         case .requesting where attempts >= Self.attemptLimit:
             begin(.selecting(offer: nil), using: &rng)
@@ -241,7 +241,8 @@ struct Lease: Hashable, Sendable {
     ) {
         let message = frame.message
         let grant = Grant(
-            address: message.yourAddress, server: message.serverIdentifier ?? frame.sourceAddress, station: frame.source
+            address: message.yourAddress, server: message.serverIdentifier ?? frame.sourceAddress,
+            macAddress: frame.source
         )
         // A server that goes by the Ethernet address alone gives the node's own address to a question in the node's
         // name.
@@ -254,7 +255,7 @@ struct Lease: Hashable, Sendable {
             hardwareAddress = message.clientHardwareAddress
             if isNew, identity.checksName {
                 state = .checkingName(grant)
-                nextAt = now.advanced(by: Self.patience)
+                nextAt = now.advanced(by: Self.replyTimeout)
                 directives.append(.ask(nameQuery, of: grant.server))
             } else if address == nil || address == grant.address {
                 begin(.requesting(grant), using: &rng)
@@ -262,7 +263,7 @@ struct Lease: Hashable, Sendable {
                 act(at: now, on: place, using: &rng, &directives)
             } else if earlier == nil {
                 state = .selecting(offer: grant)
-                nextAt = min(nextAt, now.advanced(by: Self.patience))
+                nextAt = min(nextAt, now.advanced(by: Self.replyTimeout))
             }
         case (.insisting, .ack?), (.requesting, .ack?), (.verifying, .ack?):
             if isUsable { accept(grant, message, at: now, using: &rng, &directives) }
@@ -270,7 +271,7 @@ struct Lease: Hashable, Sendable {
             self.grant = grant
             if let frame = release(from: place) { directives.append(.send(frame, on: place.interfaceIndex)) }
         case (.insisting(let offer), .nak?) where offer.server == grant.server:
-            noteRefusal(&directives)
+            recordRefusal(&directives)
             begin(.requesting(offer), using: &rng)
             nextAt = now
             act(at: now, on: place, using: &rng, &directives)
@@ -281,7 +282,7 @@ struct Lease: Hashable, Sendable {
         case (.verifying, .nak?) where self.grant == nil:
             state = .verifying(isRefused: true)
         case (.verifying, .nak?) where self.grant?.server == grant.server || rebindsAt.map { $0 <= now } ?? true:
-            noteRefusal(&directives)
+            recordRefusal(&directives)
             begin(.selecting(offer: nil), using: &rng)
             nextAt = now
             act(at: now, on: place, using: &rng, &directives)
@@ -290,7 +291,7 @@ struct Lease: Hashable, Sendable {
         }
     }
 
-    private mutating func noteRefusal(_ directives: inout [Client.Directive]) {
+    private mutating func recordRefusal(_ directives: inout [Client.Directive]) {
         expiresAt = nil
         isRefused = true
         directives.append(.report(.refused(identity)))
@@ -373,7 +374,7 @@ struct Lease: Hashable, Sendable {
         message.clientAddress = grant.address
         message.isBroadcast = false
         return Frame(
-            destination: grant.station, source: place.hardwareAddress, sourceAddress: grant.address,
+            destination: grant.macAddress, source: place.hardwareAddress, sourceAddress: grant.address,
             destinationAddress: grant.server, sourcePort: Frame.clientPort, destinationPort: Frame.serverPort,
             message: message)
     }

@@ -57,8 +57,8 @@ public struct Survey: Sendable {
         var hasOffer = false
     }
 
-    private let patience: Duration
-    private var stations: [UInt32: MACAddress] = [:]
+    private let noOfferTimeout: Duration
+    private var macAddresses: [UInt32: MACAddress] = [:]
     private var clients: [Client] = []
     private var sentCounts: [UInt32: Int] = [:]
     private var offers: Set<Offer> = []
@@ -71,7 +71,7 @@ public struct Survey: Sendable {
     private var offeredAt: [UInt32: Instant] = [:]
 
     /// A survey that has not begun. If it `needsServer`, it waits for `longPatience` until some interface has an offer.
-    public init(needsServer: Bool = false) { patience = needsServer ? Self.longPatience : Self.patience }
+    public init(needsServer: Bool = false) { noOfferTimeout = needsServer ? Self.longPatience : Self.patience }
 
     /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
@@ -79,14 +79,14 @@ public struct Survey: Sendable {
         switch event {
         case .start(let stations):
             let chosen = stations.sorted { $0.key < $1.key }.prefix(Self.interfaceLimit)
-            self.stations = Dictionary(uniqueKeysWithValues: chosen.map { ($0.key, $0.value) })
+            self.macAddresses = Dictionary(uniqueKeysWithValues: chosen.map { ($0.key, $0.value) })
             begunAt = now
             nextRoundAt = now
             act(at: now, using: &rng, &directives)
         case .unsent(on: let index):
             sentCounts[index, default: 0] -= 1
         case .received(let bytes, on: let index):
-            hear(bytes, on: index, at: now)
+            recordOffer(bytes, on: index, at: now)
             act(at: now, using: &rng, &directives)
         case .timer:
             wakeAt = nil
@@ -97,15 +97,15 @@ public struct Survey: Sendable {
 
     private mutating func act(at now: Instant, using rng: inout PRNG, _ directives: inout [Directive]) {
         guard let begunAt else { return }
-        if let due = nextRoundAt, due <= now, !stations.isEmpty {
-            ask(using: &rng, &directives)
+        if let due = nextRoundAt, due <= now, !macAddresses.isEmpty {
+            sendDiscovers(using: &rng, &directives)
             round += 1
             nextRoundAt = round < Self.clientCount ? now.advanced(by: Self.interval) : nil
         }
-        let endsAt = stations.keys.map { end(on: $0, begunAt: begunAt) }.max() ?? now
+        let endsAt = macAddresses.keys.map { end(on: $0, begunAt: begunAt) }.max() ?? now
         guard endsAt > now else {
             self.begunAt = nil
-            let unasked = stations.keys.filter { sentCounts[$0, default: 0] <= 0 }.sorted()
+            let unasked = macAddresses.keys.filter { sentCounts[$0, default: 0] <= 0 }.sorted()
             directives.append(.ended(offers: offers.sorted(), unasked: unasked))
             return
         }
@@ -118,7 +118,7 @@ public struct Survey: Sendable {
     /// Until when offers are awaited on an interface.
     private func end(on index: UInt32, begunAt: Instant) -> Instant {
         guard let offeredAt = offeredAt[index] else {
-            return begunAt.advanced(by: offers.isEmpty ? patience : Self.patience)
+            return begunAt.advanced(by: offers.isEmpty ? noOfferTimeout : Self.patience)
         }
         let isWhole = nextRoundAt == nil && clients.allSatisfy { $0.hasOffer || $0.interfaceIndex != index }
         let latest = begunAt.advanced(by: Self.limit)
@@ -126,8 +126,8 @@ public struct Survey: Sendable {
     }
 
     /// Sends the question of one more client on each interface.
-    private mutating func ask(using rng: inout PRNG, _ directives: inout [Directive]) {
-        for (index, station) in stations.sorted(by: { $0.key < $1.key }) {
+    private mutating func sendDiscovers(using rng: inout PRNG, _ directives: inout [Directive]) {
+        for (index, station) in macAddresses.sorted(by: { $0.key < $1.key }) {
             let client = Client(
                 interfaceIndex: index, transactionID: rng.next32(), hardwareAddress: .local(rng.next()))
             clients.append(client)
@@ -138,7 +138,7 @@ public struct Survey: Sendable {
     }
 
     /// Records an offer to one of the clients; anything else is dropped.
-    private mutating func hear(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) {
+    private mutating func recordOffer(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) {
         guard begunAt != nil, let frame = try? Frame(bytes), frame.sourcePort == Frame.serverPort,
             frame.message.operation == .reply, frame.message.kind == .offer,
             frame.message.yourAddress != .unspecified, offers.count < Self.offerLimit,

@@ -9,7 +9,7 @@ package struct Mutation: OptionSet, Sendable {
     }
 
     /// An overdue node counts as unreachable without any probe.
-    package static let asksNobody = Mutation(rawValue: 1)
+    package static let skipsProbes = Mutation(rawValue: 1)
     /// An owner sends no heartbeats.
-    package static let neverBeats = Mutation(rawValue: 2)
+    package static let sendsNoHeartbeats = Mutation(rawValue: 2)
 }

@@ -13,7 +13,7 @@ public struct Packet: Hashable, Sendable {
     /// The kind of packet, with its payload.
     public enum Body: Hashable, Sendable {
         /// A heartbeat.
-        case beat(Beat)
+        case beat(HeartbeatPayload)
         /// A probe: has the receiver heard from `node`? The node itself is probed too, and replies with a heartbeat.
         case inquiry(number: UInt32, node: String)
         /// The reply: how many milliseconds ago the sender last heard from `node`. The largest number stands for never.
@@ -54,7 +54,7 @@ extension Packet {
         sender = try reader.readNodeName()
         switch kind {
         case .beat:
-            body = .beat(try Beat(from: &reader))
+            body = .beat(try HeartbeatPayload(from: &reader))
         case .inquiry:
             body = .inquiry(number: try reader.read(), node: try reader.readNodeName())
         case .finding:

@@ -11,21 +11,21 @@ struct Peer: Hashable {
 
     let instance: UInt64
     private(set) var counter: UInt64
-    private(set) var beat: Beat?
+    private(set) var lastHeartbeat: HeartbeatPayload?
     /// When it was heard last; later if another node has heard it since.
     var heardAt: Instant
-    private var lastBeatAt: Instant?
+    private var lastHeartbeatAt: Instant?
     /// The jitter: the mean deviation of the gaps between heartbeats from the interval.
     private var deviation = Duration.zero
     /// The end of the pause that it has asked for.
     private var pausedUntil: Instant?
     /// When to probe whether it is back. Set only once it has been declared unreachable.
-    var searchAt: Instant?
-    var inquiry: Inquiry?
+    var reprobeAt: Instant?
+    var probeRound: ProbeRound?
 
     /// A node whose daemon is known to be there, but was not heard yet, or not lately. `former` is its last packet from
     /// before.
-    init(instance: UInt64, former: Stranger?, at now: Instant) {
+    init(instance: UInt64, former: UnknownSender?, at now: Instant) {
         self.instance = instance
         counter = former.map { $0.instance == instance ? $0.counter : 0 } ?? 0
         heardAt = now
@@ -35,80 +35,80 @@ struct Peer: Hashable {
         instance = packet.instance
         counter = packet.counter
         heardAt = now
-        if case .beat(let beat) = packet.body { hear(beat, at: now) }
+        if case .beat(let beat) = packet.body { recordHeartbeat(beat, at: now) }
     }
 
     /// Records a packet of the same daemon. Returns false if it is not newer than all before.
-    mutating func hear(_ packet: Packet, at now: Instant) -> Bool {
+    mutating func recordPacketIfNewer(_ packet: Packet, at now: Instant) -> Bool {
         guard packet.counter > counter else { return false }
         counter = packet.counter
-        if case .beat(let beat) = packet.body { hear(beat, at: now) }
-        heardAt = max(heardAt, min(now, nextBeatAt ?? now))
+        if case .beat(let beat) = packet.body { recordHeartbeat(beat, at: now) }
+        heardAt = max(heardAt, min(now, nextHeartbeatAt ?? now))
         return true
     }
 
     /// When its next heartbeat is due; nil if none is, or if it is being probed. Another packet stands in only for that
     /// one heartbeat, which it may have overtaken: only a probe shows the node that its multicast is lost.
-    private var nextBeatAt: Instant? {
-        guard let beat, beat.isRegular, inquiry == nil, !isSilent else { return nil }
-        return lastBeatAt?.advanced(by: beat.interval)
+    private var nextHeartbeatAt: Instant? {
+        guard let lastHeartbeat, lastHeartbeat.isRegular, probeRound == nil, !isUnreachable else { return nil }
+        return lastHeartbeatAt?.advanced(by: lastHeartbeat.interval)
     }
 
-    private mutating func hear(_ new: Beat, at now: Instant) {
+    private mutating func recordHeartbeat(_ new: HeartbeatPayload, at now: Instant) {
         // A gap in which the node counted as unreachable is a fault, not a property of the link.
-        if let last = lastBeatAt, let beat, beat.isRegular, new.isRegular, !isSilent {
-            let gap = last.duration(to: now) - beat.interval
+        if let last = lastHeartbeatAt, let lastHeartbeat, lastHeartbeat.isRegular, new.isRegular, !isUnreachable {
+            let gap = last.duration(to: now) - lastHeartbeat.interval
             // So is the part of a gap beyond `longestGap`.
             let error = min(gap < .zero ? .zero - gap : gap, Self.longestGap)
             deviation += (error - deviation).scaled(1, over: Self.weight)
         }
-        beat = new
-        lastBeatAt = now
+        lastHeartbeat = new
+        lastHeartbeatAt = now
         let pauseMilliseconds = min(Int(new.pauseMilliseconds), 5_000)
         pausedUntil = pauseMilliseconds > 0 ? now.advanced(by: .milliseconds(pauseMilliseconds)) : nil
     }
 
     /// Whether it has sent no heartbeat yet, and was not declared unreachable either.
-    var isUnheard: Bool { beat == nil && !isSilent }
+    var awaitsFirstHeartbeat: Bool { lastHeartbeat == nil && !isUnreachable }
 
     /// Whether it announces addresses, and is reachable.
-    var isAnswering: Bool { beat.map { $0.claimCount > 0 } ?? false && !isSilent }
+    var isAnnouncing: Bool { lastHeartbeat.map { $0.claimCount > 0 } ?? false && !isUnreachable }
 
     /// Whether its last heartbeat said that it keeps sending without addresses.
-    var isSteady: Bool { beat?.isSteady ?? false }
+    var isSteady: Bool { lastHeartbeat?.isSteady ?? false }
 
     /// Whether it has asked for a pause to restart.
     var isPaused: Bool { pausedUntil != nil }
 
     /// Whether it has been declared unreachable.
-    var isSilent: Bool { searchAt != nil }
+    var isUnreachable: Bool { reprobeAt != nil }
 
     /// When it becomes overdue; nil if no heartbeat is expected. A node that has sent none yet is expected to if it
     /// `isOwner`, as others say.
-    func deadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
-        guard isAnswering || !isSilent && (isSteady || beat == nil && isOwner()) else { return nil }
-        let due = heardAt.advanced(by: limit(timing))
+    func heartbeatDeadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
+        guard isAnnouncing || !isUnreachable && (isSteady || lastHeartbeat == nil && isOwner()) else { return nil }
+        let due = heardAt.advanced(by: heartbeatTimeout(timing))
         return pausedUntil.map { max($0, due) } ?? due
     }
 
     /// How long its heartbeats may be missing. Jitter makes this longer.
-    func limit(_ timing: Timing) -> Duration {
-        let interval = max(beat?.interval ?? timing.interval, Self.shortestInterval)
+    func heartbeatTimeout(_ timing: Timing) -> Duration {
+        let interval = max(lastHeartbeat?.interval ?? timing.interval, Self.shortestInterval)
         let regular = interval.scaled(timing.limitThousandths, over: 1_000)
         return min(max(regular, interval + deviation.scaled(Self.deviations)), timing.longestLimit)
     }
 
     /// Leaves the present gap between heartbeats out of the mean deviation, because this node caused it.
-    mutating func disregardGap() { lastBeatAt = nil }
+    mutating func excludeGapFromJitter() { lastHeartbeatAt = nil }
 
     /// Restarts the timeout and cancels the probes, because this node may have been unable to receive.
-    mutating func forgive(at now: Instant) {
+    mutating func restartTimeout(at now: Instant) {
         heardAt = now
-        inquiry = nil
+        probeRound = nil
     }
 }
 
-extension Beat {
+extension HeartbeatPayload {
     fileprivate var interval: Duration { Duration(nanoseconds: Int64(intervalMilliseconds) * 1_000_000) }
     /// Whether another heartbeat follows after the interval.
     fileprivate var isRegular: Bool { (claimCount > 0 || isSteady) && pauseMilliseconds == 0 }

@@ -88,7 +88,7 @@ public struct Session: Sendable {
         case .timer:
             if deadline <= now { close(.idle) } else { directives.append(.wake(at: deadline)) }
         }
-        takeCalls(at: now)
+        handleWaitingCalls(at: now)
         defer { directives = [] }
         return directives
     }
@@ -98,7 +98,7 @@ public struct Session: Sendable {
         deadline = now.advanced(by: Limit.idle)
     }
 
-    private mutating func takeCalls(at now: Instant) {
+    private mutating func handleWaitingCalls(at now: Instant) {
         while state == .listening, let message = waiting.popFirst() { receive(message, at: now) }
         guard state == .listening else { return }
         if buffer.isOverflowing { close(.malformed) } else if hasEnded { close(.done) }

@@ -26,7 +26,7 @@ package struct ClusterManifests {
     }
 
     /// All resources, IPAddressPools first; empty if there is no IPAddressPool.
-    package var inForce: [CustomResource] {
+    package var activeResources: [CustomResource] {
         guard resources[.ipAddressPool]?.isEmpty == false else { return [] }
         return Kind.custom.flatMap { kind in
             (resources[kind] ?? [:]).values.sorted { $0.metadata.key < $1.metadata.key }

@@ -19,8 +19,8 @@ package struct InterfacePatterns: Hashable, Sendable {
     var wireless: [String] = []
 
     /// The interfaces for the Balancer. Those that the kernel shows as wireless are marked so, too.
-    package func look(at interfaces: [Interface]) -> [Link] {
-        var links = judge(interfaces)
+    package func links(for interfaces: [Interface]) -> [Link] {
+        var links = applyPatterns(to: interfaces)
         for index in links.indices where !links[index].isWireless {
             links[index].isWireless = File.exists("/sys/class/net/\(links[index].interface.name)/phy80211")
         }
@@ -28,7 +28,7 @@ package struct InterfacePatterns: Hashable, Sendable {
     }
 
     /// The interfaces, judged by the settings alone.
-    func judge(_ interfaces: [Interface]) -> [Link] {
+    func applyPatterns(to interfaces: [Interface]) -> [Link] {
         let included = include.compactMap { RegularExpression($0) }
         let excluded = exclude.compactMap { RegularExpression($0) }
         let wireless = wireless.compactMap { RegularExpression($0) }

@@ -24,7 +24,7 @@ package struct KernelSettings: Hashable {
     package var isStrict: Bool { ignoresARP >= 1 && announcesARP >= 2 }
 
     /// Whether kube-proxy has given the kernel the addresses of all Services, and the kernel tells them to a network.
-    package static func answersForServices(_ links: [Link]) -> Bool {
+    package static func kernelRepliesForServices(_ links: [Link]) -> Bool {
         links.contains { $0.interface.name == serviceInterface }
             && links.contains { $0.isUsable && read(of: $0.interface.name)?.isStrict != true }
     }

@@ -55,7 +55,7 @@ package enum Mirror {
     /// The pools beside the custom resources in a mirror.
     static func poolsBeside(in bytes: [UInt8], file: String) -> [Pool] {
         guard let text = lines(of: bytes, with: besideMark) else { return [] }
-        return (try? PoolsReader.read(Array(text.utf8), file: file))?.staying ?? []
+        return (try? PoolsReader.read(Array(text.utf8), file: file))?.keptBesideResources ?? []
     }
 
     /// What the cluster had when it was mirrored into `bytes`: the text of the ConfigMap, and the manifests of custom

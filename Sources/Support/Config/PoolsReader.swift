@@ -16,7 +16,7 @@ package struct PoolsReader {
     /// The most addresses that follow an interface: each is compared with all others when a network changes.
     private static let maximumHostRanges = 256
     /// The most parts that are left out for their errors, and how often the text is read to find them.
-    static let (maximumMistakes, maximumRounds) = (100, 10)
+    static let (maximumErrors, maximumRounds) = (100, 10)
 
     /// A range of a pool and its location in the text, to report overlaps.
     struct Placed {
@@ -69,7 +69,7 @@ package struct PoolsReader {
             var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: true))
             let pools = reader.pools(Array(mirrored.text.utf8))
             if reader.diagnostics.found.isEmpty, pools.configurationWithoutLeases == mirrored.rest {
-                return pools.adding(Mirror.poolsBeside(in: bytes, file: file))
+                return pools.addingConfigMapPools(Mirror.poolsBeside(in: bytes, file: file))
             }
         }
         var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: isStored))
@@ -85,7 +85,8 @@ package struct PoolsReader {
             throw isStored ? error : Placeholders(in: bytes).explaining(error, in: file)
         }
         reader.diagnostics.warnings.forEach(warn)
-        return Mirror.manifests(in: bytes) == nil ? pools : pools.adding(Mirror.poolsBeside(in: bytes, file: file))
+        return Mirror.manifests(in: bytes) == nil
+            ? pools : pools.addingConfigMapPools(Mirror.poolsBeside(in: bytes, file: file))
     }
 
     private init(diagnostics: Diagnostics, leavingOut leftOut: Set<YAML.Location> = []) {
@@ -120,7 +121,7 @@ package struct PoolsReader {
             }
             guard reader.diagnostics.found.isEmpty else {
                 // An error of the YAML itself, such as a repeated key, remains when its part is left out.
-                guard mistakes.count > count, mistakes.count <= maximumMistakes else { break }
+                guard mistakes.count > count, mistakes.count <= maximumErrors else { break }
                 continue
             }
             guard !pools.pools.isEmpty else { throw all }
@@ -198,7 +199,7 @@ package struct PoolsReader {
         readProfiles(section)
         let items = section.items("address-pools", &diagnostics)
         let pools = parts(items) { ("pool", $0["name"]?.string) }.compactMap { pool($0) }
-        return Pools(pools: pools, peers: peers(section), communities: communities).markingStaying
+        return Pools(pools: pools, peers: peers(section), communities: communities).markingKeptPools
     }
 
     /// The value of `configInline`, if `root` has the values of MetalLB's Helm chart.

@@ -71,7 +71,7 @@ package struct PoolsSearch {
         guard seen.insert(File.resolved(path)).inserted else { return found }
         guard let names = try? Folder.names(in: path) else {
             let error = ConfigurationError(file: path, message: "cannot read the directory: check its permissions")
-            note(KeptFile.Unreadable(error, path: path), isNamed: isNamed)
+            recordUnreadable(KeptFile.Unreadable(error, path: path), isNamed: isNamed)
             return found
         }
         for name in names.sorted() {
@@ -90,12 +90,12 @@ package struct PoolsSearch {
         do throws(KeptFile.Unreadable) {
             return [try KeptFile(path, isNamed: isNamed)]
         } catch {
-            note(error, isNamed: isNamed)
+            recordUnreadable(error, isNamed: isNamed)
             return []
         }
     }
 
-    private mutating func note(_ unreadable: KeptFile.Unreadable, isNamed: Bool) {
+    private mutating func recordUnreadable(_ unreadable: KeptFile.Unreadable, isNamed: Bool) {
         if isNamed || unreadable.mayHavePools {
             errors.append(unreadable.error)
         } else {

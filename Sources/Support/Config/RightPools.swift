@@ -10,7 +10,7 @@ package struct RightPools: Sendable {
         package var pools: Pools
         /// The text that means these pools.
         package var text: String
-        package var mistakes: [PoolsMistake] = []
+        package var problems: [PoolsProblem] = []
     }
 
     /// The pools of the ConfigMap or the file.
@@ -29,17 +29,17 @@ package struct RightPools: Sendable {
         _ bytes: [UInt8], file: String, warn: (Diagnostic) -> Void
     ) throws(ConfigurationError) -> Reading {
         let (right, problems) = try PoolsReader.readRight(bytes, file: file, warn: warn)
-        if let mirrored = Mirror.manifests(in: bytes) { note(Self.manifests(in: mirrored.text)) }
+        if let mirrored = Mirror.manifests(in: bytes) { setManifests(Self.manifests(in: mirrored.text)) }
         var reading = Reading(pools: right, text: String(decoding: bytes, as: UTF8.self))
         for problem in problems {
             let isKept = keep(problem.part, in: &reading.pools)
             let name = problem.part.name.map { " " + quoted($0) } ?? ""
-            reading.mistakes.append(
-                PoolsMistake(
+            reading.problems.append(
+                PoolsProblem(
                     "\(problem.diagnostic): \(Self.fate(of: "the \(problem.part.kind)\(name)", isKept: isKept))"))
         }
         if !problems.isEmpty {
-            reading.pools = reading.pools.markingStaying
+            reading.pools = reading.pools.markingKeptPools
             reading.text = reading.pools.configuration
         }
         pools = reading.pools
@@ -109,15 +109,15 @@ package struct RightPools: Sendable {
             }
             warn(warning)
         }
-        note(Dictionary(taken.map { ($0.title, $0.manifest) }) { first, _ in first })
+        setManifests(Dictionary(taken.map { ($0.title, $0.manifest) }) { first, _ in first })
         let problems = wrong.map { resource, message in
             let fate = Self.fate(of: "it", isKept: taken.contains { $0.title == resource.title })
-            return PoolsMistake("\(resource.title): error: \(message): \(fate)", in: ResourceReference(resource))
+            return PoolsProblem("\(resource.title): error: \(message): \(fate)", in: ResourceReference(resource))
         }
-        return Reading(pools: new, text: taken.text, mistakes: problems)
+        return Reading(pools: new, text: taken.text, problems: problems)
     }
 
-    private mutating func note(_ new: [String: String]) { manifests = new }
+    private mutating func setManifests(_ new: [String: String]) { manifests = new }
 
     /// The manifests in the text of a mirror, each by the title of its resource.
     private static func manifests(in text: String) -> [String: String] {

@@ -11,7 +11,7 @@ package enum Sandbox {
     ]
 
     /// Whether systemd started this process, as a unit (systemd.exec(5)).
-    package static var isInForce: Bool { getenv("INVOCATION_ID") != nil }
+    package static var isActive: Bool { getenv("INVOCATION_ID") != nil }
 
     /// Why the daemon does not see the file at `path`; nil if it does.
     package static func objection(toReading path: String) -> String? {

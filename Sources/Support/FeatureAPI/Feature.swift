@@ -54,13 +54,13 @@ package protocol FeatureHost: AnyObject {
     func call(_ call: APICall, completion: @escaping (Reply?) -> Void)
 
     /// Passes `report` to the Balancer. Features may be called again before this returns.
-    func tell(_ report: FeatureReport)
+    func reportToBalancer(_ report: FeatureReport)
 
     /// Sends one datagram to the daemon of `node`, through the gossip port. The first byte identifies the feature.
-    func post(_ bytes: [UInt8], to node: String)
+    func sendDatagram(_ bytes: [UInt8], to node: String)
 
     /// Whether this node gets the traffic of `client` for an `address` with `lbd.io/share`; nil for an unknown client.
-    func carries(_ client: IPAddress, at address: IPAddress) -> Bool?
+    func isShareNode(for client: IPAddress, at address: IPAddress) -> Bool?
 
     /// The folder for what the next daemon needs after a restart. A boot or a stop empties it.
     var runtimeFolder: String { get }

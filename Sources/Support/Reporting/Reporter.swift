@@ -78,7 +78,7 @@ package final class Reporter {
             ("LBD_SERVICE", record.service), ("LBD_ADDRESS", record.address), ("LBD_NODE", record.node),
             ("LBD_INTERFACE", record.interface),
         ]
-        history?.note(record.priority, record.message, record.id)
+        history?.recordLogLine(record.priority, record.message, record.id)
         send(
             record.priority, record.message, record.id.rawValue,
             fields: fields.compactMap { name, value in value.map { (name, $0) } })
@@ -104,7 +104,7 @@ package final class Reporter {
         if let text {
             warn(text, part.messageID)
         } else if let old {
-            history?.note(.notice, "solved: \(old)", nil)
+            history?.recordLogLine(.notice, "solved: \(old)", nil)
             send(.notice, "solved: \(old)", MessageID.problemSolved.rawValue)
         }
         show()
@@ -112,7 +112,7 @@ package final class Reporter {
 
     /// Writes a warning that does not belong in the status line, because it passes or nothing depends on it.
     package func warn(_ text: String, _ id: MessageID? = nil) {
-        history?.note(.warning, text, nil)
+        history?.recordLogLine(.warning, text, nil)
         send(.warning, text, id?.rawValue)
     }
 
@@ -123,7 +123,7 @@ package final class Reporter {
 
     /// Writes a notice that the history keeps too.
     package func notifyAndKeep(_ text: String, _ id: MessageID) {
-        history?.note(.notice, text, nil)
+        history?.recordLogLine(.notice, text, nil)
         notify(text, id)
     }
 

@@ -43,10 +43,10 @@ package final class Examination {
     /// - Throws: `Errno` if the kernel gives no timer or netlink socket.
     package func run() throws(Errno) -> Diagnosis {
         signal(SIGPIPE, SIG_IGN)
-        let daemon = askDaemon()
+        let daemon = fetchDaemonStatus()
         let status: NodeStatus? = if case .status(let status) = daemon { status } else { nil }
         let source = readPools()
-        let links = configuration.interfaces.look(at: try listInterfaces())
+        let links = configuration.interfaces.links(for: try listInterfaces())
         let surroundings = Surroundings(
             node: configuration.node, links: links, others: addresses(of: status), gateways: gateways(links))
         let usable = surroundings.usable
@@ -63,7 +63,7 @@ package final class Examination {
         contacts.start(group.peers.compactMap(\.address))
         let addresses = Addresses(status, node: configuration.node, usable)
         let inquiry = try Inquiry(loop: loop)
-        inquiry.start(addresses.questions, from: addresses.stations)
+        inquiry.start(addresses.questions, from: addresses.addressesByInterface)
         let begun = loop.now
         // A daemon that has just started without the API server knows no Services.
         let informed = status.flatMap { $0.servicesCurrent == false && $0.services.isEmpty ? nil : $0 }
@@ -78,7 +78,7 @@ package final class Examination {
         var orphans: [ScopedAddress] = []
         if case .absent = daemon {
             orphans = Addresses.questions(for: layer2Addresses(of: visit.listed ?? [], in: source.pools), on: usable)
-            inquiry.start(orphans, from: addresses.stations)
+            inquiry.start(orphans, from: addresses.addressesByInterface)
         }
         try wait(until: begun.advanced(by: Self.limit)) { offers != nil && contacts.isDone && inquiry.isDone }
         if needsServer { try wait(until: begun.advanced(by: DHCP.Survey.longPatience + Self.limit)) { offers != nil } }
@@ -94,7 +94,7 @@ package final class Examination {
         let leasing = self.leasing(source.pools, status, hasAddresses: hasAddresses)
         let (answers, peers) = (addresses.evidence(inquiry), group.evidence(contacts))
         let unanswered =
-            answers.answers.filter { $0.owner != configuration.node && $0.stations == [] }.map(\.address)
+            answers.answers.filter { $0.owner != configuration.node && $0.macAddresses == [] }.map(\.address)
             + orphans.filter { inquiry.answers[$0] == [] }.map(\.address)
         let seen = ServicesCheck.Observations(
             unanswered: Set(unanswered.map(\.description)),
@@ -132,7 +132,7 @@ package final class Examination {
                     offered, names: names, pooled: pooled, pools: source.pools, leasing: leasing,
                     naming: vendors.describe)
                 + AnswersCheck.findings(status == nil ? nil : answers, naming: vendors.describe)
-                + HostAddressCheck.findings(hostAddresses, rivals: Rivals.find(hostAddresses))
+                + HostAddressCheck.findings(hostAddresses, conflictingFiles: ConflictingAnnouncers.find(hostAddresses))
                 + KernelCheck.findings(kernel) + linkFindings(usable, visit.routing, hasDaemon: status != nil)
                 + WirelessCheck.findings(radios(usable, status))
                 + GossipCheck.findings(
@@ -149,11 +149,11 @@ package final class Examination {
     package func report(_ diagnosis: Diagnosis, settingsAt path: String) -> String {
         let (folder, limit): (String, Int) = (configuration.runtime, Self.daemonLimitSeconds)
         let read: (String) -> [UInt8]? = { try? File.read($0, limit: YAML.maximumLength) }
-        let links: [String] = configuration.interfaces.look(at: interfaces ?? []).filter(\.isUsable)
+        let links: [String] = configuration.interfaces.links(for: interfaces ?? []).filter(\.isUsable)
             .map(\.interface.name)
         return BugReport(
             diagnosis: diagnosis, system: SystemFacts(interfaces: links, serverVersion: serverVersion, read: read),
-            settings: read(path) ?? [], status: try? StatusClient.ask(folder: folder, timeoutSeconds: limit),
+            settings: read(path) ?? [], status: try? StatusClient.fetchStatus(folder: folder, timeoutSeconds: limit),
             history: (try? StatusClient.history(folder: folder, timeoutSeconds: limit)) ?? []
         ).text
     }
@@ -162,7 +162,7 @@ package final class Examination {
     ///
     /// - Throws: `Errno` if the kernel gives no netlink socket.
     package func firewall() throws(Errno) -> [Finding] {
-        let links = configuration.interfaces.look(at: try listInterfaces())
+        let links = configuration.interfaces.links(for: try listInterfaces())
         return firewall(Surroundings(node: configuration.node, links: links, others: [:], gateways: []).usable)
     }
 
@@ -205,10 +205,10 @@ package final class Examination {
         return status.gossipTraffic == nil ? .silent(hasSpeaker: visit.hasMetalLB) : .gossiping
     }
 
-    private func askDaemon() -> DaemonCheck.Answer {
+    private func fetchDaemonStatus() -> DaemonCheck.Answer {
         do throws(StatusClient.Failure) {
             return .status(
-                try StatusClient.ask(folder: configuration.runtime, timeoutSeconds: Self.daemonLimitSeconds))
+                try StatusClient.fetchStatus(folder: configuration.runtime, timeoutSeconds: Self.daemonLimitSeconds))
         } catch {
             return error.isAbsent
                 ? .absent(socket: "\(configuration.runtime)/\(StatusInterface.socketName)")

@@ -56,7 +56,7 @@ struct Enroll: Hashable {
             try enrollment.apply(for: settings)
             let programs = try enrollment.programs(settings)
             try enrollment.define(for: programs)
-            try enrollment.settleWebhook(isToBeRemoved: removesWebhook)
+            try enrollment.handleOrphanedWebhook(isToBeRemoved: removesWebhook)
             // MetalLB's removal takes its definitions along, and all resources with them.
             let hasTheirs = try enrollment.foreignDefinition() != nil
             if keepsMetalLB || hasTheirs || programs != nil {
@@ -67,7 +67,7 @@ struct Enroll: Hashable {
             if isNamespaceNew { try enrollment.restorePools(settings, mirror: configuration.pools) }
             if usesDHCP { try enrollment.createPool(settings, mirror: configuration.pools) }
             try enrollment.permitPasswords(settings)
-            try enrollment.note(settings.unusualPlace)
+            try enrollment.annotateSecret(withMetalLB: settings.unusualPlace)
             try enrollment.permitJoining(joins)
             try enrollment.permitRescheduling(reschedules)
             let warnings = warnings(enrollment, configuration)
@@ -83,7 +83,7 @@ struct Enroll: Hashable {
                 Console.error("lbd: cannot write the kubeconfig to standard output")
                 return ExitStatus.failed
             }
-            try enrollment.tellNextStep(programs, settings)
+            try enrollment.printNextMigrationStep(programs, settings)
             return ExitStatus.done
         } catch {
             for (index, line) in Self.lines(of: error).enumerated() {
@@ -140,7 +140,7 @@ struct Enroll: Hashable {
         }
         do throws(EnrollmentError) {
             let role = K3s.role()
-            let cluster = try enrollment.settleServiceLB(role: role, node: configuration.node)
+            let cluster = try enrollment.cleanUpAfterServiceLB(role: role, node: configuration.node)
             if let enabled = ServiceLBCheck.warning(role: role, cluster: cluster) { findings.append(enabled) }
         } catch {
             Console.error("warning: cannot check for k3s's ServiceLB: \(error)")

@@ -74,7 +74,7 @@ enum JoinService {
             throw .unusable(file: file, reason: line(error))
         }
         let reply: Reply
-        do { reply = try ask(kubelet, AccountSecret.path) } catch { throw .unusable(file: file, reason: "\(error)") }
+        do { reply = try fetch(kubelet, AccountSecret.path) } catch { throw .unusable(file: file, reason: "\(error)") }
         switch reply.status {
         case 200: break
         case 403 where isStarting(kubelet): throw .serverStarting
@@ -97,13 +97,13 @@ enum JoinService {
 
     /// Whether the cluster accepts the kubeconfig at `path`. Who is known may at least ask for the version.
     private static func isAccepted(_ path: String) -> Bool {
-        guard let credentials = try? Kubeconfig.load(path), let reply = try? ask(credentials, "/version") else {
+        guard let credentials = try? Kubeconfig.load(path), let reply = try? fetch(credentials, "/version") else {
             return false
         }
         return reply.status != 401
     }
 
-    private static func ask(_ credentials: Credentials, _ path: String) throws(ConnectionError) -> Reply {
+    private static func fetch(_ credentials: Credentials, _ path: String) throws(ConnectionError) -> Reply {
         try exchange(credentials).send(.get, path)
     }
 

@@ -13,19 +13,19 @@ enum Run {
         do {
             configuration = try Configuration.load(path)
         } catch {
-            tell(error.diagnostics.map(\.description), .settingsRefused, errno: EINVAL)
+            reportStartFailure(error.diagnostics.map(\.description), .settingsRefused, errno: EINVAL)
             return ExitStatus.badConfiguration
         }
         do {
             return try Daemon(configuration).run(settingsAt: path)
         } catch {
-            tell(["\(error)"], .cannotStart, errno: error.code)
+            reportStartFailure(["\(error)"], .cannotStart, errno: error.code)
             return ExitStatus.unavailable
         }
     }
 
     /// Reports why the daemon cannot start: all lines in the journal, and the first one in `systemctl status`.
-    private static func tell(_ lines: [String], _ id: MessageID, errno: Int32) {
+    private static func reportStartFailure(_ lines: [String], _ id: MessageID, errno: Int32) {
         let journal = Journal()
         for line in lines {
             journal.send(priority: Record.Priority.error.rawValue, message: line, messageID: id.rawValue)

@@ -14,7 +14,7 @@ enum Status {
                 Console.print(document: isJSON ? Console.json(entries) : HistoryText.text(of: entries))
                 return ExitStatus.done
             }
-            let status = try StatusClient.ask(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
+            let status = try StatusClient.fetchStatus(folder: configuration.runtime, timeoutSeconds: timeoutSeconds)
             let text = {
                 showsAll ? StatusTable.text(of: status, describing: Vendors().describe) : StatusSummary.text(of: status)
             }

@@ -82,8 +82,8 @@ extension Frame {
         let first = driver.handle(.timer)
         #expect(
             first.prefix(2) == [
-                .send(.arp(notice(to: 1, .request, for: address(9, 1), at: .zero)), on: 2),
-                .send(.arp(notice(to: 1, .reply, for: address(4, 10), at: mac(0x0C))), on: 2),
+                .send(.arp(unicastUpdate(to: 1, .request, for: address(9, 1), at: .zero)), on: 2),
+                .send(.arp(unicastUpdate(to: 1, .reply, for: address(4, 10), at: mac(0x0C))), on: 2),
             ])
         #expect(driver.receive(answer(of: 1)) == [])
         let (told, shared) = driver.run(after: first, until: milliseconds(10_000))
@@ -93,7 +93,7 @@ extension Frame {
         #expect(driver.announcer.droppedCount == 0)
     }
 
-    private func notice(
+    private func unicastUpdate(
         to phone: UInt64, _ operation: Packet.Operation, for target: IPv4Address, at station: MACAddress
     ) -> EthernetFrame {
         EthernetFrame(

@@ -59,8 +59,8 @@ private let table: [String: [UInt8]] = {
     @Test func repliesMatchTheTable() throws {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let prefixes = ["192.168.2.50/24", "fd00:2::50/64"].compactMap { Prefix($0) }
-        let station = Resolver.Station(asker, addresses: prefixes)
-        let questions = Self.addresses.compactMap { Frame.question(who: $0, from: station) }
+        let station = Resolver.LocalInterface(asker, addresses: prefixes)
+        let questions = Self.addresses.compactMap { Frame.request(for: $0, from: station) }
         #expect(try announced(asked: questions) == named("arp-reply", "ndp-answer"))
         // A unicast solicitation, and a probe from a host that has no address yet.
         let sixth = try #require(IPv6Address("fd00:2::1000"))
@@ -76,9 +76,9 @@ private let table: [String: [UInt8]] = {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let hosts = ["192.168.2.50", "fd00:2::50"].compactMap { IPAddress($0) }
         let sent = zip(Self.addresses, hosts).flatMap { address, host in
-            Frame.notice(
+            Frame.unicastUpdate(
                 to: Client(Client.ID(of: address, host: host), at: asker, heardAt: .zero, belief: .zero, toldAt: .zero),
-                station: Self.own)
+                withMAC: Self.own)
         }
         #expect(try sent.map { written($0) } == named("arp-notice-request", "arp-notice-reply", "ndp-notice"))
     }
@@ -103,7 +103,7 @@ private let table: [String: [UInt8]] = {
     @Test func requestsMatchTheTable() throws {
         var resolver = Resolver()
         let prefixes = ["192.168.2.11/24", "fe80::c0ff:fea8:20b/64", "fd00:2::11/64"].compactMap { Prefix($0) }
-        _ = resolver.handle(.interfaces([2: Resolver.Station(Self.own, addresses: prefixes)]), at: .zero)
+        _ = resolver.handle(.interfaces([2: Resolver.LocalInterface(Self.own, addresses: prefixes)]), at: .zero)
         let directives = Self.others.flatMap { resolver.handle(.ask(ScopedAddress($0, on: 2)), at: .zero) }
         let sent = directives.compactMap { if case .send(let frame, for: _) = $0 { written(frame) } else { nil } }
         #expect(try sent == named("arp-question", "ndp-question"))

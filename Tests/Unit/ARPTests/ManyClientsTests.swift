@@ -7,7 +7,7 @@ import Wire
 /// Far more clients ask than are remembered.
 @Suite struct ManyClientsTests {
     private static let target = address(4, 10)
-    private static let count = UInt32(3 * Clients.limit)
+    private static let count = UInt32(3 * ClientTable.limit)
 
     /// What the invented clients have in common.
     enum Flood: CaseIterable {
@@ -16,7 +16,7 @@ import Wire
         case address
     }
 
-    private func ask(_ driver: inout Driver, host: UInt32, station: UInt32) -> [Announcer.Directive] {
+    private func sendRequest(_ driver: inout Driver, host: UInt32, macSuffix station: UInt32) -> [Announcer.Directive] {
         let station = MACAddress(rawValue: 0x0600_0000_0000 | UInt64(station))
         let packet = Packet(
             operation: .request, senderHardwareAddress: station,
@@ -39,13 +39,14 @@ import Wire
         for number in 1...Self.count {
             driver.now = driver.now.advanced(by: .microseconds(100))
             let (host, station) = (flood == .address ? 1 : number, flood == .hardwareAddress ? 1 : number)
-            answers += ask(&driver, host: host, station: station).count
+            answers += sendRequest(&driver, host: host, macSuffix: station).count
         }
         let clients = driver.announcer.clients
         #expect(answers == (isOwner ? Int(Self.count) : 0))
         // Eviction visits eight entries per client, whether the address is shared or not.
         #expect(clients.visitCount <= 9 * Int(Self.count))
-        #expect(clients.all(at: driver.now).count <= Clients.limit && clients.stationCount <= 2 * Clients.limit)
+        #expect(
+            clients.all(at: driver.now).count <= ClientTable.limit && clients.macIndexCount <= 2 * ClientTable.limit)
     }
 
     @Test func aHostThatKeepsAskingKeepsItsShareNode() {
@@ -53,13 +54,13 @@ import Wire
         _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B)])))
         _ = driver.handle(.take(.v4(Self.target), on: 2))
         let hosts = UInt32(1)...10
-        let before = hosts.map { ask(&driver, host: $0, station: $0) }
+        let before = hosts.map { sendRequest(&driver, host: $0, macSuffix: $0) }
         _ = driver.handle(.carriers(of: .v4(Self.target), Share(on: 2, carriers: [mac(0x0B), mac(0x0C), mac(0x0D)])))
         for number in 100...Self.count {
             driver.now = driver.now.advanced(by: .microseconds(100))
-            _ = ask(&driver, host: number, station: number)
+            _ = sendRequest(&driver, host: number, macSuffix: number)
             guard number.isMultiple(of: 1_000) else { continue }
-            let now = hosts.map { ask(&driver, host: $0, station: $0) }
+            let now = hosts.map { sendRequest(&driver, host: $0, macSuffix: $0) }
             #expect(now == before)
         }
     }

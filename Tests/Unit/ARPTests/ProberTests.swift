@@ -158,7 +158,7 @@ private struct Host: Clocked {
         return written(EthernetFrame(destination: .broadcast, source: station, packet: packet))[...]
     }
 
-    private func reports(hearing frame: ArraySlice<UInt8>, on index: UInt32 = 2) -> [Prober.Report] {
+    private func reports(receiving frame: ArraySlice<UInt8>, on index: UInt32 = 2) -> [Prober.Report] {
         var host = Host()
         host.handle(.probe(Self.probe))
         host.handle(.probe(Self.probe6))
@@ -169,38 +169,38 @@ private struct Host: Clocked {
 
     @Test func aFrameFromTheProbedAddressMeansItIsInUse() {
         let (wanted, other) = (address(4, 10), address(0, 1))
-        #expect(reports(hearing: arp(.reply, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
-        #expect(reports(hearing: arp(.request, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
-        #expect(reports(hearing: arp(.request, sender: wanted, target: wanted)) == [.used(Self.probe, by: mac(1))])
-        #expect(reports(hearing: arp(.request, sender: other, target: wanted)).isEmpty)
-        #expect(reports(hearing: arp(.reply, sender: wanted, target: other), on: 3).isEmpty)
-        #expect(reports(hearing: arp(.reply, sender: other, target: wanted)).isEmpty)
+        #expect(reports(receiving: arp(.reply, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
+        #expect(reports(receiving: arp(.request, sender: wanted, target: other)) == [.used(Self.probe, by: mac(1))])
+        #expect(reports(receiving: arp(.request, sender: wanted, target: wanted)) == [.used(Self.probe, by: mac(1))])
+        #expect(reports(receiving: arp(.request, sender: other, target: wanted)).isEmpty)
+        #expect(reports(receiving: arp(.reply, sender: wanted, target: other), on: 3).isEmpty)
+        #expect(reports(receiving: arp(.reply, sender: other, target: wanted)).isEmpty)
     }
 
     /// Two hosts are about to take it at the same time.
     @Test func aSimultaneousProbeMeansTheAddressIsInUse() {
-        #expect(reports(hearing: Capture.probe[...]) == [.used(Self.probe, by: mac(1))])
+        #expect(reports(receiving: Capture.probe[...]) == [.used(Self.probe, by: mac(1))])
         let reply = arp(.reply, sender: .unspecified, target: address(4, 10))
-        #expect(reports(hearing: reply).isEmpty, "a reply without a sender says nothing")
+        #expect(reports(receiving: reply).isEmpty, "a reply without a sender says nothing")
     }
 
     /// Two interfaces on one network, and a switch that returns what it gets.
     @Test func thisNodesOwnFramesAreIgnored() {
-        for last in [0x0B, 0x0C] as [UInt8] { #expect(reports(hearing: expected(last)[...]).isEmpty) }
+        for last in [0x0B, 0x0C] as [UInt8] { #expect(reports(receiving: expected(last)[...]).isEmpty) }
         let group = arp(.reply, sender: address(4, 10), target: address(0, 1), .broadcast)
-        #expect(reports(hearing: group).isEmpty)
+        #expect(reports(receiving: group).isEmpty)
     }
 
     @Test func anIPv6AdvertisementOrProbeMeansTheAddressIsInUse() throws {
-        #expect(reports(hearing: NeighborCapture.probe[...]).isEmpty, "it is this node's own")
+        #expect(reports(receiving: NeighborCapture.probe[...]).isEmpty, "it is this node's own")
         var probe = NeighborCapture.probe
         probe[11] = 0x0E
-        #expect(reports(hearing: probe[...]) == [.used(Self.probe6, by: mac(0x0E))])
-        let advertisement = Frame.ndp(.unsolicited(for: address6(0x0D), from: mac(0x0E)))
+        #expect(reports(receiving: probe[...]) == [.used(Self.probe6, by: mac(0x0E))])
+        let advertisement = Frame.ndp(.unsolicitedAdvertisement(for: address6(0x0D), from: mac(0x0E)))
         var writer = ByteWriter()
         advertisement.write(to: &writer)
-        #expect(reports(hearing: writer.bytes[...]) == [.used(Self.probe6, by: mac(0x0E))])
-        #expect(reports(hearing: NeighborCapture.advertisement[...]).isEmpty)
+        #expect(reports(receiving: writer.bytes[...]) == [.used(Self.probe6, by: mac(0x0E))])
+        #expect(reports(receiving: NeighborCapture.advertisement[...]).isEmpty)
     }
 
     // MARK: What is watched
@@ -263,7 +263,7 @@ private struct Host: Clocked {
     }
 
     @Test func truncatedFramesAreDropped() {
-        for length in 0..<42 { #expect(reports(hearing: Capture.probe.prefix(length)).isEmpty) }
+        for length in 0..<42 { #expect(reports(receiving: Capture.probe.prefix(length)).isEmpty) }
     }
 }
 
@@ -272,13 +272,13 @@ extension IPv4Address {
 }
 
 /// What the kernel lets through.
-@Suite struct BearerFilterTests {
+@Suite struct ConflictFilterTests {
     private static let ranges = ["10.77.4.8-10.77.4.12", "10.77.0.11/32", "192.168.0.0/16", "fd00:4d::c/126"]
 
     private func accepts(
-        _ family: AddressFamily, _ frame: [UInt8], in ranges: [String] = ranges, seekers: Bool = true
+        _ family: AddressFamily, _ frame: [UInt8], in ranges: [String] = ranges, includingProbes seekers: Bool = true
     ) throws -> Bool {
-        let filter = Filter.bearers(of: family, in: ranges.compactMap(range), seekers: seekers)
+        let filter = Filter.conflictDetection(of: family, in: ranges.compactMap(range), includingProbes: seekers)
         let count = try BPFMachine.run(filter.instructions, on: frame)
         return count > 0 && count >= UInt32(frame.count)
     }
@@ -309,13 +309,13 @@ extension IPv4Address {
     }
 
     @Test func probesAreDroppedUnlessThisNodeProbes() throws {
-        #expect(try accepts(.ipv4, Capture.request, seekers: false))
-        #expect(try accepts(.ipv4, Capture.request, in: ["10.77.0.0-10.77.0.11"], seekers: false))
-        #expect(try accepts(.ipv6, NeighborCapture.advertisement, seekers: false))
-        #expect(try !accepts(.ipv4, Capture.reply, seekers: false), "its sender is 10.77.0.1")
-        #expect(try !accepts(.ipv4, Capture.probe, seekers: false))
-        #expect(try !accepts(.ipv6, NeighborCapture.probe, seekers: false))
-        #expect(try !accepts(.ipv6, NeighborCapture.solicitation, seekers: false))
+        #expect(try accepts(.ipv4, Capture.request, includingProbes: false))
+        #expect(try accepts(.ipv4, Capture.request, in: ["10.77.0.0-10.77.0.11"], includingProbes: false))
+        #expect(try accepts(.ipv6, NeighborCapture.advertisement, includingProbes: false))
+        #expect(try !accepts(.ipv4, Capture.reply, includingProbes: false), "its sender is 10.77.0.1")
+        #expect(try !accepts(.ipv4, Capture.probe, includingProbes: false))
+        #expect(try !accepts(.ipv6, NeighborCapture.probe, includingProbes: false))
+        #expect(try !accepts(.ipv6, NeighborCapture.solicitation, includingProbes: false))
     }
 
     @Test func nothingElsePasses() throws {

@@ -24,9 +24,9 @@ import Wire
     }
 
     private mutating func replies(for address: IPAddress, from source: String) throws -> [Frame] {
-        let station = Resolver.Station(Self.asker, addresses: [Prefix(source)].compactMap { $0 })
+        let station = Resolver.LocalInterface(Self.asker, addresses: [Prefix(source)].compactMap { $0 })
         var writer = ByteWriter(capacity: 128)
-        try #require(Frame.question(who: address, from: station)).write(to: &writer)
+        try #require(Frame.request(for: address, from: station)).write(to: &writer)
         return frames(after: .received(writer.bytes[...], on: 2))
     }
 
@@ -47,8 +47,11 @@ import Wire
     mutating func onlyClientsAreServedAndOnlyUntilItEnds(target: String, client: String, node: String) throws {
         let address = try #require(IPAddress(target))
         let announcements = try begin(address)
-        #expect(!announcements.isEmpty && announcements.allSatisfy { $0 == $0.sent(from: Self.own) })
-        #expect(try replies(for: address, from: client).map { $0.answer(to: Self.asker)?.station } == [Self.owner])
+        #expect(!announcements.isEmpty && announcements.allSatisfy { $0 == $0.withEthernetSource(Self.own) })
+        #expect(
+            try replies(for: address, from: client).map { $0.parseUnicastReply(to: Self.asker)?.station } == [
+                Self.owner
+            ])
         #expect(try replies(for: address, from: node).isEmpty)
         _ = frames(after: .proxy(address, nil))
         #expect(try replies(for: address, from: client).isEmpty && !announcer.listens(on: 2, for: address.family))

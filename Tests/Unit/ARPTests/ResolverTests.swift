@@ -15,7 +15,7 @@ private struct Host: Clocked {
 
     init(_ addresses: String = "10.77.0.11/24") {
         let prefixes = addresses.split(separator: ",").compactMap { Prefix($0) }
-        handle(.interfaces([2: Resolver.Station(mac(0x0B), addresses: prefixes)]))
+        handle(.interfaces([2: Resolver.LocalInterface(mac(0x0B), addresses: prefixes)]))
     }
 
     mutating func handle(_ event: Resolver.Event) {
@@ -131,7 +131,7 @@ private struct Host: Clocked {
 
     @Test func concurrentQueriesAreLimited() {
         var host = Host()
-        for low in 0..<UInt32(Resolver.questionLimit) { host.handle(.ask(ScopedAddress(.v4(address(4, low)), on: 2))) }
+        for low in 0..<UInt32(Resolver.queryLimit) { host.handle(.ask(ScopedAddress(.v4(address(4, low)), on: 2))) }
         #expect(host.reports.isEmpty)
         host.handle(.ask(Self.gateway))
         #expect(host.reports == [.failed(Self.gateway)])
@@ -144,7 +144,8 @@ private struct Host: Clocked {
             #expect(try BPFMachine.run(program, on: Capture.reply) == 42)
         }
         var resolver = Resolver()
-        _ = resolver.handle(.interfaces([2: Resolver.Station(MACAddress(rawValue: 7), addresses: [])]), at: .zero)
+        _ = resolver.handle(
+            .interfaces([2: Resolver.LocalInterface(MACAddress(rawValue: 7), addresses: [])]), at: .zero)
         #expect(resolver.handle(.received(Capture.request[...], on: 2), at: .zero).isEmpty)
         #expect(resolver.lastAsker?.address == IPAddress("10.77.0.11"))
     }

@@ -13,8 +13,8 @@ import Wire
     /// The seconds at which the address is offered back, given the seconds at which its previous owner is down.
     private func offers(awayAt away: Set<Int>, _ failback: AffinityFailback = AffinityFailback()) -> [Int] {
         var failback = failback
-        failback.note(Self.address, takenFrom: "old", at: at(0))
-        return (0..<200).filter { !failback.takeOffers(to: away.contains($0) ? [] : ["old"], at: at($0)).isEmpty }
+        failback.recordFailover(of: Self.address, from: "old", at: at(0))
+        return (0..<200).filter { !failback.drainDueOffers(to: away.contains($0) ? [] : ["old"], at: at($0)).isEmpty }
     }
 
     @Test func anAddressIsOfferedOnceItsOwnerHasBeenBackForFiveSeconds() {
@@ -30,15 +30,15 @@ import Wire
     @Test(arguments: [(-899, false), (-901, true)])
     func anAddressGoesBackOnlyOnceIn15Minutes(lastSeconds: Int, isOffered: Bool) {
         var failback = AffinityFailback()
-        failback.hearOffer(of: Self.address, to: "old", at: at(lastSeconds))
+        failback.recordOffer(of: Self.address, to: "old", at: at(lastSeconds))
         #expect(offers(awayAt: [0], failback).isEmpty == !isOffered)
     }
 
     @Test func anOfferIsAcceptedOnceAndOnlyByItsNode() {
         var failback = AffinityFailback()
-        failback.hearOffer(of: Self.address, to: "old", at: at(0))
+        failback.recordOffer(of: Self.address, to: "old", at: at(0))
         let answers = [("other", 0), ("old", 2), ("old", 1), ("old", 1)].map {
-            failback.accept(Self.address, by: $0, at: at($1))
+            failback.acceptOffer(of: Self.address, by: $0, at: at($1))
         }
         #expect(answers == [false, false, true, false])
     }

@@ -107,11 +107,11 @@ import Wire
         let address = try #require(IPAddress("192.168.30.240"))
         var (lan, vlan) = (Rig.link(), Rig.link(3, "eth0.30", "fe80::1/64"))
         lan.isNamed = true
-        #expect(LocalNetworks([lan, vlan]).interfaces(for: address) == [2])
+        #expect(LocalNetworks([lan, vlan]).announcingInterfaces(for: address) == [2])
         vlan.isNamed = true
-        #expect(LocalNetworks([lan, vlan]).interfaces(for: address) == [3])
-        #expect(LocalNetworks([lan, vlan]).presence.text == "192.168.1.11/24,named,unnumbered")
-        #expect(LocalNetworks([lan, vlan]).interfaces(for: try #require(IPAddress("192.168.1.240"))) == [2])
+        #expect(LocalNetworks([lan, vlan]).announcingInterfaces(for: address) == [3])
+        #expect(LocalNetworks([lan, vlan]).nodeAttributes.text == "192.168.1.11/24,named,unnumbered")
+        #expect(LocalNetworks([lan, vlan]).announcingInterfaces(for: try #require(IPAddress("192.168.1.240"))) == [2])
     }
 
     /// The interfaces of Calico, Cilium, kube-router and Docker.
@@ -123,16 +123,16 @@ import Wire
         var radio = Rig.link(3, "wlan0")
         radio.isWireless = true
         let ranges = Rig.pool.pools.flatMap(\.ranges)
-        #expect(LocalNetworks([radio, Rig.link(5, name, addresses)]).isWireless(for: ranges))
-        #expect(!LocalNetworks([radio, Rig.link(2, "eth0", "192.168.1.12/24")]).isWireless(for: ranges))
-        #expect(!LocalNetworks([Rig.link()]).isWireless(for: ranges))
+        #expect(LocalNetworks([radio, Rig.link(5, name, addresses)]).isWirelessOnly(for: ranges))
+        #expect(!LocalNetworks([radio, Rig.link(2, "eth0", "192.168.1.12/24")]).isWirelessOnly(for: ranges))
+        #expect(!LocalNetworks([Rig.link()]).isWirelessOnly(for: ranges))
     }
 
     /// A reason why an interface cannot announce addresses.
-    enum Obstacle: CaseIterable {
+    enum UnusableReason: CaseIterable {
         case excluded, loopback, noARP, noBroadcast, port, noMACAddress, down
 
-        func stand(in link: inout Link) {
+        func apply(to link: inout Link) {
             switch self {
             case .excluded: link.isExcluded = true
             case .loopback: link.interface.isLoopback = true
@@ -145,13 +145,13 @@ import Wire
         }
     }
 
-    @Test(arguments: Obstacle.allCases)
-    func interfacesThatCannotAnnounceAreSkipped(obstacle: Obstacle) throws {
+    @Test(arguments: UnusableReason.allCases)
+    func interfacesThatCannotAnnounceAreSkipped(obstacle: UnusableReason) throws {
         let address = try #require(IPAddress("192.168.1.240"))
         var link = Rig.link()
-        #expect(LocalNetworks([link]).interfaces(for: address) == [2])
-        obstacle.stand(in: &link)
-        #expect(LocalNetworks([link]).interfaces(for: address) == [])
+        #expect(LocalNetworks([link]).announcingInterfaces(for: address) == [2])
+        obstacle.apply(to: &link)
+        #expect(LocalNetworks([link]).announcingInterfaces(for: address) == [])
     }
 
     @Test func aBGPPoolIsAllocatedFromButNotAnnouncedOnLayer2() throws {

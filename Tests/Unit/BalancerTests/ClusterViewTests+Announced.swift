@@ -33,17 +33,17 @@ extension ClusterViewTests {
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 9))
         rig.putEndpoints("web", on: ["pi1", "pi2"])
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 20))
-        #expect(rig.answered.isEmpty && announced(rig) == ["192.168.1.240"])
+        #expect(rig.announcedAddresses.isEmpty && announced(rig) == ["192.168.1.240"])
         rig.changes = []
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(rig.answered == [Self.address] && !rig.changes.contains(.announced))
+        #expect(rig.announcedAddresses == [Self.address] && !rig.changes.contains(.announced))
     }
 
     @Test func aWithdrawnAddressIsNotAnnounced() {
         var rig = Rig.leader(services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
         rig.send(Group.member("pi2"))
-        rig.send(Group.claims([Self.address], by: Register.contested, epoch: 9))
+        rig.send(Group.claims([Self.address], by: OwnerRecord.conflicted, epoch: 9))
         #expect(announced(rig).isEmpty)
     }
 
@@ -65,7 +65,7 @@ extension ClusterViewTests {
         var rig = Rig(saved: Saved(announced: [:], remembered: [Self.address: [.named("web")]]))
         rig.send(.pools(Rig.pool, from: .file))
         #expect(announced(rig).isEmpty)
-        rig.pass(OfflineStart.patience)
+        rig.pass(OfflineStart.serverTimeout)
         #expect(announced(rig) == ["192.168.1.240"])
         rig.sync()
         rig.pass(.seconds(2))

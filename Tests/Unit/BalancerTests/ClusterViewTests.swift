@@ -16,7 +16,7 @@ import Wire
         #expect(rig.node.view.liveNodes == ["pi1", "pi2"])
         var (changes, rng) = (Set<ViewPart>(), PRNG(seed: 1))
         let silence = Event.heartbeat(.silent("pi2", for: .milliseconds(214)))
-        _ = rig.node.handle(silence, at: rig.now, using: &rng, noting: &changes)
+        _ = rig.node.handle(silence, at: rig.now, using: &rng, changes: &changes)
         #expect(changes == [.liveNodes, .hosts])
         #expect(rig.node.view.liveNodes == ["pi1"])
     }
@@ -36,7 +36,7 @@ import Wire
         #expect(daemon() == .alive)
         rig.send(Group.member("pi2", .left))
         #expect(daemon() == .left)
-        rig.send(Group.member("pi2", instance: 8, presence: "192.168.1.12/24,wireless"))
+        rig.send(Group.member("pi2", instance: 8, attributes: "192.168.1.12/24,wireless"))
         rig.send(.heartbeat(.lost("pi2")))
         #expect(daemon() == .silent)
     }
@@ -53,18 +53,18 @@ import Wire
     }
 
     @Test func aNodeWithoutAddressesSendsHeartbeatsInASmallGroup() {
-        var gossip = Gossip(nodeName: "pi1")
+        var gossip = MemberTable(nodeName: "pi1")
         var turn = Turn(at: .zero, using: PRNG(seed: 1))
         for number in 2...11 {
-            if case .gossip(let report) = Group.member("pi\(number)") { gossip.hear(report, in: &turn) }
-            gossip.beatSteadily(true, in: &turn)
-            #expect(gossip.isSteady == (number <= 10))
+            if case .gossip(let report) = Group.member("pi\(number)") { gossip.handleGossipReport(report, in: &turn) }
+            gossip.setIdleHeartbeats(enabled: true, in: &turn)
+            #expect(gossip.sendsIdleHeartbeats == (number <= 10))
         }
     }
 
     @Test func aShutdownIsRememberedUntilTheNextDaemon() {
         var rig = Rig.leader()
-        rig.send(Group.member("pi2", .left, takesPart: false, presence: "192.168.1.12/24,shutdown"))
+        rig.send(Group.member("pi2", .left, isParticipating: false, attributes: "192.168.1.12/24,shutdown"))
         rig.send(.gossip(.forgotten("pi2")))
         #expect(rig.node.view.hosts["pi2"]?.daemon == .shuttingDown)
         rig.send(Group.member("pi2", instance: 8))

@@ -17,7 +17,7 @@ import Wire
         rig.directives.compactMap { if case .mirror(let source) = $0 { source.text } else { nil } }
     }
 
-    private func listened(_ rig: Rig) -> [String]? {
+    private func listenedRanges(_ rig: Rig) -> [String]? {
         rig.networkDirectives.compactMap { directive -> [String]? in
             if case .listen(let ranges) = directive { ranges.map(\.description) } else { nil }
         }.last
@@ -26,7 +26,7 @@ import Wire
     @Test func thePoolsFileAppliesBeforeTheAPIServerResponds() {
         var rig = Rig()
         rig.send(.pools(Self.small, from: .file))
-        #expect(listened(rig) == ["192.168.1.240-192.168.1.241"])
+        #expect(listenedRanges(rig) == ["192.168.1.240-192.168.1.241"])
         #expect(rig.status?.contains("waiting for the API server") == true)
     }
 
@@ -34,7 +34,7 @@ import Wire
         var rig = Rig.leader()
         rig.clear()
         rig.send(.pools(Self.other, from: configMap("one")))
-        #expect(listened(rig) == ["192.168.1.100-192.168.1.101"])
+        #expect(listenedRanges(rig) == ["192.168.1.100-192.168.1.101"])
         rig.send(.pools(Self.other, from: configMap("one", "8")))
         #expect(mirrored(rig) == ["one"])
         rig.send(.pools(Self.small, from: .file))
@@ -159,14 +159,14 @@ import Wire
         silent.pools[0].l2Advertisements = []
         rig.send(.pools(silent, from: .resources(text: "both")))
         rig.pass(.seconds(50))
-        #expect(rig.answered.count == 1)
+        #expect(rig.announcedAddresses.count == 1)
         var gone = rig
         gone.send(.resourcesVanished)
-        #expect(gone.answered.count == 1 && gone.address(of: "a") == "192.168.1.240")
+        #expect(gone.announcedAddresses.count == 1 && gone.address(of: "a") == "192.168.1.240")
         rig.pass(.seconds(11))
-        #expect(rig.answered.isEmpty, "the L2Advertisement alone was deleted, and that is meant")
+        #expect(rig.announcedAddresses.isEmpty, "the L2Advertisement alone was deleted, and that is meant")
         rig.send(.resourcesVanished)
-        #expect(rig.answered.count == 1)
+        #expect(rig.announcedAddresses.count == 1)
         #expect(rig.directives.contains(.mirror(.resources(text: "", beside: Rig.pool.pools))), "also after a restart")
     }
 
@@ -184,7 +184,8 @@ import Wire
             rig.send(event)
             rig.pass(.seconds(10))
         }
-        #expect(rig.pools == corrected && rig.address(of: "a") == "192.168.178.240" && rig.answered.count == 1)
+        #expect(
+            rig.pools == corrected && rig.address(of: "a") == "192.168.178.240" && rig.announcedAddresses.count == 1)
     }
 
     @Test func addressesOfABGPPoolWithoutPeersAreNotProtected() {

@@ -10,7 +10,7 @@ import Wire
 
 /// Hosts that start using an address later: the leader sees their claims, and the address's owner defends it.
 extension ConflictDetectionTests {
-    private func watching(_ rig: Rig) -> [UInt32]? {
+    private func watchedInterfaces(_ rig: Rig) -> [UInt32]? {
         rig.networkDirectives.compactMap { if case .watch(on: let interfaces) = $0 { interfaces } else { nil } }.last
     }
 
@@ -21,9 +21,9 @@ extension ConflictDetectionTests {
     /// A host that takes a free address is noticed at once, though the next probe is half an hour away.
     @Test func theLeaderNoticesAHostThatTakesAFreeAddress() {
         var rig = leader()
-        #expect(watching(rig) == [2])
+        #expect(watchedInterfaces(rig) == [2])
         for last in 240...250 { rig.send(.probed([.free(probe(last))])) }
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(warnings(rig).count == 1)
         rig.put(.named("web"))
         #expect(rig.address(of: "web") == "192.168.1.241")
@@ -43,10 +43,12 @@ extension ConflictDetectionTests {
         var rig = owner()
         rig.put(.named("remote"))
         rig.pass(.seconds(1))
-        #expect(rig.address(of: "remote") == "192.168.1.241" && rig.node.layer2.announcer.current[probe(241).address] == nil)
-        #expect(!rig.node.isRelevant(.probed([.seen(probe(241), by: Self.foreigner)])))
+        #expect(
+            rig.address(of: "remote") == "192.168.1.241" && rig.node.layer2.announcer.current[probe(241).address] == nil
+        )
+        #expect(!rig.node.isRelevant(.probed([.seen(probe(241), by: Self.foreignHost)])))
         for last in [240, 242] {
-            let claims = [241, last].map { Prober.Report.seen(probe($0), by: Self.foreigner) }
+            let claims = [241, last].map { Prober.Report.seen(probe($0), by: Self.foreignHost) }
             #expect(rig.node.isRelevant(.probed(claims)), "this node answers for .240, and .242 is free")
         }
         #expect(rig.node.isRelevant(.probed([.free(probe(241))])))
@@ -54,7 +56,7 @@ extension ConflictDetectionTests {
 
     @Test func anOwnerDefendsItsAddressAndReportsTheConflict() {
         var rig = owner()
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(defended(rig) == 1)
         let text =
             "192.168.1.240 of \"default/web\" is also used by another host, b8:27:eb:12:34:56: give one of them another address"
@@ -63,10 +65,10 @@ extension ConflictDetectionTests {
         #expect(rig.node.overview(at: rig.now).problems.contains { $0.contains("b8:27:eb:12:34:56") })
         // At most one defence in ten seconds (RFC 5227 section 2.4), and no second event.
         rig.pass(.milliseconds(9_900))
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(defended(rig) == 1)
         rig.pass(.milliseconds(200))
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(defended(rig) == 2 && rig.events.count == 1)
         #expect(rig.releases.isEmpty && rig.address(of: "web") == "192.168.1.240")
     }
@@ -74,7 +76,7 @@ extension ConflictDetectionTests {
     /// A router with proxy ARP.
     @Test(.slow) func aHostThatRepliesForEveryAddressIsReportedOnce() throws {
         var rig = Rig.leader()
-        for last in 240...250 { rig.stations[try #require(IPAddress("192.168.1.\(last)"))] = Self.foreigner }
+        for last in 240...250 { rig.otherHosts[try #require(IPAddress("192.168.1.\(last)"))] = Self.foreignHost }
         rig.pass(.seconds(3_700))
         rig.clear()
         rig.put(.named("web"))
@@ -93,10 +95,10 @@ extension ConflictDetectionTests {
         rig.pass(.seconds(1))
         rig.answersProbes = false
         rig.clear()
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(defended(rig) == 1 && rig.releases.isEmpty)
         rig.pass(.seconds(1))
-        rig.send(.probed([.seen(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.seen(probe(240), by: Self.foreignHost)]))
         #expect(rig.releases.count == 1 && rig.events.map(\.reason) == ["AddressConflict", "AddressConflict"])
         #expect(rig.address(of: "web") == "192.168.1.240", "the Service keeps it")
         let shown = rig.node.overview(at: rig.now).services.first
@@ -106,13 +108,13 @@ extension ConflictDetectionTests {
         #expect(!rig.networkDirectives.contains(.probe(probe(240))))
         rig.pass(.seconds(2))
         #expect(rig.networkDirectives.contains(.probe(probe(240))))
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
-        #expect(rig.answered.isEmpty)
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
+        #expect(rig.announcedAddresses.isEmpty)
         rig.clear()
         rig.pass(.seconds(301))
         #expect(rig.networkDirectives.contains(.probe(probe(240))))
         rig.send(.probed([.free(probe(240))]))
-        #expect(rig.answered.count == 1)
+        #expect(rig.announcedAddresses.count == 1)
     }
 
     /// No node takes over a withdrawn address; the first node in the order probes for the other host.
@@ -120,27 +122,27 @@ extension ConflictDetectionTests {
         var rig = owner()
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([address(240)], by: "?", epoch: 9))
-        #expect(rig.answered.isEmpty && rig.releases.count == 1)
+        #expect(rig.announcedAddresses.isEmpty && rig.releases.count == 1)
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.delete("web")
         rig.put(.named("api"))
         rig.putEndpoints("api", on: ["pi1"])
         rig.pass(.seconds(5))
-        #expect(rig.answered.count == 1, "another Service begins anew")
+        #expect(rig.announcedAddresses.count == 1, "another Service begins anew")
     }
 
     @Test func aNodeThatTakesAnAddressOverIsNoConflict() {
         var rig = owner()
         rig.renew("pi2")
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
-        rig.send(.asked(.answered(Self.question, by: Self.peer)))
-        rig.send(.asked(.ended(Self.question, answers: [Self.peer])))
+        rig.send(.asked(.answered(Self.peerAddress, by: Self.peer)))
+        rig.send(.asked(.ended(Self.peerAddress, answers: [Self.peer])))
         #expect(defended(rig) == 0 && rig.events.isEmpty)
         // The node's MAC address is known by now and is not resolved again.
         rig.clear()
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
-        #expect(asked(rig).isEmpty && defended(rig) == 0)
+        #expect(resolveRequests(rig).isEmpty && defended(rig) == 0)
     }
 
     /// The address's owner announces it, and that may be any node.
@@ -148,7 +150,7 @@ extension ConflictDetectionTests {
         var rig = Rig.leader(services: [.named("web")])
         rig.clear()
         rig.send(.probed([.seen(probe(240), by: Self.peer)]))
-        #expect(asked(rig).isEmpty && warnings(rig).isEmpty && defended(rig) == 0)
+        #expect(resolveRequests(rig).isEmpty && warnings(rig).isEmpty && defended(rig) == 0)
     }
 
     @Test func aNodeThatNeitherLeadsNorAnnouncesDoesNotWatchForClaims() {
@@ -157,12 +159,12 @@ extension ConflictDetectionTests {
         rig.put(.named("web", ingress: ["192.168.1.240"]))
         rig.sync()
         rig.pass(.seconds(1))
-        #expect(watching(rig) == nil)
+        #expect(watchedInterfaces(rig) == nil)
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(15))
-        #expect(watching(rig) == [2])
+        #expect(watchedInterfaces(rig) == [2])
         rig.delete("web")
-        #expect(watching(rig) == [])
+        #expect(watchedInterfaces(rig) == [])
     }
 
     @Test func theLeaderWatchesTheInterfacesInThePoolsSubnets() {
@@ -171,8 +173,8 @@ extension ConflictDetectionTests {
         rig.send(.pools(Rig.pool, from: .file))
         rig.sync()
         rig.pass(.seconds(1))
-        #expect(watching(rig) == [2])
+        #expect(watchedInterfaces(rig) == [2])
         rig.send(.pools(Rig.pools("192.168.1.100-192.168.1.110"), from: .file))
-        #expect(watching(rig) == [2, 4])
+        #expect(watchedInterfaces(rig) == [2, 4])
     }
 }

@@ -9,7 +9,7 @@ import Wire
 
 /// Addresses that other hosts use, or that have not been probed yet.
 @Suite struct ConflictDetectionTests {
-    static let foreigner = MACAddress(rawValue: 0xB827_EB12_3456)
+    static let foreignHost = MACAddress(rawValue: 0xB827_EB12_3456)
     static let peer = MACAddress(rawValue: 0x0242_0000_0012)
 
     func address(_ last: Int) -> IPAddress { IPAddress("192.168.1.\(last)") ?? .v4(IPv4Address(rawValue: 0)) }
@@ -30,7 +30,7 @@ import Wire
         rig.networkDirectives.compactMap { if case .probe(let probe) = $0 { probe } else { nil } }
     }
 
-    func asked(_ rig: Rig) -> [ScopedAddress] {
+    func resolveRequests(_ rig: Rig) -> [ScopedAddress] {
         rig.networkDirectives.compactMap { if case .ask(let question) = $0 { question } else { nil } }
     }
 
@@ -137,7 +137,7 @@ import Wire
     @Test(.slow) func probedAddressesAreProbedAgainAfterAWhile() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.send(.probed([.free(probe(240))]))
-        rig.send(.probed([.used(probe(241), by: Self.foreigner)]))
+        rig.send(.probed([.used(probe(241), by: Self.foreignHost)]))
         rig.clear()
         rig.pass(.seconds(290))
         #expect(probed(rig).isEmpty)
@@ -175,8 +175,8 @@ import Wire
     /// The warning names the host's vendor if that is known.
     @Test func aConflictWarningNamesTheVendor() {
         var rig = leader()
-        rig.send(.vendor(Self.foreigner, "Raspberry Pi Foundation"))
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
+        rig.send(.vendor(Self.foreignHost, "Raspberry Pi Foundation"))
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
         let text =
             "192.168.1.240 of the pool \"home\" is used by another host, b8:27:eb:12:34:56, Raspberry Pi Foundation: "
             + "no Service gets it"
@@ -208,7 +208,7 @@ import Wire
     @Test func anAddressUsedByAnotherHostIsSkippedAndReported() {
         var rig = leader()
         rig.put(.named("web"))
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
         rig.send(.probed([.free(probe(241))]))
         #expect(rig.address(of: "web") == "192.168.1.241")
         let text = "192.168.1.240 of the pool \"home\" is used by another host, b8:27:eb:12:34:56: no Service gets it"
@@ -217,7 +217,7 @@ import Wire
         #expect(event?.level == .warning && event?.message == text && event?.kind == .node)
         // The same result is not reported again, but the end of the conflict is.
         rig.clear()
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
         #expect(warnings(rig).isEmpty)
         rig.send(.probed([.free(probe(240))]))
         #expect(warnings(rig) == ["192.168.1.240 of the pool \"home\" is no longer used by another host"])
@@ -229,7 +229,7 @@ import Wire
         var rig = leader()
         rig.put(.named("web", address: "192.168.1.250"))
         #expect(rig.address(of: "web") == nil && rig.messages.isEmpty)
-        rig.send(.probed([.used(probe(250), by: Self.foreigner)]))
+        rig.send(.probed([.used(probe(250), by: Self.foreignHost)]))
         let text =
             "192.168.1.250 is used by another host, b8:27:eb:12:34:56: give that host another address, or request "
             + "another one"
@@ -266,7 +266,7 @@ import Wire
     @Test func aPoolFullyUsedByOtherHostsIsReported() {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.241"))
         rig.put(.named("web"))
-        for last in 240...241 { rig.send(.probed([.used(probe(last), by: Self.foreigner)])) }
+        for last in 240...241 { rig.send(.probed([.used(probe(last), by: Self.foreignHost)])) }
         #expect(rig.messages.contains { $0.contains("can be used (192.168.1.240 is used by another host") })
     }
 
@@ -284,23 +284,23 @@ import Wire
     // MARK: Nodes of the cluster
 
     /// A leader beside the node pi2 at 192.168.1.12.
-    private func leaderInCompany() -> Rig {
+    private func leaderWithPeer() -> Rig {
         var rig = leader(pools: Rig.pools("192.168.1.240-192.168.1.240"))
         rig.renew("pi2")
         rig.clear()
         return rig
     }
 
-    static let question = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_010C)), on: 2)
+    static let peerAddress = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_010C)), on: 2)
 
     /// The node still announces an address that it had: the probe is repeated soon, without a warning.
     @Test func aReplyFromAClusterNodeIsNoConflict() {
-        var rig = leaderInCompany()
+        var rig = leaderWithPeer()
         rig.put(.named("web"))
         rig.send(.probed([.used(probe(240), by: Self.peer)]))
-        #expect(asked(rig) == [Self.question])
-        rig.send(.asked(.answered(Self.question, by: Self.peer)))
-        rig.send(.asked(.ended(Self.question, answers: [Self.peer])))
+        #expect(resolveRequests(rig) == [Self.peerAddress])
+        rig.send(.asked(.answered(Self.peerAddress, by: Self.peer)))
+        rig.send(.asked(.ended(Self.peerAddress, answers: [Self.peer])))
         #expect(warnings(rig).isEmpty && rig.messages.isEmpty && rig.address(of: "web") == nil)
         rig.clear()
         rig.pass(.seconds(15))
@@ -311,31 +311,31 @@ import Wire
 
     /// In an IPv6-only network there is no other way to learn the node's MAC address.
     @Test func aNodeIsAlsoIdentifiedByItsIPv6Address() throws {
-        var rig = leaderInCompany()
+        var rig = leaderWithPeer()
         rig.send(.links([Rig.link(2, "eth0", "fd00:1::11/64")]))
         rig.renew("pi2", addresses: "fd00:1::12/64")
         rig.clear()
         rig.send(.probed([.used(probe(240), by: Self.peer)]))
         let question = ScopedAddress(try #require(IPAddress("fd00:1::12")), on: 2)
-        #expect(asked(rig) == [question])
+        #expect(resolveRequests(rig) == [question])
         rig.send(.asked(.answered(question, by: Self.peer)))
         rig.send(.asked(.ended(question, answers: [Self.peer])))
         #expect(warnings(rig).isEmpty)
     }
 
     @Test func aReplyFromAHostThatIsNoNodeIsAConflict() {
-        var rig = leaderInCompany()
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
+        var rig = leaderWithPeer()
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
         #expect(warnings(rig).isEmpty)
-        rig.send(.asked(.answered(Self.question, by: Self.peer)))
-        rig.send(.asked(.ended(Self.question, answers: [Self.peer])))
+        rig.send(.asked(.answered(Self.peerAddress, by: Self.peer)))
+        rig.send(.asked(.ended(Self.peerAddress, answers: [Self.peer])))
         #expect(warnings(rig).count == 1)
     }
 
     @Test func aNodeThatCannotBeResolvedDoesNotDelayTheWarning() {
-        var rig = leaderInCompany()
-        rig.send(.probed([.used(probe(240), by: Self.foreigner)]))
-        rig.send(.asked(.failed(Self.question)))
+        var rig = leaderWithPeer()
+        rig.send(.probed([.used(probe(240), by: Self.foreignHost)]))
+        rig.send(.asked(.failed(Self.peerAddress)))
         #expect(warnings(rig).count == 1)
     }
 }

@@ -20,7 +20,7 @@ import Wire
     private static func address(_ last: UInt32) -> IPv4Address { IPv4Address(rawValue: 0xC0A8_0100 | last) }
 
     /// The events sent to the DHCP client since the last call.
-    private static func takeAsked(_ rig: inout Rig) -> [DHCP.Client.Event] {
+    private static func drainDHCPEvents(_ rig: inout Rig) -> [DHCP.Client.Event] {
         defer { rig.clear() }
         return rig.directives.compactMap { if case .dhcp(let event) = $0 { event } else { nil } }
     }
@@ -44,7 +44,7 @@ import Wire
     private static func served() throws -> (rig: Rig, identity: DHCP.Identity) {
         var rig = Rig.leader(pools: pools(), services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
-        let identity = try #require(leases(takeAsked(&rig)).first?.identity)
+        let identity = try #require(leases(drainDHCPEvents(&rig)).first?.identity)
         grant(identity, 60, to: &rig)
         return (rig, identity)
     }
@@ -52,7 +52,7 @@ import Wire
     @Test func aServiceGetsALeaseInItsName() throws {
         var rig = Rig.leader(pools: Self.pools(), services: [.named("web")])
         rig.putEndpoints("web", on: ["pi1"])
-        let asked = Self.takeAsked(&rig)
+        let asked = Self.drainDHCPEvents(&rig)
         #expect(asked.contains { if case .use(let place?) = $0 { place.interfaceIndex == 2 } else { false } })
         let lease = try #require(Self.leases(asked).first)
         #expect(lease.identity.hostName == "web" && lease.wish == nil)
@@ -72,26 +72,26 @@ import Wire
         let (old, identity) = try Self.served()
         let service = try #require(old.services[.named("web")])
         var rig = Rig.leader(pools: Self.pools(), services: [service])
-        let lease = try #require(Self.leases(Self.takeAsked(&rig)).first)
+        let lease = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first)
         #expect(lease.identity == identity && lease.wish == Self.address(60))
         #expect(ingress("web", in: rig) == ["192.168.1.60"])
     }
 
     @Test func withoutAServerTheNextPoolServes() throws {
         var rig = Rig.leader(pools: Self.pools(beside: "192.168.1.240-192.168.1.250"), services: [.named("web")])
-        let identity = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
+        let identity = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first?.identity)
         #expect(ingress("web", in: rig) == [])
         rig.send(.dhcp(.unanswered(identity)))
         rig.pass(.seconds(1))
         #expect(ingress("web", in: rig) == ["192.168.1.240"])
         // The lease is not needed any more.
         rig.pass(.seconds(30))
-        #expect(Self.takeAsked(&rig).contains(.release(identity)))
+        #expect(Self.drainDHCPEvents(&rig).contains(.release(identity)))
     }
 
     @Test func aMissingServerIsReportedIfThereIsNoOtherPool() throws {
         var rig = Rig.leader(pools: Self.pools(), services: [.named("web")])
-        let identity = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
+        let identity = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first?.identity)
         #expect(rig.messages.isEmpty)
         rig.send(.dhcp(.unanswered(identity)))
         rig.pass(.seconds(1))
@@ -123,7 +123,7 @@ import Wire
         rig.send(.dhcp(.unanswered(identity)))
         rig.pass(.seconds(172_800))
         #expect(ingress("web", in: rig) == ["192.168.1.60"] && rig.releases.isEmpty)
-        #expect(!Self.takeAsked(&rig).contains(.release(identity)))
+        #expect(!Self.drainDHCPEvents(&rig).contains(.release(identity)))
     }
 
     @Test func aDeletedServiceGivesItsLeaseBack() throws {
@@ -131,18 +131,18 @@ import Wire
         rig.delete("web")
         rig.pass(.seconds(5))
         // A chart may recreate the Service.
-        #expect(!Self.takeAsked(&rig).contains(.release(identity)))
+        #expect(!Self.drainDHCPEvents(&rig).contains(.release(identity)))
         rig.pass(.seconds(10))
-        #expect(Self.takeAsked(&rig).contains(.release(identity)))
+        #expect(Self.drainDHCPEvents(&rig).contains(.release(identity)))
         #expect(rig.pools?.pools[0].ranges == [])
     }
 
     @Test func anAddressThatAnotherHostHasIsDeclined() throws {
         var rig = Rig.leader(pools: Self.pools(), services: [.named("web")])
-        let identity = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
-        rig.stations[.v4(Self.address(60))] = MACAddress(rawValue: 0xB827_EB00_0001)
+        let identity = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first?.identity)
+        rig.otherHosts[.v4(Self.address(60))] = MACAddress(rawValue: 0xB827_EB00_0001)
         Self.grant(identity, 60, to: &rig)
-        #expect(Self.takeAsked(&rig).contains(.decline(identity)))
+        #expect(Self.drainDHCPEvents(&rig).contains(.decline(identity)))
         #expect(ingress("web", in: rig) == [])
         Self.grant(identity, 61, to: &rig)
         #expect(ingress("web", in: rig) == ["192.168.1.61"])
@@ -154,14 +154,14 @@ import Wire
         var rig = Rig.leader(
             pools: Self.pools(),
             services: [.named("tcp", port: 53, annotations: sharing), .named("udp", port: 54, annotations: sharing)])
-        let leases = Self.leases(Self.takeAsked(&rig))
+        let leases = Self.leases(Self.drainDHCPEvents(&rig))
         #expect(leases.count == 1)
         let identity = try #require(leases.first?.identity)
         Self.grant(identity, 60, to: &rig)
         #expect(ingress("tcp", in: rig) == ["192.168.1.60"] && ingress("udp", in: rig) == ["192.168.1.60"])
         rig.delete("tcp")
         rig.pass(.seconds(60))
-        #expect(!Self.takeAsked(&rig).contains(.release(identity)))
+        #expect(!Self.drainDHCPEvents(&rig).contains(.release(identity)))
         #expect(ingress("udp", in: rig) == ["192.168.1.60"])
     }
 
@@ -170,18 +170,18 @@ import Wire
         var second = Service.named("web", port: 81)
         second.metadata = ObjectMeta(key: ObjectKey(namespace: "shop", name: "web"))
         var rig = Rig.leader(pools: Self.pools(), services: [second])
-        let first = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
+        let first = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first?.identity)
         #expect(first.hostName == "web")
         Self.grant(first, 60, to: &rig)
         rig.put(.named("web"))
         rig.pass(.seconds(1))
-        let other = try #require(Self.leases(Self.takeAsked(&rig)).first?.identity)
+        let other = try #require(Self.leases(Self.drainDHCPEvents(&rig)).first?.identity)
         #expect(other.hostName == "web-default")
         Self.grant(other, 61, to: &rig)
         #expect(ingress("web", in: rig) == ["192.168.1.61"])
         // The next leader uses the same identities.
         var next = Rig.leader(pools: Self.pools(), services: Array(rig.services.values))
-        #expect(Set(Self.leases(Self.takeAsked(&next)).map(\.identity)) == [first, other])
+        #expect(Set(Self.leases(Self.drainDHCPEvents(&next)).map(\.identity)) == [first, other])
     }
 
     /// The nodes are connected by a network of their own, without a router.
@@ -192,7 +192,7 @@ import Wire
         rig.pass(.seconds(60))
         rig.put(.named("web"))
         rig.pass(.seconds(1))
-        let asked = Self.takeAsked(&rig)
+        let asked = Self.drainDHCPEvents(&rig)
         let places = asked.compactMap { if case .use(let place?) = $0 { place.interfaceIndex } else { nil } }
         #expect(places.last == 3)
         rig.send(.dhcp(.unanswered(try #require(Self.leases(asked).first?.identity))))
@@ -209,11 +209,11 @@ import Wire
         for kind in Cluster.neededKinds.sorted() { rig.send(.change(.interrupted(kind, reason: "connection refused"))) }
         rig.pass(.seconds(60))
         #expect(!rig.isLeader && ingress("web", in: rig) == ["192.168.1.60"])
-        let last = try #require(Self.takeAsked(&rig).last)
+        let last = try #require(Self.drainDHCPEvents(&rig).last)
         #expect(last == .lease(identity, of: Self.address(60)))
         // A leader takes over the renewals once one can be elected.
         for kind in Cluster.neededKinds.sorted() { rig.send(.change(.synced(kind))) }
-        #expect(Self.takeAsked(&rig).first == .forgetAll)
+        #expect(Self.drainDHCPEvents(&rig).first == .forgetAll)
     }
 
     /// The owner need not be the leader.
@@ -225,9 +225,9 @@ import Wire
         rig.putEndpoints("web", on: ["pi1"])
         rig.sync()
         rig.pass(.seconds(1))
-        #expect(Self.takeAsked(&rig).isEmpty)
+        #expect(Self.drainDHCPEvents(&rig).isEmpty)
         for kind in Cluster.neededKinds.sorted() { rig.send(.change(.interrupted(kind, reason: "connection refused"))) }
-        #expect(Self.leases(Self.takeAsked(&rig)).map(\.identity) == [identity])
+        #expect(Self.leases(Self.drainDHCPEvents(&rig)).map(\.identity) == [identity])
     }
 
     /// kube-vip's way to ask for a lease.
@@ -237,7 +237,7 @@ import Wire
             Pool(name: "home", ranges: [], isLeased: true, isAutoAssigned: false),
         ])
         var rig = Rig.leader(pools: both, services: [.named("web", address: "0.0.0.0"), .named("other")])
-        let leases = Self.leases(Self.takeAsked(&rig))
+        let leases = Self.leases(Self.drainDHCPEvents(&rig))
         #expect(leases.map(\.identity.hostName) == ["web"])
         #expect(ingress("other", in: rig) == ["192.168.1.240"])
     }

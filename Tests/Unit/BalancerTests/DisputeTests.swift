@@ -12,7 +12,7 @@ import Wire
 
     /// Lets `seconds` pass while another controller writes the nodes' addresses into each status within a second.
     /// Returns the number of its writes.
-    private func contest(_ rig: inout Rig, seconds: Int) -> Int {
+    private func overwriteStatuses(_ rig: inout Rig, seconds: Int) -> Int {
         var count = 0
         for _ in 0..<seconds {
             for name in Self.names where rig.services[.named(name)]?.ingress.count != Self.nodes.count {
@@ -28,7 +28,7 @@ import Wire
         var rig = Rig.leader(services: [.named("c"), .named("a"), .named("b")])
         let before = Self.names.map { rig.address(of: $0) }
         rig.clear()
-        #expect(contest(&rig, seconds: 7_200) < 30, "that is no war")
+        #expect(overwriteStatuses(&rig, seconds: 7_200) < 30, "that is no war")
         #expect(rig.events.filter { $0.reason == "ForeignStatus" }.count == 3, "each is told of once")
         #expect(rig.events.filter { $0.reason == "IPAllocated" }.count <= 3)
         #expect(rig.status?.contains("another controller writes the status of 3 services") == true)
@@ -44,7 +44,7 @@ import Wire
     /// ServiceLB stops with k3s, and so does the API server.
     @Test(.slow) func disputedStatusesAreRetriedSoonAfterAnAPIServerOutage() {
         var rig = Rig.leader(services: Self.names.map { .named($0) })
-        _ = contest(&rig, seconds: 3_600)
+        _ = overwriteStatuses(&rig, seconds: 3_600)
         rig.send(.change(.interrupted(.service, reason: "gone")))
         rig.pass(.seconds(5))
         rig.send(.change(.synced(.service)))
@@ -74,7 +74,7 @@ import Wire
 
     @Test func aDisputedServiceThatChangesItsRequestIsServedAtOnce() {
         var rig = Rig.leader(services: Self.names.map { .named($0) })
-        _ = contest(&rig, seconds: 5)
+        _ = overwriteStatuses(&rig, seconds: 5)
         rig.change("a") { $0.loadBalancerIP = "192.168.1.250" }
         #expect(rig.address(of: "a") == "192.168.1.250")
     }

@@ -41,15 +41,15 @@ import Wire
     @Test func besideAMetalLBSpeakerBothAddressesHaveOneOwner() throws {
         var rig = Rig.leader(pools: Self.dual)
         rig.send(.links([Rig.link(2, "eth0", "192.168.1.11/24,fd00::1/64")]))
-        rig.send(Group.member("pi2", takesPart: nil))
+        rig.send(Group.member("pi2", isParticipating: nil))
         for number in 0..<10 {
             let name = "s\(number)"
             let held = ["192.168.1.\(240 + number)", "fd00::\(10 + number)"]
             rig.put(Self.service(name, Self.both, .requireDual, ingress: held))
             rig.putEndpoints(name, on: ["pi1"])
-            let chosen = try #require(Election.order(["pi1", "pi2"], for: held[0]).first)
+            let chosen = try #require(Election.sortedByHash(["pi1", "pi2"], for: held[0]).first)
             #expect(held.map { IPAddress($0).flatMap { rig.node.owner(of: $0) } } == [chosen, chosen])
-            let isMine = held.compactMap { IPAddress($0) }.map { rig.answered.contains($0) }
+            let isMine = held.compactMap { IPAddress($0) }.map { rig.announcedAddresses.contains($0) }
             #expect(isMine == [chosen == "pi1", chosen == "pi1"])
         }
     }
@@ -62,15 +62,15 @@ import Wire
         (pod.component, pod.nodeName) = (.speaker, "pi2")
         rig.send(.change(.upserted(.pod(pod))))
         rig.renew("pi2", addresses: "192.168.1.12/24,fd00::2/64")
-        rig.send(Group.member("pi2", presence: "192.168.1.12/24,fd00::2/64"))
+        rig.send(Group.member("pi2", attributes: "192.168.1.12/24,fd00::2/64"))
         rig.send(.change(.deleted(.pod, key)))
         for number in 0..<10 {
             let name = "s\(number)"
             let held = ["192.168.1.\(240 + number)", "fd00::\(10 + number)"]
             rig.put(Self.service(name, Self.both, .requireDual, ingress: held))
             rig.putEndpoints(name, on: ["pi1"])
-            let chosen = try #require(Election.order(["pi1", "pi2"], for: held[0]).first)
-            let isMine = held.compactMap { IPAddress($0) }.map { rig.answered.contains($0) }
+            let chosen = try #require(Election.sortedByHash(["pi1", "pi2"], for: held[0]).first)
+            let isMine = held.compactMap { IPAddress($0) }.map { rig.announcedAddresses.contains($0) }
             #expect(isMine == [chosen == "pi1", chosen == "pi1"])
         }
     }

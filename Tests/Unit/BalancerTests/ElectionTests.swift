@@ -16,7 +16,7 @@ import Wire
         ("default/nginx", ["pi3", "pi1", "pi2"]), ("default/traefik", ["pi2", "pi3", "pi1"]),
     ])
     func theOrderIsMetalLBs(subject: String, expected: [String]) {
-        #expect(Election.order(Self.three, for: subject) == expected)
+        #expect(Election.sortedByHash(Self.three, for: subject) == expected)
     }
 
     private func node(_ name: String, isUnavailable: Bool = false, isExcluded: Bool = false) -> Node {
@@ -31,9 +31,9 @@ import Wire
         let alive = nodes.map { ($0.metadata.key.name, presences[$0.metadata.key.name] ?? "192.168.1.1/24") }
         let election = Election(
             nodes: Dictionary(uniqueKeysWithValues: nodes.map { ($0.metadata.key.name, $0) }),
-            LiveNodes(byName: Dictionary(uniqueKeysWithValues: alive).mapValues { Presence($0) }))
+            LiveNodes(byName: Dictionary(uniqueKeysWithValues: alive).mapValues { NodeAttributes($0) }))
         let address = try #require(IPAddress("192.168.1.240"))
-        return election.candidates(for: address, servedBy: serving).order(for: address).first
+        return election.candidates(for: address, servedBy: serving).rankedNodes(for: address).first
     }
 
     @Test func theFirstHealthyNodeInTheOrderWins() throws {
@@ -79,12 +79,12 @@ import Wire
     @Test func aNodeWithANamedUnnumberedInterfaceIsPreferred() throws {
         let address = try #require(IPAddress("192.168.30.240"))
         let alive = ["pi1": "192.168.1.11/24,named", "pi2": "192.168.1.12/24,named,unnumbered"].mapValues {
-            Presence($0)
+            NodeAttributes($0)
         }
-        func names(_ alive: [String: Presence]) -> [String] {
+        func names(_ alive: [String: NodeAttributes]) -> [String] {
             let nodes = Dictionary(uniqueKeysWithValues: alive.keys.map { ($0, node($0)) })
             return Election(nodes: nodes, LiveNodes(byName: alive)).candidates(for: address, servedBy: .everywhere)
-                .voters
+                .nodes
                 .map(\.name)
         }
         #expect(names(alive) == ["pi2"])
@@ -93,16 +93,16 @@ import Wire
 
     @Test func nodeAttributesRoundTripAndSkipUnknownWords() {
         let text = "192.168.2.11/24,fd00::11/64,named"
-        #expect(Presence(text).text == text)
-        #expect(Presence("future,192.168.2.11/24,1.2.3.4").text == "192.168.2.11/24")
+        #expect(NodeAttributes(text).text == text)
+        #expect(NodeAttributes("future,192.168.2.11/24,1.2.3.4").text == "192.168.2.11/24")
     }
 
     // MARK: Sharing an address
 
     @Test func aSharedAddressUsesNodesThatServeAllItsServicesElseAny() {
-        #expect(TrafficNodes.shared(by: []) == nil)
-        #expect(TrafficNodes.shared(by: [.everywhere, .only(["a"])]) == .only(["a"]))
-        #expect(TrafficNodes.shared(by: [.only(["a", "b"]), .only(["b"])]) == .only(["b"]))
-        #expect(TrafficNodes.shared(by: [.only(["a"]), .only(["b"])]) == .only(["a", "b"]))
+        #expect(TrafficNodes.forSharedAddress(of: []) == nil)
+        #expect(TrafficNodes.forSharedAddress(of: [.everywhere, .only(["a"])]) == .only(["a"]))
+        #expect(TrafficNodes.forSharedAddress(of: [.only(["a", "b"]), .only(["b"])]) == .only(["b"]))
+        #expect(TrafficNodes.forSharedAddress(of: [.only(["a"]), .only(["b"])]) == .only(["a", "b"]))
     }
 }

@@ -8,11 +8,11 @@ import Wire
 
 extension Rig {
     /// The node attributes that a healthy daemon of this release publishes.
-    static let modern = "192.168.1.12/24,kube-proxy,current,pods,handover"
+    static let healthyAttributes = "192.168.1.12/24,kube-proxy,current,pods,handover"
 
     /// pi1 announces the Service `web` and runs its only pod. pi2 is a member with the given attributes.
     static func owner(
-        beside presence: String = modern, isLocal: Bool = false, _ edit: (inout Settings) -> Void = { _ in }
+        beside presence: String = healthyAttributes, isLocal: Bool = false, _ edit: (inout Settings) -> Void = { _ in }
     ) -> Rig {
         var settings = Settings(nodeName: "pi1", installationID: "a")
         settings.followsPods = true
@@ -25,7 +25,7 @@ extension Rig {
         rig.put(service)
         rig.putEndpoints("web", on: ["pi1"])
         rig.pass(.seconds(3))
-        rig.send(Group.member("pi2", presence: presence))
+        rig.send(Group.member("pi2", attributes: presence))
         return rig
     }
 
@@ -41,7 +41,7 @@ extension Rig {
     }
 
     /// pi2 takes all addresses.
-    mutating func lose() { send(Group.claims(occupied.sorted(), by: "pi2", epoch: 5)) }
+    mutating func loseAddresses() { send(Group.claims(occupied.sorted(), by: "pi2", epoch: 5)) }
 
     /// The API server becomes unreachable.
     mutating func loseServer() {
@@ -49,7 +49,7 @@ extension Rig {
         for kind in Cluster.neededKinds { send(.change(.interrupted(kind, reason: "connection refused"))) }
     }
 
-    var toldPresence: Presence? { node.nodes.gossip.told?.presence }
+    var publishedAttributes: NodeAttributes? { node.nodes.memberTable.publishedMetadata?.attributes }
 }
 
 /// A node that cannot deliver traffic gives way to one that can.
@@ -58,46 +58,52 @@ extension Rig {
         var rig = Rig.owner()
         rig.loseServer()
         rig.pass(.seconds(19))
-        #expect(rig.toldPresence?.groupText == "192.168.1.11/24,kube-proxy,stale,pods,handover" + Rig.grace)
+        #expect(
+            rig.publishedAttributes?.gossipText == "192.168.1.11/24,kube-proxy,stale,pods,handover"
+                + Rig.attributesSuffix)
         rig.pass(.milliseconds(1_100))
-        #expect(rig.toldPresence?.groupText == "!192.168.1.11/24,defect:stale,stale,pods,handover,local" + Rig.grace)
+        #expect(
+            rig.publishedAttributes?.gossipText == "!192.168.1.11/24,defect:stale,stale,pods,handover,local"
+                + Rig.attributesSuffix)
         #expect(rig.records.contains(.cannotDeliver) && rig.node.view.isRefused)
         rig.pass(.seconds(3))
-        #expect(rig.answered.count == 1, "until another node has taken over")
-        rig.lose()
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.count == 1, "until another node has taken over")
+        rig.loseAddresses()
+        #expect(rig.announcedAddresses.isEmpty)
         rig.answersLeases = true
         rig.sync()
-        #expect(rig.toldPresence?.defect == nil && rig.records.contains(.deliversAgain))
+        #expect(rig.publishedAttributes?.defect == nil && rig.records.contains(.deliversAgain))
     }
 
     @Test func watchesWithoutEventsAlsoMakeTheViewStale() {
         var rig = Rig.owner()
         rig.answersLeases = false
-        rig.pass(Freshness.silenceLimit)
-        #expect(rig.toldPresence?.view == .stale && rig.toldPresence?.defect == nil)
-        rig.pass(Freshness.patience)
-        #expect(rig.toldPresence?.defect == .staleView)
+        rig.pass(ViewFreshness.watchTimeout)
+        #expect(rig.publishedAttributes?.view == .stale && rig.publishedAttributes?.defect == nil)
+        rig.pass(ViewFreshness.outdatedTimeout)
+        #expect(rig.publishedAttributes?.defect == .staleView)
     }
 
     /// A server that has just booted is current long before its agents are.
-    @Test(arguments: ["192.168.1.12/24,kube-proxy,stale", "192.168.1.12/24,kube-proxy", Rig.modern + ",returning"])
+    @Test(arguments: [
+        "192.168.1.12/24,kube-proxy,stale", "192.168.1.12/24,kube-proxy", Rig.healthyAttributes + ",returning",
+    ])
     func nothingMovesUnlessAnotherNodeIsKnownToBeCurrent(presence: String) {
         var rig = Rig.owner(beside: presence)
         rig.loseServer()
         rig.pass(.seconds(120))
-        #expect(rig.answered.count == 1 && rig.toldPresence?.defect == nil)
+        #expect(rig.announcedAddresses.count == 1 && rig.publishedAttributes?.defect == nil)
     }
 
     @Test func anAddressIsNotTakenBackUntilTheAPIServerRespondsAgain() {
         var rig = Rig.owner(beside: "192.168.1.12/24,kube-proxy", isLocal: true)
         rig.answersLeases = false
-        rig.lose()
+        rig.loseAddresses()
         rig.pass(.seconds(10))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.renew("pi2")
         rig.pass(.seconds(1))
-        #expect(rig.answered.count == 1, "the pod is still here, so pi2 was wrong")
+        #expect(rig.announcedAddresses.count == 1, "the pod is still here, so pi2 was wrong")
     }
 
     @Test func aNodeWhoseKubeletIsUnreachableGivesWay() {
@@ -105,7 +111,7 @@ extension Rig {
         rig.putPods(["pi1", "pi2"])
         rig.send(.change(.upserted(.node(Node(metadata: rig.meta("", "pi1"), isUnreachable: true)))))
         rig.pass(.seconds(3))
-        #expect(rig.answered.isEmpty && rig.status?.contains("kubelet does not report") == true)
+        #expect(rig.announcedAddresses.isEmpty && rig.status?.contains("kubelet does not report") == true)
     }
 
     @Test(arguments: [(Defect.noRoute, true), (.noRules, false), (.forwardingOff, false)])
@@ -113,29 +119,29 @@ extension Rig {
         var rig = Rig.owner()
         rig.send(.feature(.diagnosis(Diagnosis(defect, "a problem"))))
         rig.pass(.seconds(5))
-        #expect(rig.answered.count == (isKept ? 1 : 0))
+        #expect(rig.announcedAddresses.count == (isKept ? 1 : 0))
     }
 
     @Test func anOwnerWithoutKubeProxyKeepsTheAddressUntilAPodNeedsANewRule() {
         var rig = Rig.owner()
         rig.send(.kubeProxy(isHealthy: false))
         rig.pass(.seconds(60))
-        #expect(rig.answered.count == 1 && rig.toldPresence?.servesOwnPods == true)
+        #expect(rig.announcedAddresses.count == 1 && rig.publishedAttributes?.servesOwnPods == true)
         let endpoint = EndpointSlice.Endpoint(nodeName: "pi1", address: "10.42.1.99")
         let slice = EndpointSlice(metadata: rig.meta("default", "web"), serviceName: "web", endpoints: [endpoint])
         rig.send(.change(.upserted(.endpointSlice(slice))))
         rig.pass(.seconds(3))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
     }
 
     /// A daemon of 0.4 does not publish `local`, and releases the address.
     @Test(arguments: [(",local", 0), ("", 1)]) func aNodeServingItsPodKeepsTheAddress(word: String, takenCount: Int) {
         var rig = Rig.owner()
-        rig.lose()
+        rig.loseAddresses()
         rig.putPods(["pi2"])
-        rig.send(Group.member("pi2", incarnation: 2, presence: "!192.168.1.12/24,current,pods,handover" + word))
+        rig.send(Group.member("pi2", incarnation: 2, attributes: "!192.168.1.12/24,current,pods,handover" + word))
         rig.pass(.seconds(5))
-        #expect(rig.answered.count == takenCount)
+        #expect(rig.announcedAddresses.count == takenCount)
     }
 
     @Test func theOnlyEligibleNodeKeepsTheAddressDespiteItsDefect() {
@@ -143,41 +149,41 @@ extension Rig {
         rig.send(.feature(.diagnosis(Diagnosis(.forwardingOff, "forwarding is off: turn it on"))))
         rig.pass(.seconds(5))
         let overview = rig.node.overview(at: rig.now)
-        #expect(rig.answered.count == 1 && overview.problems == ["forwarding is off: turn it on"])
+        #expect(rig.announcedAddresses.count == 1 && overview.problems == ["forwarding is off: turn it on"])
         #expect(overview.members.first?.problem == "IP forwarding is off" && overview.members.first?.kubeProxy == nil)
         #expect(overview.services.first?.problem?.hasSuffix("is better off: IP forwarding is off") == true)
     }
 
     @Test func anUnknownDefectStillCountsAsADefect() {
-        let presence = Presence("!192.168.1.12/24,defect:fire")
+        let presence = NodeAttributes("!192.168.1.12/24,defect:fire")
         #expect(presence.defect == .other && !presence.canDeliver && presence.prefixes.count == 1)
     }
 
     @Test func aDefectLooksLikeAnUnhealthyKubeProxyOnlyInTheText() {
-        var presence = Presence("192.168.1.12/24")
+        var presence = NodeAttributes("192.168.1.12/24")
         presence.defect = .noRoute
         #expect(presence.text == "192.168.1.12/24,!kube-proxy,defect:route")
-        #expect(presence.groupText == "!192.168.1.12/24,defect:route")
-        #expect(Presence(presence.text) == presence && Presence(presence.groupText) == presence)
+        #expect(presence.gossipText == "!192.168.1.12/24,defect:route")
+        #expect(NodeAttributes(presence.text) == presence && NodeAttributes(presence.gossipText) == presence)
     }
 
     @Test func anotherNodesDefectDoesNotSuggestThatTheClusterHasKubeProxy() {
         var rig = Rig.leader()
         rig.send(.kubeProxy(isHealthy: false))
-        rig.send(Group.member("pi2", presence: "!192.168.1.12/24,defect:kubelet"))
+        rig.send(Group.member("pi2", attributes: "!192.168.1.12/24,defect:kubelet"))
         rig.pass(.seconds(5))
-        #expect(rig.toldPresence?.kubeProxy == nil)
+        #expect(rig.publishedAttributes?.kubeProxy == nil)
     }
 
-    @Test(arguments: [(Rig.modern, 0), ("192.168.1.12/24,kube-proxy", 1)])
+    @Test(arguments: [(Rig.healthyAttributes, 0), ("192.168.1.12/24,kube-proxy", 1)])
     func aReadyEndpointComesBeforeATerminatingOneUnlessADaemonIsOlder(presence: String, count: Int) {
         var rig = Rig.owner(beside: presence, isLocal: true)
         rig.putPods([], terminating: ["pi1", "pi2"])
         rig.pass(.seconds(3))
-        #expect(rig.answered.count == 1)
+        #expect(rig.announcedAddresses.count == 1)
         rig.putPods(["pi2"], terminating: ["pi1"])
         rig.pass(.seconds(3))
-        #expect(rig.answered.count == count)
+        #expect(rig.announcedAddresses.count == count)
     }
 
     @Test(arguments: [("192.192.192.192", 1), ("10.0.0.1", 0)])
@@ -187,6 +193,6 @@ extension Rig {
         let slice = EndpointSlice(metadata: rig.meta("default", "web"), serviceName: "web", endpoints: endpoints)
         rig.send(.change(.upserted(.endpointSlice(slice))))
         rig.pass(.seconds(3))
-        #expect(rig.answered.count == count)
+        #expect(rig.announcedAddresses.count == count)
     }
 }

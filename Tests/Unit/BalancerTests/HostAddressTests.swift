@@ -13,7 +13,7 @@ import Wire
 /// Addresses of the hosts themselves, without a Service and without the API server.
 @Suite struct HostAddressTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01C8))
-    private static let foreigner = MACAddress(rawValue: 0x0242_FFFF_0001)
+    private static let foreignHost = MACAddress(rawValue: 0x0242_FFFF_0001)
     private static let failure = CheckResult(.fails, reason: "connection refused")
 
     private static func settings(hasCluster: Bool = true, failsBack: Bool = false) -> Settings {
@@ -29,14 +29,14 @@ import Wire
         var rig = Rig(settings)
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.pass(.seconds(4))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
         rig.clear()
         return rig
     }
 
     /// pi2's gossip update, with `mark` as the state of its check.
     private func other(_ mark: String) -> Balancer.Event {
-        Group.member("pi2", takesPart: false, presence: "192.168.1.12/24,\(mark)192.168.1.200")
+        Group.member("pi2", isParticipating: false, attributes: "192.168.1.12/24,\(mark)192.168.1.200")
     }
 
     // MARK: The start
@@ -45,9 +45,9 @@ import Wire
         var rig = Rig(Self.settings())
         rig.send(.checked(Self.failure, entry: 0))
         rig.pass(.milliseconds(1_900))
-        #expect(rig.answered.isEmpty, "another node may have it")
+        #expect(rig.announcedAddresses.isEmpty, "another node may have it")
         rig.pass(.milliseconds(200))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
         #expect(rig.claims == [ScopedAddress(Self.address, on: 2)])
         #expect(rig.networkDirectives.contains(.probe(ScopedAddress(Self.address, on: 2))))
         let range = AddressRange(Self.address, Self.address)
@@ -63,37 +63,37 @@ import Wire
             rig.send(.gossip(.nameTaken(by: address)))
             rig.pass(.seconds(2))
         }
-        #expect(rig.answered == (answers ? [Self.address] : []))
+        #expect(rig.announcedAddresses == (answers ? [Self.address] : []))
         let problems = rig.node.overview(at: rig.now).problems
         #expect(problems.contains { $0.contains("rename this host") } == !answers)
         rig.pass(.seconds(120))
-        #expect(rig.answered == [Self.address], "the other one is gone")
+        #expect(rig.announcedAddresses == [Self.address], "the other one is gone")
     }
 
     @Test func aStartingNodeLeavesTheAddressToItsOwner() {
         var rig = Rig(Self.settings())
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.send(other("="))
-        rig.send(Group.claims([Self.address], by: "pi2", answering: rig.question))
+        rig.send(Group.claims([Self.address], by: "pi2", replyingTo: rig.syncRequestID))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         #expect(rig.node.owner(of: Self.address) == "pi2")
     }
 
     @Test func anAddressThatAnotherHostUsesIsLeftToIt() {
         var rig = Rig(Self.settings())
-        rig.stations = [Self.address: Self.foreigner]
+        rig.otherHosts = [Self.address: Self.foreignHost]
         rig.pass(.seconds(30))
-        #expect(rig.answered.isEmpty && rig.records.count { $0 == .addressUsedElsewhere } == 1)
+        #expect(rig.announcedAddresses.isEmpty && rig.records.count { $0 == .addressUsedElsewhere } == 1)
         #expect(rig.status?.contains("192.168.1.200 from hostAddresses is used by another host") == true)
-        rig.stations = [:]
+        rig.otherHosts = [:]
         rig.pass(.seconds(11))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     @Test func aHostThatClaimedTheAddressLongAgoIsNoProblemAnyMore() {
         var rig = owner(Self.settings(hasCluster: false))
-        rig.send(.probed([.seen(ScopedAddress(Self.address, on: 2), by: Self.foreigner)]))
+        rig.send(.probed([.seen(ScopedAddress(Self.address, on: 2), by: Self.foreignHost)]))
         #expect(rig.status?.contains("another host also uses 192.168.1.200") == true)
         rig.pass(.seconds(3_601))
         #expect(rig.node.overview(at: rig.now).problems == [])
@@ -103,15 +103,15 @@ import Wire
         var rig = Rig(Self.settings())
         let gateway = Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)
         rig.gateways = [gateway]
-        rig.hearsGateways = false
+        rig.gatewaysReply = false
         rig.pass(.seconds(2))
         let question = ScopedAddress(.v4(gateway.address), on: 2)
         rig.send(.asked(.ended(question, answers: [])))
         rig.pass(.seconds(20))
-        #expect(rig.answered.isEmpty)
-        rig.hearsGateways = true
+        #expect(rig.announcedAddresses.isEmpty)
+        rig.gatewaysReply = true
         rig.pass(.seconds(6))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     /// The cable was pulled a moment ago, and the kernel has not reported it yet.
@@ -132,20 +132,20 @@ import Wire
         rig.answersProbes = false
         rig.pass(.seconds(2))
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
-        rig.hearsGateways = false
+        rig.gatewaysReply = false
         rig.send(other("^"))
         rig.send(.heartbeat(.alone(true)))
         rig.send(.probed([.free(ScopedAddress(Self.address, on: 2))]))
-        #expect(!rig.node.layer2.conflicts.isFree(Self.address, at: rig.now) && rig.answered.isEmpty)
+        #expect(!rig.node.layer2.conflicts.isFree(Self.address, at: rig.now) && rig.announcedAddresses.isEmpty)
     }
 
     /// With `addresses.conflicts: withdraw`.
     @Test func aWithdrawnAddressIsAnnouncedAgainOnceTheOtherHostIsGone() {
         var rig = owner()
-        rig.send(Group.claims([Self.address], by: Register.contested, epoch: 5))
-        #expect(rig.answered.isEmpty)
+        rig.send(Group.claims([Self.address], by: OwnerRecord.conflicted, epoch: 5))
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.probed([.free(ScopedAddress(Self.address, on: 2))]))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     // MARK: The checks
@@ -153,16 +153,16 @@ import Wire
     @Test func aNodeWhoseCheckFailsAnnouncesUntilAnotherHasTakenOver() {
         var rig = owner()
         rig.send(other("="))
-        #expect(rig.answered == [Self.address], "both are well, and it stays where it is")
+        #expect(rig.announcedAddresses == [Self.address], "both are well, and it stays where it is")
         rig.clear()
         rig.send(.checked(Self.failure, entry: 0))
-        #expect(rig.records == [.checkFailed] && rig.answered == [Self.address])
-        #expect(rig.node.nodes.gossip.told?.presence.hostAddresses == [Self.address: .fails])
+        #expect(rig.records == [.checkFailed] && rig.announcedAddresses == [Self.address])
+        #expect(rig.node.nodes.memberTable.publishedMetadata?.attributes.hostAddresses == [Self.address: .fails])
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 2))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty, "it comes back only for a reason")
+        #expect(rig.announcedAddresses.isEmpty, "it comes back only for a reason")
     }
 
     @Test(arguments: ["~", "^"]) func whereNoCheckPassesTheAddressStays(mark: String) {
@@ -170,33 +170,33 @@ import Wire
         rig.send(other(mark))
         rig.send(.checked(Self.failure, entry: 0))
         rig.pass(.seconds(600))
-        #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
+        #expect(rig.announcedAddresses == [Self.address] && rig.releases.isEmpty)
     }
 
     @Test func theAddressOfANodeWhoseCheckFailsIsTakenAtOnce() {
         var rig = Rig(Self.settings())
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.send(other("="))
-        rig.send(Group.claims([Self.address], by: "pi2", answering: rig.question))
+        rig.send(Group.claims([Self.address], by: "pi2", replyingTo: rig.syncRequestID))
         rig.pass(.seconds(5))
         rig.clear()
         rig.send(other("~"))
-        #expect(rig.answered == [Self.address])
-        #expect(rig.node.layer2.ownership.registers[Self.address] == Register(epoch: 2, owner: "pi1"))
+        #expect(rig.announcedAddresses == [Self.address])
+        #expect(rig.node.layer2.ownership.records[Self.address] == OwnerRecord(epoch: 2, owner: "pi1"))
     }
 
     @Test func failbackTakesNothingBackWhileTheCheckFails() {
         // The first in the order of 192.168.1.200 among pi1 and pi2.
-        let first = Election.order(["pi1", "pi2"], for: Self.address.description).first
+        let first = Election.sortedByHash(["pi1", "pi2"], for: Self.address.description).first
         var rig = owner(Self.settings(failsBack: true))
         rig.send(other("="))
         rig.send(.checked(Self.failure, entry: 0))
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 2))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.pass(.seconds(60))
-        #expect(rig.answered == (first == "pi1" ? [Self.address] : []))
+        #expect(rig.announcedAddresses == (first == "pi1" ? [Self.address] : []))
     }
 
     // MARK: Deaths, stops and restarts
@@ -204,12 +204,12 @@ import Wire
     @Test func aDeadOwnersAddressIsTakenAtOnce() {
         var rig = Rig(Self.settings())
         rig.send(other("="))
-        rig.send(Group.claims([Self.address], by: "pi2", answering: rig.question))
+        rig.send(Group.claims([Self.address], by: "pi2", replyingTo: rig.syncRequestID))
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.pass(.seconds(5))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(200))))
-        #expect(rig.answered == [Self.address], "its own check fails too, but there is no better node")
+        #expect(rig.announcedAddresses == [Self.address], "its own check fails too, but there is no better node")
     }
 
     /// Two hosts without a cluster: the survivor probes the gateway to learn whether it is cut off itself.
@@ -218,13 +218,13 @@ import Wire
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.send(.checked(CheckResult(.passes), entry: 0))
         rig.send(other("="))
-        rig.send(Group.claims([Self.address], by: "pi2", answering: rig.question))
+        rig.send(Group.claims([Self.address], by: "pi2", replyingTo: rig.syncRequestID))
         rig.send(.heartbeat(.answering("pi2", true)))
         rig.pass(.seconds(5))
         rig.send(.heartbeat(.alone(true)))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(260))))
         rig.pass(.milliseconds(100))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     @Test func aLeavingNodeAnnouncesUntilItsSuccessorHasTakenOver() {
@@ -232,22 +232,24 @@ import Wire
         rig.send(other("="))
         rig.clear()
         rig.send(.stop)
-        #expect(rig.node.nodes.gossip.told?.presence.hostAddresses.isEmpty == true, "the others are to take over")
+        #expect(
+            rig.node.nodes.memberTable.publishedMetadata?.attributes.hostAddresses.isEmpty == true,
+            "the others are to take over")
         rig.pass(.milliseconds(200))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 2))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
     }
 
     @Test func aRestartMovesNothing() {
         let handover = RestartHandover(
             claims: [ScopedAddress(Self.address, on: 2)], epochs: [Self.address: 3], leftAt: .zero)
         var rig = Rig(Self.settings(), handover: handover)
-        #expect(rig.node.nodes.gossip.told?.presence.hostAddresses == [Self.address: .passes])
+        #expect(rig.node.nodes.memberTable.publishedMetadata?.attributes.hostAddresses == [Self.address: .passes])
         rig.send(other("="))
         rig.pass(.seconds(30))
-        #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
-        #expect(rig.node.layer2.ownership.registers[Self.address] == Register(epoch: 3, owner: "pi1"))
+        #expect(rig.announcedAddresses == [Self.address] && rig.releases.isEmpty)
+        #expect(rig.node.layer2.ownership.records[Self.address] == OwnerRecord(epoch: 3, owner: "pi1"))
     }
 
     // MARK: Beside Services
@@ -305,16 +307,16 @@ import Wire
 
     @Test func nodeAttributesCarryTheCheckResults() {
         let text = "192.168.1.12/24,named,kube-proxy,=192.168.1.200,^192.168.1.201,~fd00::10"
-        let presence = Presence(text)
+        let presence = NodeAttributes(text)
         #expect(presence.hostAddresses.values.sorted { $0.rawValue < $1.rawValue } == [.fails, .passes, .starting])
         #expect(presence.text == text)
     }
 
     /// Gossip metadata is limited to 512 bytes, and no set of attributes may crash the daemon.
     @Test func metadataAlwaysFitsItsSizeLimit() {
-        var presence = Presence("192.168.1.12/24")
+        var presence = NodeAttributes("192.168.1.12/24")
         presence.chosenInterfaces = Set((0..<60).map { "enp0s31f6.\(100 + $0)" })
-        let bytes = Metadata(instance: 1, takesPart: true, presence: presence).bytes
-        #expect(bytes.count <= 512 && Metadata(bytes) != nil)
+        let bytes = GossipMetadata(instance: 1, isParticipating: true, attributes: presence).bytes
+        #expect(bytes.count <= 512 && GossipMetadata(bytes) != nil)
     }
 }

@@ -15,12 +15,12 @@ private let home = Pool(name: "home", ranges: [], isLeased: true)
 private let fixed = Pool(name: "fixed", ranges: ["192.168.1.240-192.168.1.250"].compactMap(AddressRange.init(text:)))
 
 extension Rig {
-    fileprivate var asked: [DHCP.Client.Event] {
+    fileprivate var dhcpEvents: [DHCP.Client.Event] {
         directives.compactMap { if case .dhcp(let event) = $0 { event } else { nil } }
     }
 
     fileprivate var identities: [DHCP.Identity] {
-        asked.compactMap { if case .lease(let identity, _) = $0 { identity } else { nil } }
+        dhcpEvents.compactMap { if case .lease(let identity, _) = $0 { identity } else { nil } }
     }
 
     fileprivate var hasDefended: Bool { networkDirectives.contains(.defend(place)) }
@@ -68,10 +68,10 @@ extension Rig {
         rig.clear()
         rig.pass(.seconds(60))
         let question = ScopedAddress(.v4(router), on: 2)
-        #expect(rig.networkDirectives.count { $0 == .ask(question) } == 6 && rig.asked.isEmpty)
+        #expect(rig.networkDirectives.count { $0 == .ask(question) } == 6 && rig.dhcpEvents.isEmpty)
         rig.send(.asked(.ended(question, answers: [])))
         rig.pass(.seconds(60))
-        #expect(rig.asked == [.verify(identity)])
+        #expect(rig.dhcpEvents == [.verify(identity)])
     }
 
     @Test(arguments: [true, false])
@@ -81,7 +81,7 @@ extension Rig {
             rig.claim()
             rig.pass(.seconds(1))
         }
-        #expect(rig.asked == [.verify(identity)] && !rig.hasDefended)
+        #expect(rig.dhcpEvents == [.verify(identity)] && !rig.hasDefended)
         if isConfirmed { rig.grant(identity) } else { rig.pass(.seconds(6)) }
         #expect(rig.hasDefended && rig.releases.isEmpty && rig.address(of: "web") == "192.168.1.60")
     }
@@ -96,7 +96,7 @@ extension Rig {
         #expect(rig.releases == [place] && rig.address(of: "web") == nil)
         rig.claim()
         rig.pass(.seconds(60))
-        #expect(!rig.hasDefended && rig.claims.isEmpty && !rig.asked.contains(.release(identity)))
+        #expect(!rig.hasDefended && rig.claims.isEmpty && !rig.dhcpEvents.contains(.release(identity)))
         rig.grant(identity, IPv4Address(rawValue: 0xC0A8_0146))
         #expect(rig.services[.named("web")]?.ingress == [.ip("192.168.1.70")])
     }
@@ -118,12 +118,12 @@ extension Rig {
         let (leader, identity) = try Rig.served()
         var rig = Rig.owner(beside: leader)
         rig.claim()
-        #expect(rig.asked.contains(.lease(identity, of: leased)) && !rig.hasDefended)
+        #expect(rig.dhcpEvents.contains(.lease(identity, of: leased)) && !rig.hasDefended)
         if isConfirmed { rig.grant(identity) } else { rig.send(.dhcp(.refused(identity))) }
         rig.claim()
         rig.pass(.seconds(60))
         #expect(rig.hasDefended == isConfirmed && rig.releases == (isConfirmed ? [] : [place]))
-        #expect(rig.asked.last == .forgetAll)
+        #expect(rig.dhcpEvents.last == .forgetAll)
     }
 
     @Test func anAddressThatMustBeWithdrawnIsDeclined() throws {
@@ -134,7 +134,7 @@ extension Rig {
         #expect(rig.releases == [place])
         rig.pass(.seconds(40))
         rig.grant(identity)
-        #expect(rig.asked.contains(.decline(identity)) && rig.address(of: "web") == nil)
+        #expect(rig.dhcpEvents.contains(.decline(identity)) && rig.address(of: "web") == nil)
     }
 
     @Test(arguments: ["pool", "no leased pool", "type", "address"])
@@ -150,7 +150,7 @@ extension Rig {
         rig.pass(.seconds(1))
         if change == "no leased pool" { rig.send(.pools(Pools(pools: [fixed]), from: .file)) }
         rig.pass(.seconds(30))
-        #expect(rig.asked.count { $0 == .release(identity) } == 1)
+        #expect(rig.dhcpEvents.count { $0 == .release(identity) } == 1)
     }
 
     @Test func aServiceThatWaitsForAnotherPoolNeedsNoLease() throws {
@@ -158,7 +158,7 @@ extension Rig {
         let identity = try #require(rig.identities.first)
         rig.change("web") { $0.annotations["metallb.io/address-pool"] = "missing" }
         rig.pass(.seconds(30))
-        #expect(rig.asked.contains(.release(identity)))
+        #expect(rig.dhcpEvents.contains(.release(identity)))
     }
 
     @Test func aLeaseSurvivesARenameOfItsPool() throws {
@@ -167,7 +167,7 @@ extension Rig {
         rig.send(.pools(Pools(pools: [Pool(name: "router", ranges: [], isLeased: true)]), from: .file))
         rig.grant(identity)
         rig.pass(.seconds(30))
-        #expect(rig.address(of: "web") == "192.168.1.60" && !rig.asked.contains(.release(identity)))
+        #expect(rig.address(of: "web") == "192.168.1.60" && !rig.dhcpEvents.contains(.release(identity)))
     }
 
     @Test func theNextLeaderReleasesWhatTheLastOneLeft() throws {
@@ -185,6 +185,6 @@ extension Rig {
         rig.pass(.seconds(120))
         let nameless = try #require(rig.identities.first)
         #expect(nameless.clientIdentifier == identity.clientIdentifier)
-        #expect(rig.asked.suffix(2) == [.lease(nameless, of: leased), .release(nameless)])
+        #expect(rig.dhcpEvents.suffix(2) == [.lease(nameless, of: leased), .release(nameless)])
     }
 }

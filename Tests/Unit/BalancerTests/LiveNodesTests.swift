@@ -28,16 +28,16 @@ import Wire
         rig.directives.compactMap { if case .heartbeat(.claims(let count, digest: _)) = $0 { count } else { nil } }
     }
 
-    private func answers(_ rig: Rig) -> Int { rig.node.layer2.announcer.current.count }
+    private func announcedCount(_ rig: Rig) -> Int { rig.node.layer2.announcer.current.count }
 
     @Test func anOwnerThatMissesHeartbeatsIsReplacedAtOnce() {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        let share = answers(rig)
+        let share = announcedCount(rig)
         #expect(share > 0 && share < Self.names.count)
         rig.clear()
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         #expect(rig.records.contains(.nodeSilent))
         rig.send(.heartbeat(.heard("pi2")))
         #expect(rig.records.contains(.nodeHeard))
@@ -47,9 +47,9 @@ import Wire
     @Test func leaseAttributesApplyIfTheyAreNewerThanTheGossips() {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        let share = answers(rig)
+        let share = announcedCount(rig)
         rig.renew("pi2", addresses: "edition:7.1")
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         // A later gossip update applies again.
         rig.send(Group.returned("pi2", sequence: 2))
         #expect(rig.node.nodes.live.byName["pi2"]?.prefixes.map(\.description) == ["192.168.1.12/24"])
@@ -61,19 +61,19 @@ import Wire
     func outdatedLeaseAttributesAreIgnored(words: String) {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        let share = answers(rig)
+        let share = announcedCount(rig)
         rig.renew("pi2", addresses: words)
-        #expect(answers(rig) == share)
+        #expect(announcedCount(rig) == share)
     }
 
     @Test func aDeadMemberLosesItsAddressesAndASuspectOneDoesNot() {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        let share = answers(rig)
+        let share = announcedCount(rig)
         rig.send(Group.member("pi2", .suspect))
-        #expect(answers(rig) == share)
+        #expect(announcedCount(rig) == share)
         rig.send(Group.member("pi2", .dead))
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
     }
 
     /// The missed heartbeats show the failure long before the gossip does.
@@ -83,7 +83,7 @@ import Wire
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         for status in [SWIM.Member.Status.suspect, .alive, .suspect, .dead] {
             rig.send(Group.member("pi2", status))
-            #expect(answers(rig) == Self.names.count)
+            #expect(announcedCount(rig) == Self.names.count)
         }
     }
 
@@ -91,8 +91,8 @@ import Wire
     @Test func aNewDaemonThatIsNotParticipatingYetOwnsNoAddress() {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        rig.send(Group.member("pi2", takesPart: false, instance: 8))
-        #expect(answers(rig) == Self.names.count)
+        rig.send(Group.member("pi2", isParticipating: false, instance: 8))
+        #expect(announcedCount(rig) == Self.names.count)
     }
 
     /// Clients believe whoever announced last.
@@ -116,23 +116,23 @@ import Wire
             rig.send(.change(.interrupted(kind, reason: "gone")))
         }
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
     }
 
     /// A firewall blocks the node's gossip port, so only its Lease shows that it is alive.
     @Test func aNodeThatKeepsRenewingItsLeaseIsAlive() {
         var rig = pair()
-        let share = answers(rig)
+        let share = announcedCount(rig)
         rig.send(Group.member("pi2"))
         rig.send(Group.member("pi2", .dead))
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         // A renewal that was in flight when the node died.
         rig.pass(.seconds(2))
         rig.renew("pi2")
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         rig.pass(.seconds(2))
         rig.renew("pi2")
-        #expect(answers(rig) == share)
+        #expect(announcedCount(rig) == share)
     }
 
     /// The daemon has renewed its Lease, this node's watch has missed that, and then the daemon has ended.
@@ -148,7 +148,7 @@ import Wire
         rig.renew("pi2")
         if isInterrupted { rig.send(.change(.synced(.lease))) }
         rig.pass(.seconds(5))
-        #expect(answers(rig) == Self.names.count && rig.node.view.liveNodes == ["pi1"])
+        #expect(announcedCount(rig) == Self.names.count && rig.node.view.liveNodes == ["pi1"])
     }
 
     @Test(arguments: [7, 8]) func onlyAnotherProcessRenewsALeaseAfterAStop(process: Int) {
@@ -174,13 +174,13 @@ import Wire
             rig.send(.asked(.ended(ScopedAddress(node.internalAddresses[0], on: 2), answers: [])))
             rig.pass(.seconds(1))
         }
-        #expect(rig.node.view.liveNodes == ["pi1"] && answers(rig) == Self.names.count)
+        #expect(rig.node.view.liveNodes == ["pi1"] && announcedCount(rig) == Self.names.count)
     }
 
     /// The addresses for which `node` ranks first among all three nodes.
     private func share(of node: String, among rig: Rig) -> Set<IPAddress> {
         let addresses = rig.occupied
-        return addresses.filter { Election.order(["pi1", "pi2", "pi3"], for: $0.description).first == node }
+        return addresses.filter { Election.sortedByHash(["pi1", "pi2", "pi3"], for: $0.description).first == node }
     }
 
     /// pi3 gets no owner records and goes by the order. The addresses that it does not rank first for do not move.
@@ -188,15 +188,15 @@ import Wire
         var rig = pair()
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         rig.send(.heartbeat(.heard("pi2")))
         let lost = share(of: "pi3", among: rig)
         rig.renew("pi3")
         rig.pass(.seconds(5))
-        #expect(answers(rig) == Self.names.count, "it may have died")
+        #expect(announcedCount(rig) == Self.names.count, "it may have died")
         rig.renew("pi3")
         rig.pass(.seconds(2))
-        #expect(rig.answered == rig.occupied.subtracting(lost))
+        #expect(rig.announcedAddresses == rig.occupied.subtracting(lost))
         #expect(!lost.isEmpty && !share(of: "pi2", among: rig).isEmpty)
     }
 
@@ -207,51 +207,53 @@ import Wire
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         rig.send(.heartbeat(.heard("pi2")))
         rig.renew("pi3")
-        rig.send(Group.claims([], by: "pi3", answering: rig.question))
+        rig.send(Group.claims([], by: "pi3", replyingTo: rig.syncRequestID))
         rig.renew("pi3")
         for _ in 0..<5 {
             rig.pass(.seconds(1))
             rig.send(.heartbeat(.heard("pi3")))
         }
-        #expect(answers(rig) == Self.names.count)
+        #expect(announcedCount(rig) == Self.names.count)
         // pi3's heartbeats stop, but its Lease is still renewed.
         rig.renew("pi3")
         rig.pass(.seconds(5))
-        #expect(rig.answered == rig.occupied.subtracting(share(of: "pi3", among: rig)))
+        #expect(rig.announcedAddresses == rig.occupied.subtracting(share(of: "pi3", among: rig)))
     }
 
     /// All nodes are ranked by MetalLB's hash order.
     @Test func aSpeakerOfMetalLBHasItsShare() {
         var rig = pair()
         rig.send(Group.member("pi2"))
-        let share = answers(rig)
-        rig.send(Group.member("pi3", takesPart: nil))
-        #expect(answers(rig) < share)
+        let share = announcedCount(rig)
+        rig.send(Group.member("pi3", isParticipating: nil))
+        #expect(announcedCount(rig) < share)
     }
 
     @Test func aNodePublishesItsParticipationAndAttributes() {
         var rig = Rig()
-        func told() -> [Metadata] {
-            rig.directives.compactMap { if case .gossip(.metadata(let bytes)) = $0 { Metadata(bytes) } else { nil } }
+        func told() -> [GossipMetadata] {
+            rig.directives.compactMap {
+                if case .gossip(.metadata(let bytes)) = $0 { GossipMetadata(bytes) } else { nil }
+            }
         }
-        #expect(told().last?.takesPart == false)
+        #expect(told().last?.isParticipating == false)
         rig.send(.pools(Rig.pool, from: .file))
         rig.sync()
-        #expect(told().last?.takesPart == true)
-        #expect(told().last?.presence == Presence("192.168.1.11/24,current" + Rig.grace))
+        #expect(told().last?.isParticipating == true)
+        #expect(told().last?.attributes == NodeAttributes("192.168.1.11/24,current" + Rig.attributesSuffix))
         rig.send(.stop)
-        #expect(told().last?.takesPart == false)
+        #expect(told().last?.isParticipating == false)
     }
 
     @Test func theFailureDetectorGetsTheMembersAndThisNodesClaims() {
         var rig = pair()
-        #expect(claimCounts(rig).last == answers(rig))
+        #expect(claimCounts(rig).last == announcedCount(rig))
         #expect(rig.directives.contains(.beat(on: [2])))
         rig.clear()
         rig.send(Group.member("pi2"))
-        rig.send(Group.member("pi3", takesPart: nil))
+        rig.send(Group.member("pi3", isParticipating: nil))
         #expect(rig.directives.contains(.heartbeat(.members(["pi2": 7]))), "a speaker of MetalLB does not beat")
-        #expect(claimCounts(rig).last == answers(rig))
+        #expect(claimCounts(rig).last == announcedCount(rig))
         rig.clear()
         rig.send(Group.member("pi2", .dead))
         #expect(rig.directives.contains(.heartbeat(.members([:]))))
@@ -261,13 +263,16 @@ import Wire
 
     @Test func metadataOfManyAddressesIsCutToWhatFits() throws {
         let prefixes = (0..<64).compactMap { Prefix("fd00:0:0:\($0)::\($0 + 1)/64") }
-        let metadata = Metadata(
-            instance: .max, takesPart: true, presence: Presence(prefixes: prefixes, hasNamedInterface: true))
+        let metadata = GossipMetadata(
+            instance: .max, isParticipating: true,
+            attributes: NodeAttributes(prefixes: prefixes, hasNamedInterface: true))
         #expect(metadata.bytes.count <= 512)
-        let read = try #require(Metadata(metadata.bytes))
-        #expect(read.instance == .max && read.takesPart && read.presence.hasNamedInterface)
-        #expect(read.presence.prefixes == Array(prefixes.prefix(read.presence.prefixes.count)))
-        #expect(read.presence.prefixes.count > 20)
-        #expect(Metadata([]) == nil && Metadata(Array("lbd".utf8)) == nil && Metadata(Array("serf".utf8)) == nil)
+        let read = try #require(GossipMetadata(metadata.bytes))
+        #expect(read.instance == .max && read.isParticipating && read.attributes.hasNamedInterface)
+        #expect(read.attributes.prefixes == Array(prefixes.prefix(read.attributes.prefixes.count)))
+        #expect(read.attributes.prefixes.count > 20)
+        #expect(
+            GossipMetadata([]) == nil && GossipMetadata(Array("lbd".utf8)) == nil
+                && GossipMetadata(Array("serf".utf8)) == nil)
     }
 }

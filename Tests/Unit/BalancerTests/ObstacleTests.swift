@@ -7,8 +7,8 @@ import Wire
 
 /// Pool addresses that are never assigned, and pools that no node can announce.
 @Suite struct ObstacleTests {
-    private func prefixes(_ texts: String...) -> Presence {
-        Presence(prefixes: texts.compactMap { Prefix($0) }, hasNamedInterface: false)
+    private func attributes(_ texts: String...) -> NodeAttributes {
+        NodeAttributes(prefixes: texts.compactMap { Prefix($0) }, hasNamedInterface: false)
     }
 
     private func warnings(in rig: Rig, _ id: Record.MessageID) -> [String] {
@@ -23,9 +23,9 @@ import Wire
     @Test func networkBroadcastGatewayAndNodeAddressesAreReserved() throws {
         var node = Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: "pi9")))
         node.internalAddresses = [try #require(IPAddress("192.168.1.19"))]
-        let obstacles = Obstacles(
-            presences: [
-                "pi1": prefixes("192.168.1.11/24", "fd00::11/64"), "pi2": prefixes("10.0.0.1/31", "fd01::1/128"),
+        let obstacles = ReservedAddresses(
+            attributes: [
+                "pi1": attributes("192.168.1.11/24", "fd00::11/64"), "pi2": attributes("10.0.0.1/31", "fd01::1/128"),
             ],
             nodes: ["pi9": node], gateways: [try #require(IPAddress("192.168.1.1"))])
         let expected = [
@@ -118,12 +118,12 @@ import Wire
             pools: Rig.pools("192.168.1.10-192.168.1.50"), services: [.named("a", ingress: ["192.168.1.12"])])
         rig.putEndpoints("a", on: ["pi1"])
         #expect(rig.address(of: "a") == "192.168.1.12")
-        #expect(rig.answered == [IPAddress("192.168.1.12")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.12")])
         rig.clear()
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.pass(.seconds(1))
         #expect(rig.address(of: "a") == "192.168.1.10")
-        #expect(rig.answered == [IPAddress("192.168.1.10")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.10")])
         let text = "192.168.1.12 is the address of node \"pi2\": \"default/a\" gets another address"
         #expect(rig.messages.contains(text))
         #expect(warnings(in: rig, .addressBarred).contains(text))
@@ -136,7 +136,7 @@ import Wire
         rig.putEndpoints("a", on: ["pi1"])
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.pass(.seconds(1))
-        #expect(rig.answered == [])
+        #expect(rig.announcedAddresses == [])
         #expect(
             rig.messages.last
                 == "Failed to allocate IP for \"default/a\": 192.168.1.12 is the address of node \"pi2\": "
@@ -156,7 +156,7 @@ import Wire
         rig.change("a") { $0.ingress = [.ip("192.168.1.12")] }
         rig.pass(.seconds(20))
         #expect(rig.address(of: "a") == "192.168.1.12")
-        #expect(rig.answered == [])
+        #expect(rig.announcedAddresses == [])
         #expect(rig.events.filter { $0.reason == "ForeignStatus" }.count == 1)
     }
 
@@ -167,7 +167,7 @@ import Wire
         rig.gateways = [Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)]
         rig.pass(.seconds(61))
         #expect(rig.address(of: "a") == "192.168.1.2")
-        #expect(rig.answered == [IPAddress("192.168.1.2")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.2")])
     }
 
     // MARK: What other programs have left on a node
@@ -179,15 +179,15 @@ import Wire
     func onlyTheNodeThatHasAnAddressOnAnInterfaceAnnouncesIt(length: Int) throws {
         var rig = Rig.leader(services: [.named("a", ingress: ["192.168.1.240"])])
         rig.putEndpoints("a", on: ["pi1"])
-        #expect(rig.answered == [IPAddress("192.168.1.240")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.240")])
         rig.send(Group.member("pi2"))
         rig.renew("pi2", addresses: "192.168.1.12/24")
         rig.pass(.seconds(3))
-        #expect(rig.answered == [IPAddress("192.168.1.240")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.240")])
         let presence = "192.168.1.12/24,192.168.1.240/\(length),eth0:192.168.1.240/\(length)"
-        rig.send(Group.member("pi2", incarnation: 2, presence: presence))
+        rig.send(Group.member("pi2", incarnation: 2, attributes: presence))
         rig.pass(.seconds(2))
-        #expect(rig.answered == [])
+        #expect(rig.announcedAddresses == [])
         #expect(rig.address(of: "a") == "192.168.1.240", "it keeps it")
         let service = try #require(rig.node.overview(at: rig.now).services.first)
         #expect(service.addresses.map(\.owner) == ["pi2"])
@@ -195,9 +195,9 @@ import Wire
             service.problem
                 == "192.168.1.240 is configured as an extra address on node \"pi2\" "
                 + "(remove it there with `ip address del 192.168.1.240/\(length) dev eth0`)")
-        rig.send(Group.member("pi2", .dead, incarnation: 3, presence: presence))
+        rig.send(Group.member("pi2", .dead, incarnation: 3, attributes: presence))
         rig.pass(.seconds(2))
-        #expect(rig.answered == [IPAddress("192.168.1.240")], "nobody knows what a dead node bears")
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.240")], "nobody knows what a dead node bears")
     }
 
     @Test func theNodeWithAnExtraAddressSaysHowToRemoveIt() {
@@ -210,7 +210,7 @@ import Wire
             + "so no other node can announce it: remove it there with \(Self.removal)"
         #expect(rig.messages == [text])
         #expect(warnings(in: rig, .addressBarred).contains(text))
-        #expect(rig.answered == [IPAddress("192.168.1.240")])
+        #expect(rig.announcedAddresses == [IPAddress("192.168.1.240")])
         #expect(
             rig.lease("lbd-node-pi1")?.addresses?.hasPrefix("192.168.1.11/24,192.168.1.240/32,eth0:192.168.1.240/32")
                 == true)
@@ -218,8 +218,8 @@ import Wire
 
     /// These are the node attributes that an older daemon publishes.
     @Test func anAddressWithAHostPrefixCountsAsALeftover() {
-        let leftovers = prefixes("192.168.1.12/24", "192.168.1.240/32", "fd00::1/128").leftovers
-        #expect(leftovers.map(\.removal) == ["ip address del 192.168.1.240/32 dev INTERFACE"])
+        let leftovers = attributes("192.168.1.12/24", "192.168.1.240/32", "fd00::1/128").leftovers
+        #expect(leftovers.map(\.removalCommand) == ["ip address del 192.168.1.240/32 dev INTERFACE"])
     }
 
     // MARK: Faults that return

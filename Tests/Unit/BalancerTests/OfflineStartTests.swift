@@ -13,13 +13,13 @@ import Wire
 @Suite struct OfflineStartTests {
     private static let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))
     private static let claim = ScopedAddress(address, on: 2)
-    private static let memory = Saved(announced: [:], remembered: [address: [.named("a")]])
+    private static let savedState = Saved(announced: [:], remembered: [address: [.named("a")]])
     private static let gateway = Gateway(IPv4Address(rawValue: 0xC0A8_0101), on: 2)
-    private static let question = ScopedAddress(.v4(gateway.address), on: 2)
-    private static let foreigner = MACAddress(rawValue: 0x0242_FFFF_0001)
+    private static let gatewayProbe = ScopedAddress(.v4(gateway.address), on: 2)
+    private static let otherHostMAC = MACAddress(rawValue: 0x0242_FFFF_0001)
 
     /// A daemon that has just started, with pools from the file.
-    private func rig(saved: Saved? = memory, handover: RestartHandover? = nil, answersProbes: Bool = true) -> Rig {
+    private func rig(saved: Saved? = savedState, handover: RestartHandover? = nil, answersProbes: Bool = true) -> Rig {
         var rig = Rig(saved: saved, handover: handover)
         rig.answersProbes = answersProbes
         rig.send(.pools(Rig.pool, from: .file))
@@ -27,16 +27,16 @@ import Wire
     }
 
     /// A daemon that announces the address from its saved state.
-    private func server(saved: Saved? = memory) -> Rig {
+    private func announcingRig(saved: Saved? = savedState) -> Rig {
         var rig = rig(saved: saved)
-        rig.pass(OfflineStart.patience)
-        #expect(rig.answered == [Self.address])
+        rig.pass(OfflineStart.serverTimeout)
+        #expect(rig.announcedAddresses == [Self.address])
         rig.clear()
         return rig
     }
 
     /// Delivers the API server's lists, which have no Lease for this node.
-    private func hear(_ rig: inout Rig, services: [Service] = [.named("a", ingress: ["192.168.1.240"])]) {
+    private func deliverLists(_ rig: inout Rig, services: [Service] = [.named("a", ingress: ["192.168.1.240"])]) {
         for service in services {
             rig.put(service)
             rig.putEndpoints(service.metadata.key.name, on: ["pi1"])
@@ -45,7 +45,7 @@ import Wire
         rig.pass(.seconds(2))
     }
 
-    private func kept(_ rig: Rig) -> [IPAddress: [ObjectKey]] { rig.node.saved.remembered }
+    private func savedAddresses(_ rig: Rig) -> [IPAddress: [ObjectKey]] { rig.node.saved.remembered }
 
     // MARK: What is saved
 
@@ -62,21 +62,21 @@ import Wire
         #expect(saved?.remembered.values.sorted { $0[0] < $1[0] } == [[.named("a")], [.named("b")]])
         #expect(saved?.remembered[Self.address] == [.named("a")])
         rig.putEndpoints("b", on: ["pi2"])
-        #expect(kept(rig) == [Self.address: [.named("a")]])
+        #expect(savedAddresses(rig) == [Self.address: [.named("a")]])
         rig.delete("a")
-        #expect(kept(rig).isEmpty)
+        #expect(savedAddresses(rig).isEmpty)
     }
 
     @Test func anExcludedNodeSavesNoAddresses() {
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi2"])
-        #expect(kept(rig).count == 1)
+        #expect(savedAddresses(rig).count == 1)
         // The label is ignored unless there is another node.
         rig.renew("pi2")
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isExcluded = true
         rig.send(.change(.upserted(.node(node))))
-        #expect(kept(rig).isEmpty)
+        #expect(savedAddresses(rig).isEmpty)
     }
 
     /// The node is unreachable, but only the network is gone, not the Service.
@@ -84,7 +84,7 @@ import Wire
         var rig = Rig.leader(services: [.named("a")])
         rig.putEndpoints("a", on: ["pi1"])
         rig.send(.links([Rig.link(isUp: false)]))
-        #expect(rig.answered.isEmpty && kept(rig).count == 1)
+        #expect(rig.announcedAddresses.isEmpty && savedAddresses(rig).count == 1)
     }
 
     @Test func theNumberOfSavedAddressesIsLimited() {
@@ -104,27 +104,28 @@ import Wire
 
     @Test func theSavedStateIsServedWhileTheAPIServerIsUnreachable() {
         var rig = rig()
-        rig.pass(OfflineStart.patience - .milliseconds(1))
-        #expect(rig.answered.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
+        rig.pass(OfflineStart.serverTimeout - .milliseconds(1))
+        #expect(
+            rig.announcedAddresses.isEmpty && rig.node.nodes.memberTable.publishedMetadata?.isParticipating == false)
         rig.pass(.milliseconds(1))
         #expect(rig.claims == [Self.claim])
         #expect(rig.records.contains(.startedOffline))
-        #expect(rig.registersTold(to: .group)[Self.address] == Register(epoch: 1, owner: "pi1"))
-        let told = rig.node.nodes.gossip.told
-        #expect(told?.takesPart == true && told?.presence.isReturning == true, "it comes last")
+        #expect(rig.ownerRecordsSent(to: .group)[Self.address] == OwnerRecord(epoch: 1, owner: "pi1"))
+        let told = rig.node.nodes.memberTable.publishedMetadata
+        #expect(told?.isParticipating == true && told?.attributes.isReturning == true, "it comes last")
         #expect(rig.status?.contains("serving the last known state") == true)
         #expect(rig.status?.contains("announcing 1 of 1 service on eth0") == true)
         let service = rig.node.overview(at: rig.now).services.first
         #expect(service?.name == "a" && service?.addresses.first?.owner == "pi1")
         rig.pass(.seconds(600))
         #expect(rig.writes { _ in true }.isEmpty, "it leads nobody and has no Lease")
-        #expect(kept(rig) == Self.memory.remembered)
+        #expect(savedAddresses(rig) == Self.savedState.remembered)
     }
 
     @Test func nothingIsAnnouncedWithoutSavedAddresses() {
         var rig = rig(saved: Saved(announced: ["uid-a": ["192.168.1.240"]]))
         rig.pass(.seconds(60))
-        #expect(rig.claims.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
+        #expect(rig.claims.isEmpty && rig.node.nodes.memberTable.publishedMetadata?.isParticipating == false)
     }
 
     @Test func aReachableAPIServerPreventsAnOfflineStart() {
@@ -133,18 +134,18 @@ import Wire
         rig.pass(.seconds(60))
         #expect(rig.claims.isEmpty)
         rig.send(.change(.interrupted(.service, reason: "gone")))
-        rig.pass(OfflineStart.patience)
+        rig.pass(OfflineStart.serverTimeout)
         #expect(!rig.claims.isEmpty, "it may go away again before all is told")
     }
 
     @Test func offlineModeEndsIfTheServerIsBackButTheListsStayIncomplete() {
-        var rig = server()
+        var rig = announcingRig()
         rig.send(.change(.synced(.lease)))
-        rig.pass(OfflineStart.listLimit - .milliseconds(1))
+        rig.pass(OfflineStart.listTimeout - .milliseconds(1))
         #expect(rig.releases.isEmpty)
         rig.pass(.milliseconds(1))
         #expect(rig.releases == [Self.claim])
-        #expect(rig.node.nodes.gossip.told?.takesPart == false)
+        #expect(rig.node.nodes.memberTable.publishedMetadata?.isParticipating == false)
     }
 
     @Test func onlyAddressesInAPoolAndALocalSubnetAreServed() {
@@ -157,7 +158,7 @@ import Wire
     }
 
     @Test func poolsAndLinksMayComeLater() {
-        var rig = Rig(saved: Self.memory, links: nil)
+        var rig = Rig(saved: Self.savedState, links: nil)
         rig.pass(.seconds(60))
         rig.send(.links([Rig.link()]))
         #expect(rig.claims.isEmpty)
@@ -170,7 +171,7 @@ import Wire
         let handover = RestartHandover(claims: [Self.claim, ScopedAddress(second, on: 2)], leftAt: .zero)
         var rig = rig(handover: handover, answersProbes: false)
         rig.pass(.seconds(60))
-        #expect(rig.answered == [Self.address, second] && rig.releases.isEmpty)
+        #expect(rig.announcedAddresses == [Self.address, second] && rig.releases.isEmpty)
     }
 
     // MARK: With peers
@@ -179,95 +180,95 @@ import Wire
         var rig = rig(answersProbes: false)
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 4))
-        rig.pass(OfflineStart.patience + .seconds(20))
-        #expect(rig.answered.isEmpty)
+        rig.pass(OfflineStart.serverTimeout + .seconds(20))
+        #expect(rig.announcedAddresses.isEmpty)
         // pi2 has announced the address until now, so no other host can have it.
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        #expect(rig.answered == [Self.address])
-        #expect(rig.registersTold(to: .group)[Self.address] == Register(epoch: 5, owner: "pi1"))
+        #expect(rig.announcedAddresses == [Self.address])
+        #expect(rig.ownerRecordsSent(to: .group)[Self.address] == OwnerRecord(epoch: 5, owner: "pi1"))
     }
 
     /// The owner may not have found out yet whether another host has the address.
     @Test func anAddressThatWasOwnedOnlyBrieflyIsProbedBeforeTakeover() {
         var rig = rig(answersProbes: false)
-        rig.pass(OfflineStart.patience)
+        rig.pass(OfflineStart.serverTimeout)
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 4))
         rig.pass(.seconds(2))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         rig.pass(.seconds(30))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.probed([.free(.init(Self.address, on: 2))]))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     /// No node announced the address meanwhile.
     @Test func anAddressThatWasVacantForLongIsProbedBeforeTakeover() {
         var rig = rig(answersProbes: false)
         rig.gateways = [Self.gateway]
-        rig.hearsGateways = false
+        rig.gatewaysReply = false
         rig.send(Group.member("pi2"))
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 4))
         rig.pass(.seconds(40))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
         rig.pass(.seconds(6))
-        rig.send(.asked(.answered(Self.question, by: Self.foreigner)))
+        rig.send(.asked(.answered(Self.gatewayProbe, by: Self.otherHostMAC)))
         rig.pass(.seconds(6))
-        #expect(rig.answered.isEmpty && rig.networkDirectives.contains(.probe(.init(Self.address, on: 2))))
+        #expect(rig.announcedAddresses.isEmpty && rig.networkDirectives.contains(.probe(.init(Self.address, on: 2))))
     }
 
     @Test func anIsolatedNodeStopsAnnouncing() {
-        var rig = Rig(saved: Self.memory)
+        var rig = Rig(saved: Self.savedState)
         rig.gateways = [Self.gateway]
-        rig.hearsGateways = false
+        rig.gatewaysReply = false
         rig.send(.pools(Rig.pool, from: .file))
-        rig.pass(OfflineStart.patience)
+        rig.pass(OfflineStart.serverTimeout)
         rig.send(Group.member("pi2"))
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(214))))
-        rig.send(.asked(.ended(Self.question, answers: [])))
+        rig.send(.asked(.ended(Self.gatewayProbe, answers: [])))
         #expect(rig.networkDirectives.contains(.answer(false)))
-        #expect(rig.node.nodes.gossip.told?.presence.isNowhere == true)
+        #expect(rig.node.nodes.memberTable.publishedMetadata?.attributes.hasNoNetwork == true)
     }
 
     @Test func aNodeWithCurrentListsIsPreferredToAnOfflineOne() {
         var rig = rig()
         // pi2 replies to the sync request: no address has an owner.
         rig.send(Group.member("pi2"))
-        rig.pass(OfflineStart.patience)
-        rig.send(Group.claims([], by: "pi2", answering: rig.question))
+        rig.pass(OfflineStart.serverTimeout)
+        rig.send(Group.claims([], by: "pi2", replyingTo: rig.syncRequestID))
         rig.pass(.milliseconds(299))
-        #expect(rig.registersTold(to: .group).isEmpty)
+        #expect(rig.ownerRecordsSent(to: .group).isEmpty)
         rig.pass(.milliseconds(1))
-        #expect(rig.answered == [Self.address], "it does not come forward")
+        #expect(rig.announcedAddresses == [Self.address], "it does not come forward")
         rig = self.rig()
-        rig.send(Group.member("pi2", presence: "192.168.1.12/24,returning"))
-        rig.pass(OfflineStart.patience)
-        rig.send(Group.claims([], by: "pi2", answering: rig.question))
-        let isFirst = Election.order(["pi1", "pi2"], for: "\(Self.address)").first == "pi1"
-        #expect(rig.answered.isEmpty == !isFirst, "of two like it the order decides")
+        rig.send(Group.member("pi2", attributes: "192.168.1.12/24,returning"))
+        rig.pass(OfflineStart.serverTimeout)
+        rig.send(Group.claims([], by: "pi2", replyingTo: rig.syncRequestID))
+        let isFirst = Election.sortedByHash(["pi1", "pi2"], for: "\(Self.address)").first == "pi1"
+        #expect(rig.announcedAddresses.isEmpty == !isFirst, "of two like it the order decides")
         rig.pass(.milliseconds(300))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     @Test func aFreedAddressIsNotAnnounced() {
         var rig = rig()
         rig.send(Group.member("pi2"))
-        rig.pass(OfflineStart.patience)
+        rig.pass(OfflineStart.serverTimeout)
         rig.send(Group.freed(Self.address, by: "pi2", epoch: 7))
-        rig.send(Group.claims([], by: "pi2", answering: rig.question))
+        rig.send(Group.claims([], by: "pi2", replyingTo: rig.syncRequestID))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
     }
 
     @Test func aStoppingNodeHandsOverToAnotherOfflineNode() {
-        var rig = server()
-        rig.send(Group.member("pi2", presence: "192.168.1.12/24,returning"))
+        var rig = announcingRig()
+        rig.send(Group.member("pi2", attributes: "192.168.1.12/24,returning"))
         rig.send(.stop)
         rig.pass(.milliseconds(500))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
         rig.send(Group.claims([Self.address], by: "pi2", epoch: 2))
         rig.pass(.milliseconds(500))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
     }
 
     // MARK: Other hosts
@@ -276,77 +277,81 @@ import Wire
         var rig = rig(answersProbes: false)
         rig.pass(.seconds(60))
         #expect(rig.networkDirectives.contains(.probe(.init(Self.address, on: 2))))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         rig.send(.probed([.failed(.init(Self.address, on: 2))]))
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty, "the cable was not in yet")
+        #expect(rig.announcedAddresses.isEmpty, "the cable was not in yet")
         rig.answersProbes = true
         rig.send(.probed([.failed(.init(Self.address, on: 2))]))
         rig.pass(.seconds(60))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     @Test func anAddressThatAnotherHostUsesIsNotAnnounced() {
         var rig = rig()
-        rig.stations[Self.address] = Self.foreigner
+        rig.otherHosts[Self.address] = Self.otherHostMAC
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty)
+        #expect(rig.announcedAddresses.isEmpty)
         #expect(rig.records.contains(.addressUsedElsewhere))
-        #expect(rig.registersTold(to: .group)[Self.address]?.owner == Register.contested)
+        #expect(rig.ownerRecordsSent(to: .group)[Self.address]?.owner == OwnerRecord.conflicted)
         #expect(rig.node.overview(at: rig.now).services.first?.problem?.contains("another host") == true)
-        hear(&rig)
+        deliverLists(&rig)
         rig.pass(.seconds(60))
-        #expect(rig.answered.isEmpty, "also once the lists are complete")
-        rig.stations = [:]
+        #expect(rig.announcedAddresses.isEmpty, "also once the lists are complete")
+        rig.otherHosts = [:]
         rig.pass(.seconds(600))
-        #expect(rig.answered == [Self.address], "the host has given it up")
+        #expect(rig.announcedAddresses == [Self.address], "the host has given it up")
     }
 
     @Test func anAnnouncedAddressIsDefended() {
-        var rig = server()
-        #expect(rig.node.layer2.conflicts.watched == [2])
-        rig.send(.probed([.seen(.init(Self.address, on: 2), by: Self.foreigner)]))
+        var rig = announcingRig()
+        #expect(rig.node.layer2.conflicts.watchedInterfaces == [2])
+        rig.send(.probed([.seen(.init(Self.address, on: 2), by: Self.otherHostMAC)]))
         #expect(rig.networkDirectives.contains(.defend(Self.claim)))
-        #expect(rig.answered == [Self.address])
+        #expect(rig.announcedAddresses == [Self.address])
     }
 
     // MARK: When the lists arrive
 
     @Test func receivingTheListsMovesNoAddress() {
-        var rig = server(saved: Saved(announced: ["uid-a": ["192.168.1.240"]], remembered: Self.memory.remembered))
-        hear(&rig)
+        var rig = announcingRig(
+            saved: Saved(announced: ["uid-a": ["192.168.1.240"]], remembered: Self.savedState.remembered))
+        deliverLists(&rig)
         #expect(rig.claims.isEmpty && rig.releases.isEmpty && rig.events.isEmpty)
         #expect(
             !rig.directives.contains { if case .heartbeat(.claims(count: 0, digest: _)) = $0 { true } else { false } })
-        let told = rig.node.nodes.gossip.told
-        #expect(told?.takesPart == true && told?.presence.isReturning == false)
+        let told = rig.node.nodes.memberTable.publishedMetadata
+        #expect(told?.isParticipating == true && told?.attributes.isReturning == false)
         #expect(rig.lease("lbd-node-pi1") != nil)
         #expect(rig.status?.hasPrefix("announcing 1 of 1 service on eth0") == true)
         rig.pass(.seconds(60))
-        #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
-        #expect(kept(rig) == Self.memory.remembered)
+        #expect(rig.announcedAddresses == [Self.address] && rig.releases.isEmpty)
+        #expect(savedAddresses(rig) == Self.savedState.remembered)
         #expect(rig.node.saved.announced == ["uid-a": ["192.168.1.240"]])
     }
 
     @Test func aNewAddressInTheListsIsAnnouncedAtOnce() {
-        var rig = server()
-        hear(&rig, services: [.named("a", ingress: ["192.168.1.240"]), .named("b", ingress: ["192.168.1.241"])])
-        #expect(rig.answered.count == 2)
+        var rig = announcingRig()
+        deliverLists(
+            &rig, services: [.named("a", ingress: ["192.168.1.240"]), .named("b", ingress: ["192.168.1.241"])])
+        #expect(rig.announcedAddresses.count == 2)
     }
 
     /// The node's Lease is yet to be written, since a planned stop has deleted it.
     @Test func theNodeKeepsParticipatingUntilItsLeaseIsWritten() {
-        var rig = server()
+        var rig = announcingRig()
         rig.answersLeases = false
-        hear(&rig)
-        #expect(rig.answered == [Self.address] && rig.node.nodes.gossip.told?.takesPart == true)
+        deliverLists(&rig)
+        #expect(
+            rig.announcedAddresses == [Self.address]
+                && rig.node.nodes.memberTable.publishedMetadata?.isParticipating == true)
     }
 
     @Test func theAddressOfADeletedServiceIsReleased() {
-        var rig = server()
-        hear(&rig, services: [])
+        var rig = announcingRig()
+        deliverLists(&rig, services: [])
         #expect(rig.releases == [Self.claim])
-        #expect(rig.registersTold(to: .group)[Self.address]?.owner == Register.nobody)
-        #expect(kept(rig).isEmpty)
+        #expect(rig.ownerRecordsSent(to: .group)[Self.address]?.owner == OwnerRecord.noOwner)
+        #expect(savedAddresses(rig).isEmpty)
     }
 }

@@ -43,7 +43,8 @@ import Wire
         rig.pass(.seconds(28))
         #expect(rig.status?.contains("no services yet") == true)
         rig.pass(.seconds(4))
-        #expect(rig.address(of: "web") == "192.168.1.245" && rig.answered.contains { "\($0)" == "192.168.1.245" })
+        #expect(
+            rig.address(of: "web") == "192.168.1.245" && rig.announcedAddresses.contains { "\($0)" == "192.168.1.245" })
     }
 
     /// Probes are off, or the pool is announced by BGP.
@@ -71,10 +72,10 @@ import Wire
         for _ in 0..<3 {
             rig.clear()
             rig.change("web") { $0.annotations = [:] }
-            #expect(rig.answered.contains(address))
+            #expect(rig.announcedAddresses.contains(address))
             rig.pass(.seconds(5))
             #expect(rig.services[.named("web")]?.annotations[Service.poolAnnotation] == "home", "it is noted again")
-            #expect(rig.answered.contains(address))
+            #expect(rig.announcedAddresses.contains(address))
         }
     }
 

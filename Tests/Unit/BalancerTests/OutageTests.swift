@@ -25,7 +25,7 @@ import Wire
     }
 
     /// Lets `seconds` pass while pi2 is alive and leads.
-    private func follow(_ rig: inout Rig, seconds: Int = 0) {
+    private func runAsFollower(_ rig: inout Rig, seconds: Int = 0) {
         for second in 0...seconds {
             if second > 0 { rig.pass(.seconds(1)) }
             rig.renew("pi2")
@@ -66,7 +66,7 @@ import Wire
 
     @Test func onlyTheLeaderWarnsAndItsSuccessorDoesNotRepeatIt() {
         var rig = rig(on: [])
-        follow(&rig, seconds: 35)
+        runAsFollower(&rig, seconds: 35)
         #expect(!rig.isLeader && outage(in: rig)?.kind == "no-endpoints")
         rig.pass(.seconds(120))
         #expect(rig.isLeader && warnings(rig) == [])
@@ -144,18 +144,18 @@ import Wire
 
     @Test(arguments: [true, false]) func aFollowerGivesANewServiceTime(isLeased: Bool) {
         var rig = Rig.leader(pools: isLeased ? Pools(pools: [Pool(name: "lan", ranges: [], isLeased: true)]) : Rig.pool)
-        follow(&rig)
+        runAsFollower(&rig)
         rig.put(.named("web"))
         #expect(outage(in: rig)?.state == "pending")
-        follow(&rig, seconds: 21)
+        runAsFollower(&rig, seconds: 21)
         #expect(outage(in: rig)?.state == "down" && outage(in: rig)?.kind == (isLeased ? "no-lease" : "no-address"))
     }
 
     @Test(arguments: [true, false]) func aFollowerNamesServiceLB(isLeased: Bool) {
         var rig = Rig.leader(pools: isLeased ? Pools(pools: [Pool(name: "lan", ranges: [], isLeased: true)]) : Rig.pool)
-        follow(&rig)
+        runAsFollower(&rig)
         rig.put(.named("web", ingress: ["192.168.1.11", "192.168.1.12"]))
-        follow(&rig, seconds: 21)
+        runAsFollower(&rig, seconds: 21)
         #expect(outage(in: rig)?.kind == "foreign-status" && outage(in: rig)?.cause.contains("ServiceLB") == true)
         #expect(rig.node.overview(at: rig.now).services.first?.problem?.contains("DHCP") == false)
     }

@@ -7,7 +7,7 @@ import Wire
 
 @Suite struct OverviewTests {
     /// A leader on pi1 with pi2 as its peer, and the Services "a", which it announces, and "b", which has no endpoint.
-    private func two() -> Rig {
+    private func rigWithTwoServices() -> Rig {
         var rig = Rig.leader()
         rig.put(.named("b"))
         rig.put(.named("a"))
@@ -20,7 +20,7 @@ import Wire
     }
 
     @Test func everythingIsShownInOrder() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.pass(.seconds(90))
         rig.renew("pi2", addresses: "fd00::12/64,192.168.7.12/24")
         let overview = rig.node.overview(at: rig.now.advanced(by: .milliseconds(1_900)))
@@ -57,7 +57,7 @@ import Wire
     }
 
     @Test func anotherNodesAddressHasAnOwnerButNoInterface() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.putEndpoints("b", on: ["pi1"])
         rig.renew("pi2")
         let addresses = service("b", in: rig)?.addresses
@@ -65,7 +65,7 @@ import Wire
     }
 
     @Test func timeIsCountedFromTheTakeOverNotFromAChangeOfInterface() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.pass(.seconds(5))
         rig.send(.links([Rig.link(isUp: false), Rig.link(3, "eth1", "192.168.1.99/24")]))
         let address = service("a", in: rig)?.addresses.first
@@ -79,7 +79,7 @@ import Wire
 
     /// Kubernetes' controller writes a second slice of the same endpoints where it has not seen its first yet.
     @Test func anEndpointInTwoSlicesCountsOnce() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         for name in ["a", "a-again"] {
             let endpoints = [1, 2].map { EndpointSlice.Endpoint(nodeName: "pi\($0)", address: "10.0.0.\($0)") }
             let slice = EndpointSlice(metadata: rig.meta("default", name), serviceName: "a", endpoints: endpoints)
@@ -89,7 +89,7 @@ import Wire
     }
 
     @Test func endpointsOfBothFamiliesCountOnce() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.send(
             .change(
                 .upserted(
@@ -126,7 +126,7 @@ import Wire
         ),
     ])
     func everyNodeSeesWhyAServiceHasNoAddress(wanted: Service, problem: String) {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.answersStatus = false
         rig.put(wanted)
         #expect(service("x", in: rig)?.problem == problem)
@@ -136,7 +136,7 @@ import Wire
     }
 
     @Test func aPendingServiceNamesTheLeaderThatItWaitsFor() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.putLease("lbd-controller") { $0.holderIdentity = "pi2_b" }
         rig.put(.named("x"))
         #expect(
@@ -147,7 +147,7 @@ import Wire
     }
 
     @Test func anAssignedAddressThatDiffersFromTheRequestIsExplained() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.change("b") { $0.loadBalancerIP = "192.168.1.241" }
         let b = service("b", in: rig)
         #expect(b?.addresses.map(\.address) == ["192.168.1.240"])
@@ -155,7 +155,7 @@ import Wire
     }
 
     @Test func aServiceOfAnotherClassIsShownWithAdvice() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         var service = Service.named("old", ingress: ["192.168.9.9"])
         service.loadBalancerClass = "metallb.io/here"
         rig.put(service)
@@ -167,7 +167,7 @@ import Wire
 
     /// A Pi that was replaced must not be shown as dead forever.
     @Test func aDeadNodeThatWasDeletedIsForgotten() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.renew("pi2", addresses: "192.168.1.12/24")
         for _ in 0..<6 {
             rig.pass(.seconds(10))
@@ -193,7 +193,7 @@ import Wire
     }
 
     @Test func theReasonWhyNoNodeAnnouncesIsShown() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.send(.links([Rig.link(2, "eth0", "10.0.0.1/8")]))
         #expect(service("a", in: rig)?.problem == "no live node is in the address's subnet")
         rig.change("a") { $0.isTrafficLocal = true }
@@ -207,7 +207,7 @@ import Wire
 
     /// The label applies only because another node, in another subnet, does not have it.
     @Test func aLabelThatExcludesTheOnlyCandidateIsNamed() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.renew("pi2", addresses: "10.0.0.12/8")
         var node = Node(metadata: rig.meta("", "pi1"))
         node.isExcluded = true
@@ -219,7 +219,7 @@ import Wire
     }
 
     @Test func anIneligibleMemberIsShownWithTheReason() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         for name in ["pi2", "pi3", "ghost"] { rig.renew(name) }
         var excluded = Node(metadata: rig.meta("", "pi2"))
         excluded.isExcluded = true
@@ -238,7 +238,7 @@ import Wire
     }
 
     @Test func deadMembersAreShownAsDead() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.renew("pi2")
         for _ in 0..<5 {
             rig.pass(.seconds(10))
@@ -264,7 +264,7 @@ import Wire
 
     /// The Balancer continues as if the overview had not been requested.
     @Test func readingTheOverviewChangesNothing() {
-        var rig = two()
+        var rig = rigWithTwoServices()
         rig.delete("b")
         _ = rig.node.overview(at: rig.now)
         rig.put(.named("b"))
@@ -288,7 +288,7 @@ import Wire
 
     /// No interface counts as missing before the kernel has listed the interfaces.
     @Test func noInterfaceProblemIsReportedBeforeLinksAreKnown() {
-        var node = Instance(Settings(nodeName: "pi1", installationID: "a"))
+        var node = LoadBalancer(Settings(nodeName: "pi1", installationID: "a"))
         var rng = PRNG(seed: 1)
         let status = { (directives: [Directive]) in
             directives.compactMap { if case .status(let text) = $0 { text } else { nil } }.last

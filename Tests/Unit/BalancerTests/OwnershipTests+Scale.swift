@@ -13,9 +13,9 @@ extension OwnershipTests {
         rig.send(.heartbeat(.late(by: .seconds(3))))
         rig.node.layer2.announcer.backlog.pacer.limit = 1
         let lost = Array(Self.first.suffix(3))
-        rig.send(Group.claims(lost, by: "pi2", epoch: 2, answering: rig.question))
+        rig.send(Group.claims(lost, by: "pi2", epoch: 2, replyingTo: rig.syncRequestID))
         #expect(rig.networkDirectives.contains(.answer(true)))
-        #expect(rig.answered == Set(Self.first).subtracting(lost))
+        #expect(rig.announcedAddresses == Set(Self.first).subtracting(lost))
         #expect(rig.node.layer2.announcer.backlog.waiting.count > Self.addresses.count / 2)
     }
 
@@ -29,12 +29,12 @@ extension OwnershipTests {
                 if case .metadata = $0 { false } else { true }
             }
         }
-        for _ in 0..<2 { rig.send(Group.wanted(by: "pi3", question: 5)) }
-        #expect(parts.count == Answers.burst)
-        rig.pass(Answers.period * 4)
-        #expect(Set(rig.registersTold(to: .member("pi3")).keys) == Set(many + Self.addresses))
+        for _ in 0..<2 { rig.send(Group.syncRequest(from: "pi3", id: 5)) }
+        #expect(parts.count == SyncReplyQueue.burstSize)
+        rig.pass(SyncReplyQueue.period * 4)
+        #expect(Set(rig.ownerRecordsSent(to: .member("pi3")).keys) == Set(many + Self.addresses))
         #expect(Set(parts).count == parts.count)
-        #expect(parts.firstIndex { if case .answer(_, to: 5) = $0 { true } else { false } } == parts.count - 1)
+        #expect(parts.firstIndex { if case .syncReply(_, to: 5) = $0 { true } else { false } } == parts.count - 1)
     }
 
     /// A node may lose thousands of addresses in hundreds of messages.
@@ -43,9 +43,9 @@ extension OwnershipTests {
         for address in Self.first {
             rig.clear()
             rig.send(Group.claims([address], by: "pi2", epoch: 2))
-            #expect(Array(rig.registersTold(to: .member("pi2")).keys) == [address])
+            #expect(Array(rig.ownerRecordsSent(to: .member("pi2")).keys) == [address])
         }
         rig.pass(.milliseconds(200))
-        #expect(Set(rig.registersTold(to: .member("pi2")).keys) == Set(Self.first))
+        #expect(Set(rig.ownerRecordsSent(to: .member("pi2")).keys) == Set(Self.first))
     }
 }

@@ -10,13 +10,13 @@ import Wire
     private let long = String(repeating: "厨", count: 100_000)
 
     @Test func anEventIsEscapedAndTruncatedButKeepsItsRemedy() {
-        var (queue, outbox) = (EventQueue(), Outbox())
+        var (queue, outbox) = (KubernetesEventQueue(), Outbox())
         var turn = Turn(at: Instant.zero.advanced(by: .seconds(100)), using: PRNG(seed: 1))
         let object = ObjectMeta(key: ObjectKey.named("web"))
-        turn.tell(
+        turn.recordEvent(
             EventRecord(kind: .service, object: object, level: .warning, reason: "Test", message: "\u{1b}\(long): cure")
         )
-        queue.flush(through: &outbox, in: &turn)
+        queue.sendDueEvents(through: &outbox, in: &turn)
         guard case .write(_, .event(let event))? = turn.directives.first else {
             Issue.record("no Event was written")
             return

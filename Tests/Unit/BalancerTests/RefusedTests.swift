@@ -37,7 +37,7 @@ import Wire
         #expect(rig.claims.isEmpty && !rig.isLeader, "a server that has just started refuses for a moment")
         rig.pass(.seconds(3))
         rig.put(.named("b"))
-        #expect(rig.answered == [Self.address] && rig.address(of: "b") == "192.168.1.241")
+        #expect(rig.announcedAddresses == [Self.address] && rig.address(of: "b") == "192.168.1.241")
         #expect(rig.status?.hasPrefix("cannot read ConfigMaps: no; grant lbd its RBAC permissions") == true)
     }
 
@@ -45,33 +45,36 @@ import Wire
     @Test func aNodeWithoutAMirrorDoesNotParticipate() {
         var rig = rig(refused: [.configMap, .pod], pools: nil)
         rig.pass(.seconds(60))
-        #expect(rig.leases.isEmpty && rig.node.nodes.gossip.told?.takesPart == false)
+        #expect(rig.leases.isEmpty && rig.node.nodes.memberTable.publishedMetadata?.isParticipating == false)
     }
 
     @Test func gossipIsUsedIfLeasesAreForbidden() {
         var rig = rig(refused: [.lease])
         rig.pass(.seconds(8))
-        #expect(rig.answered == [Self.address] && rig.leases.isEmpty && rig.node.state.cluster.allowsNoLeader)
+        #expect(
+            rig.announcedAddresses == [Self.address] && rig.leases.isEmpty
+                && rig.node.state.cluster.preventsLeaderElection)
         rig.send(.change(.synced(.lease)))
         rig.pass(.seconds(2))
-        #expect(rig.isLeader && rig.lease("lbd-node-pi1") != nil && !rig.node.state.cluster.allowsNoLeader)
+        #expect(rig.isLeader && rig.lease("lbd-node-pi1") != nil && !rig.node.state.cluster.preventsLeaderElection)
         #expect(rig.releases.isEmpty)
     }
 
     @Test(arguments: [true, false]) func refusalsOfRareWritesEndWhenAPermissionIsBack(isRead: Bool) {
-        var refusals = Refusals(Settings(nodeName: "pi1", installationID: "a"))
-        for errand in [Errand.event, .controllerLease, .secret, .resourceStatus(of: nil), .status(.named("a"))] {
-            refusals.note(errand, .forbidden(message: "no"), at: .zero)
+        var refusals = APIRefusals(Settings(nodeName: "pi1", installationID: "a"))
+        for errand in [RequestPurpose.event, .controllerLease, .secret, .resourceStatus(of: nil), .status(.named("a"))]
+        {
+            refusals.recordWriteResult(errand, .forbidden(message: "no"), at: .zero)
         }
-        refusals.synced(.node, at: .zero)
-        refusals.note(.nodeLease, .done(nil), at: .zero)
+        refusals.clearReadRefusal(of: .node, at: .zero)
+        refusals.recordWriteResult(.nodeLease, .done(nil), at: .zero)
         #expect(refusals.nextDeadline != nil, "these were never refused")
         if isRead {
-            refusals.forbidden(.node, "no", at: .zero)
-            refusals.synced(.node, at: .zero)
+            refusals.recordReadForbidden(.node, message: "no", at: .zero)
+            refusals.clearReadRefusal(of: .node, at: .zero)
         } else {
-            refusals.note(.nodeLease, .forbidden(message: "no"), at: .zero)
-            refusals.note(.nodeLease, .done(nil), at: .zero)
+            refusals.recordWriteResult(.nodeLease, .forbidden(message: "no"), at: .zero)
+            refusals.recordWriteResult(.nodeLease, .done(nil), at: .zero)
         }
         #expect(refusals.nextDeadline == nil)
     }
@@ -81,7 +84,7 @@ import Wire
         rig.pass(.seconds(1))
         refuseLeases(&rig)
         rig.pass(.seconds(2))
-        #expect(rig.answered == [Self.address] && rig.node.state.cluster.allowsNoLeader)
+        #expect(rig.announcedAddresses == [Self.address] && rig.node.state.cluster.preventsLeaderElection)
     }
 
     @Test func aLeaseThatIsDeletedForGoodReleasesNothing() {
@@ -91,13 +94,13 @@ import Wire
         rig.send(.change(.deleted(.lease, Self.ownLease)))
         refuseLeases(&rig)
         rig.pass(.seconds(60))
-        #expect(rig.answered == [Self.address] && rig.releases.isEmpty)
+        #expect(rig.announcedAddresses == [Self.address] && rig.releases.isEmpty)
     }
 
     @Test func theSavedStateIsServedIfServicesAreForbidden() {
         var rig = rig(refused: Cluster.essentialKinds)
         rig.pass(.seconds(600))
-        #expect(rig.answered == [Self.address] && rig.node.state.cluster.allowsNoLeader)
+        #expect(rig.announcedAddresses == [Self.address] && rig.node.state.cluster.preventsLeaderElection)
         #expect(rig.status?.contains("the last known state: the API server has refused access") == true)
     }
 
@@ -116,8 +119,8 @@ import Wire
 
     @Test func anUnreachableServerAfterARefusalPreventsLeaderElection() {
         var rig = rig(refused: [.configMap])
-        #expect(!rig.node.state.cluster.allowsNoLeader)
+        #expect(!rig.node.state.cluster.preventsLeaderElection)
         for kind in Cluster.essentialKinds.union([.lease]) { rig.send(.change(.interrupted(kind, reason: "gone"))) }
-        #expect(rig.node.state.cluster.allowsNoLeader)
+        #expect(rig.node.state.cluster.preventsLeaderElection)
     }
 }

@@ -62,7 +62,9 @@ import Wire
     }
 
     /// The addresses that are announced now.
-    private func answered(_ rig: Rig) -> [String] { rig.node.layer2.announcer.current.keys.sorted().map(\.description) }
+    private func announcedAddresses(_ rig: Rig) -> [String] {
+        rig.node.layer2.announcer.current.keys.sorted().map(\.description)
+    }
 
     private func networkRecords(_ rig: Rig) -> [String] {
         rig.directives.compactMap { directive in
@@ -84,7 +86,7 @@ import Wire
         ] as [([String], String, String?)])
     func aPoolFollowsAGlobalPrefix(addresses: [String], interface: String, first: String?) {
         let link = Rig.link(2, "eth0", addresses.joined(separator: ","))
-        let pools = Self.pools(of: interface).resolved(by: LocalNetworks([link]).globalPrefixes)
+        let pools = Self.pools(of: interface).resolvingHostRanges(with: LocalNetworks([link]).globalPrefixes)
         let sixth = pools.pools[0].ranges.filter { $0.family == .ipv6 }
         #expect(sixth.map(\.first.description) == [first].compactMap { $0 })
         #expect(pools.pools[0].hosts[0].network == first.flatMap { _ in Prefix("2001:db8:1::/64") })
@@ -92,19 +94,21 @@ import Wire
 
     @Test func theNewestPreferredNetworkProvidesTheAddresses() {
         func resolved(_ networks: String...) -> Pool {
-            Self.pools().resolved(by: LocalNetworks([Self.link(in: networks)]).globalPrefixes).pools[0]
+            Self.pools().resolvingHostRanges(with: LocalNetworks([Self.link(in: networks)]).globalPrefixes).pools[0]
         }
         func heads(_ ranges: [AddressRange]) -> [String] {
             ranges.filter { $0.family == .ipv6 }.map(\.first.description)
         }
         let both = resolved(Self.new, Self.old)
         #expect(heads(both.ranges) == ["2001:db8:1::1:0"])
-        #expect(heads(both.kept) == ["2001:db8:2::1:0"] && both.leaving.isEmpty)
+        #expect(heads(both.keptRanges) == ["2001:db8:2::1:0"] && both.deprecatedRanges.isEmpty)
         let after = resolved(Self.new, Self.old + "!")
         #expect(heads(after.ranges) == ["2001:db8:2::1:0"])
-        #expect(heads(after.leaving) == ["2001:db8:1::1:0"] && after.kept.isEmpty)
+        #expect(heads(after.deprecatedRanges) == ["2001:db8:1::1:0"] && after.keptRanges.isEmpty)
         let alone = resolved(Self.old + "!")
-        #expect(heads(alone.ranges).isEmpty && heads(alone.kept) == ["2001:db8:1::1:0"] && alone.leaving.isEmpty)
+        #expect(
+            heads(alone.ranges).isEmpty && heads(alone.keptRanges) == ["2001:db8:1::1:0"]
+                && alone.deprecatedRanges.isEmpty)
     }
 
     @Test func aNetworkIsPreferredIfAnyOfItsAddressesIs() {
@@ -121,7 +125,7 @@ import Wire
     @Test func anExplicitRangeTakesPrecedenceOverAFollowedPrefix() {
         var pools = Self.pools()
         pools.pools.append(Pool(name: "fixed", ranges: ["2001:db8:1::/64"].compactMap(AddressRange.init(text:))))
-        let resolved = pools.resolved(by: LocalNetworks([Self.link(Self.old)]).globalPrefixes)
+        let resolved = pools.resolvingHostRanges(with: LocalNetworks([Self.link(Self.old)]).globalPrefixes)
         #expect(resolved.pools[0].hosts[0].network == nil)
         #expect(resolved.pools[0].ranges.count == 1)
     }
@@ -135,7 +139,7 @@ import Wire
         rig.putEndpoints("a", on: ["pi1"])
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:0"])
         #expect(ingress("b", in: rig) == ["192.168.1.240", "2001:db8:1::1:1"])
-        #expect(answered(rig) == ["2001:db8:1::1:0"])
+        #expect(announcedAddresses(rig) == ["2001:db8:1::1:0"])
         let listened = rig.networkDirectives.compactMap { if case .listen(let ranges) = $0 { ranges } else { nil } }
             .last
         #expect(listened?.map(\.description) == ["192.168.1.240-192.168.1.255", "2001:db8:1::1:0-2001:db8:1::1:ff"])
@@ -190,7 +194,7 @@ import Wire
         rig.send(.links([Self.link(Self.old + "!", Self.new)]))
         #expect(ingress("a", in: rig) == ["2001:db8:2::1:0", "2001:db8:1::1:0"])
         #expect(ingress("b", in: rig) == ["192.168.1.240", "2001:db8:2::1:1", "2001:db8:1::1:1"])
-        #expect(answered(rig) == ["2001:db8:1::1:0", "2001:db8:2::1:0"])
+        #expect(announcedAddresses(rig) == ["2001:db8:1::1:0", "2001:db8:2::1:0"])
         #expect(
             rig.messages.filter { $0.hasPrefix("Assigned") }
                 == ["Assigned IP \"2001:db8:2::1:0\"", "Assigned IP \"2001:db8:2::1:1\""])
@@ -205,7 +209,7 @@ import Wire
         #expect(rig.writes { if case .serviceStatus = $0 { true } else { false } } == [], "nothing more to write")
 
         rig.send(.links([Self.link(Self.new)]))
-        #expect(answered(rig) == ["2001:db8:2::1:0"], "what this node is not in it cannot answer for")
+        #expect(announcedAddresses(rig) == ["2001:db8:2::1:0"], "what this node is not in it cannot answer for")
         rig.pass(.seconds(11))
         #expect(ingress("a", in: rig) == ["2001:db8:2::1:0"])
         #expect(ingress("b", in: rig) == ["192.168.1.240", "2001:db8:2::1:1"])
@@ -261,11 +265,11 @@ import Wire
         rig.send(.links([Self.link()]))
         rig.pass(.seconds(3_600))
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:0"])
-        #expect(answered(rig) == [])
+        #expect(announcedAddresses(rig) == [])
         #expect(rig.events.allSatisfy { $0.reason != "AllocationFailed" })
         #expect(networkRecords(rig).last == "there is no global IPv6 prefix on eth0 for the pools to follow")
         rig.send(.links([Self.link(Self.old)]))
-        #expect(answered(rig) == ["2001:db8:1::1:0"], "as if nothing had been")
+        #expect(announcedAddresses(rig) == ["2001:db8:1::1:0"], "as if nothing had been")
     }
 
     @Test func aNetworkThatVanishesSuddenlyIsAwaitedForAWhile() {
@@ -391,7 +395,7 @@ import Wire
         #expect(ingress("a", in: rig) == ["2001:db8:1::1:5"], "replaced, as it always was")
         let fixed = Rig.pools("2001:db8:1::10-2001:db8:1::1f")
         #expect(
-            Standing(of: .named("a", ingress: ["2001:db8:1::10", "2001:db8:1::11"]), in: fixed) == .foreign,
+            AssignmentState(of: .named("a", ingress: ["2001:db8:1::10", "2001:db8:1::11"]), in: fixed) == .foreign,
             "two of one family where no network is followed")
     }
 }

@@ -127,7 +127,7 @@ import Wire
         pools.pools.append(Pool(name: "new", announcementProtocol: .layer2, ranges: []))
         rig.clear()
         for _ in 0..<2 {
-            rig.send(.pools(pools, from: Self.source, mistakes: [PoolsMistake("BGPPeer … is ignored", in: router)]))
+            rig.send(.pools(pools, from: Self.source, mistakes: [PoolsProblem("BGPPeer … is ignored", in: router)]))
             rig.pass(.seconds(60))
         }
         #expect(rig.pools == pools)

@@ -11,7 +11,7 @@ import Wire
     private static var claim: ScopedAddress { ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_01F0)), on: 2) }
 
     /// A daemon that has just started, whose predecessor announced the address until `pause` ago.
-    private func heir(
+    private func successor(
         after pause: Duration = .seconds(1), saved: Saved? = nil, pools: Pools? = Rig.pool,
         links: [Link]? = [Rig.link()]
     ) -> Rig {
@@ -23,7 +23,7 @@ import Wire
     }
 
     /// Delivers the API server's lists: the Service, whose endpoints are on `nodes`, and this node's Lease.
-    private func hear(_ rig: inout Rig, endpointsOn nodes: [String] = ["pi1"]) {
+    private func deliverLists(_ rig: inout Rig, endpointsOn nodes: [String] = ["pi1"]) {
         rig.put(.named("a", ingress: [Self.address]))
         rig.putEndpoints("a", on: nodes)
         rig.renew("pi1", addresses: "192.168.1.11/24")
@@ -42,60 +42,60 @@ import Wire
     }
 
     @Test func theNextDaemonAnnouncesBeforeItReachesTheAPIServer() {
-        let rig = heir()
+        let rig = successor()
         #expect(rig.claims == [Self.claim])
         #expect(rig.status?.contains("waiting for the API server") == true)
     }
 
     @Test func nothingIsAnnouncedOrReportedAgainIfNothingChanged() {
-        var rig = heir(saved: Saved(announced: ["uid-a": [Self.address]]))
+        var rig = successor(saved: Saved(announced: ["uid-a": [Self.address]]))
         rig.clear()
-        hear(&rig)
+        deliverLists(&rig)
         #expect(rig.claims.isEmpty && rig.releases.isEmpty && rig.events.isEmpty)
         #expect(rig.status?.contains("announcing 1 of 1 service on eth0") == true)
     }
 
     @Test func anAddressThatTheListsDoNotConfirmIsReleased() {
-        var rig = heir()
+        var rig = successor()
         rig.clear()
-        hear(&rig, endpointsOn: [])
+        deliverLists(&rig, endpointsOn: [])
         #expect(rig.releases == [Self.claim])
-        rig = heir()
+        rig = successor()
         rig.clear()
         rig.sync()
         #expect(rig.releases == [Self.claim], "the Service is gone")
-        rig = heir(pools: nil)
+        rig = successor(pools: nil)
         rig.clear()
-        hear(&rig)
+        deliverLists(&rig)
         #expect(rig.releases == [Self.claim], "there are no pools any more")
     }
 
     @Test func theKernelsListOfInterfacesMayComeAfterThePools() {
-        var rig = heir(links: nil)
+        var rig = successor(links: nil)
         rig.send(.links([Rig.link()]))
         #expect(rig.claims == [Self.claim])
         #expect(rig.releases.isEmpty)
     }
 
     @Test func aLinkThatGoesDownReleasesTheAddressBeforeTheListsArrive() {
-        var rig = heir()
+        var rig = successor()
         rig.clear()
         rig.send(.links([Rig.link(isUp: false)]))
         #expect(rig.releases == [Self.claim])
-        rig = heir(links: nil)
+        rig = successor(links: nil)
         rig.send(.links([]))
         #expect(rig.releases == [Self.claim], "also where the first list has none")
     }
 
     @Test func aSecondRestartPassesTheHandoverOn() {
-        var rig = heir()
+        var rig = successor()
         rig.send(.restart)
         #expect(rig.directives.contains(.bequeath(RestartHandover(claims: [Self.claim], leftAt: rig.now))))
     }
 
     @Test(arguments: [Duration.seconds(11), .seconds(-1)])
     func aHandoverThatIsTooOldOrFromAnotherBootIsIgnored(pause: Duration) {
-        let rig = heir(after: pause)
+        let rig = successor(after: pause)
         #expect(rig.claims.isEmpty)
     }
 }

@@ -24,7 +24,7 @@ import Wire
         rig.send(.change(.synced(.service)))
         #expect(rig.address(of: "a") == "192.168.1.245")
         rig.renew("pi2", addresses: "192.168.1.99/24")
-        #expect(rig.node.nodes.membership.alive["pi2"]?.prefixes.map(\.description) == ["192.168.1.99/24"])
+        #expect(rig.node.nodes.daemonLeases.alive["pi2"]?.prefixes.map(\.description) == ["192.168.1.99/24"])
     }
 
     /// A list and a watch, or the answer to a write and a watch, may still overtake each other.

@@ -10,7 +10,7 @@ import Wire
 /// One Balancer in a fake environment: a clock that the test advances, and an API server that carries out writes to
 /// Leases, Events and relists at once. Writes to a Service's status are left to the test unless `answersStatus` is set.
 struct Rig: Clocked {
-    var node: Instance
+    var node: LoadBalancer
     var now = Instant.zero
     var answersStatus = true
     var answersLeases = true
@@ -20,9 +20,9 @@ struct Rig: Clocked {
     var gateways: [Gateway] = []
     /// Probe targets for the clients that were seen recently.
     var hosts: [ScopedAddress] = []
-    var hearsGateways = true
+    var gatewaysReply = true
     /// Other hosts that use addresses. Probes for all other addresses end at once as free if `answersProbes` is set.
-    var stations: [IPAddress: MACAddress] = [:]
+    var otherHosts: [IPAddress: MACAddress] = [:]
     var answersProbes = true
     /// All directives since the last `clear`.
     var directives: [Directive] = []
@@ -44,7 +44,7 @@ struct Rig: Clocked {
     static let pool = pools("192.168.1.240-192.168.1.250")
 
     /// The suffix of the gossiped node attributes of a node with `link()`.
-    static let grace = ",grace,*02:42:00:00:00:02"
+    static let attributesSuffix = ",grace,*02:42:00:00:00:02"
 
     static func pools(_ ranges: String..., autoAssign: Bool = true) -> Pools {
         Pools(pools: [
@@ -56,7 +56,7 @@ struct Rig: Clocked {
         _ settings: Settings = Settings(nodeName: "pi1", installationID: "a"), saved: Saved? = nil,
         handover: RestartHandover? = nil, at now: Instant = .zero, links: [Link]? = [link()]
     ) {
-        node = Instance(settings)
+        node = LoadBalancer(settings)
         self.now = now
         send(.started(saved: saved, handover: handover))
         if let links { send(.links(links)) }
@@ -99,19 +99,19 @@ struct Rig: Clocked {
         inbox.append(event)
         guard inbox.count == 1 else { return }
         while let event = inbox.first {
-            for directive in node.handle(event, at: now, using: &rng, noting: &changes) {
+            for directive in node.handle(event, at: now, using: &rng, changes: &changes) {
                 directives.append(directive)
                 switch directive {
                 case .wake(let at): wakeAt = at
                 case .write(let id, let write): carryOut(id, write)
                 case .network(.findGateways): send(.gateways(gateways, hosts: hosts))
                 case .network(.ask(let question)):
-                    guard hearsGateways, gateways.contains(where: { .v4($0.address) == question.address }) else {
+                    guard gatewaysReply, gateways.contains(where: { .v4($0.address) == question.address }) else {
                         break
                     }
                     send(.asked(.answered(question, by: MACAddress(rawValue: 0x0200_0000_0001))))
                 case .network(.probe(let probe)):
-                    if let station = stations[probe.address] {
+                    if let station = otherHosts[probe.address] {
                         send(.probed([.used(probe, by: station)]))
                     } else if answersProbes {
                         send(.probed([.free(probe)]))
@@ -177,7 +177,7 @@ struct Rig: Clocked {
         send(.change(.upserted(.endpointSlice(slice))))
     }
 
-    mutating func putLease(_ name: String, isTold: Bool = true, _ edit: (inout Lease) -> Void) {
+    mutating func putLease(_ name: String, notifiesWatch isTold: Bool = true, _ edit: (inout Lease) -> Void) {
         let key = ObjectKey(namespace: "lbd-system", name: name)
         var lease = leases[key] ?? Lease(metadata: ObjectMeta(key: key))
         edit(&lease)
@@ -206,7 +206,7 @@ struct Rig: Clocked {
         case .createLease(let lease), .updateLease(let lease, _):
             guard answersLeases else { return }
             let key = lease.metadata.key
-            putLease(key.name, isTold: false) { $0 = lease }
+            putLease(key.name, notifiesWatch: false) { $0 = lease }
             send(.wrote(id, .done(leases[key]?.metadata)))
             if let lease = leases[key] { send(.change(.upserted(.lease(lease)))) }
         case .deleteLease(let metadata):

@@ -10,8 +10,8 @@ import Wire
     private static let key = ObjectKey(namespace: "metallb-system", name: "config")
     private static let leased = "192.168.1.60"
 
-    private static func routers(_ name: String = "home", beside others: [Pool] = []) -> Pools {
-        Pools(pools: [Pool(name: name, ranges: [], isLeased: true)] + others).markingStaying
+    private static func dhcpPools(_ name: String = "home", beside others: [Pool] = []) -> Pools {
+        Pools(pools: [Pool(name: name, ranges: [], isLeased: true)] + others).markingKeptPools
     }
 
     private static func fixed(_ name: String, _ range: String = "192.168.1.240-192.168.1.249") -> Pool {
@@ -28,8 +28,8 @@ import Wire
 
     /// A leader that announces the leased address of the Service "web".
     private static func served(annotations: [String: String] = [:]) throws -> Rig {
-        var rig = Rig.leader(pools: routers(), services: [.named("web", annotations: annotations)])
-        rig.send(configMap(routers()))
+        var rig = Rig.leader(pools: dhcpPools(), services: [.named("web", annotations: annotations)])
+        rig.send(configMap(dhcpPools()))
         rig.putEndpoints("web", on: ["pi1"])
         let asked = rig.directives.compactMap { if case .dhcp(.lease(let identity, _)) = $0 { identity } else { nil } }
         let until = rig.now.advanced(by: .seconds(3_600))
@@ -72,9 +72,10 @@ import Wire
     }
 
     @Test func otherConfigMapPoolsKeepTheAddressesThatNoIPAddressPoolHas() {
-        let staying = Self.routers(beside: [Self.fixed("wide", "10.0.0.1-10.0.0.9"), Self.fixed("same")]).staying
+        let staying = Self.dhcpPools(beside: [Self.fixed("wide", "10.0.0.1-10.0.0.9"), Self.fixed("same")])
+            .keptBesideResources
         let own = [Self.fixed("middle", "10.0.0.4-10.0.0.5"), Self.fixed("same", "10.0.0.9-10.0.0.20")]
-        let all = Pools(pools: own).adding(staying).pools
+        let all = Pools(pools: own).addingConfigMapPools(staying).pools
         #expect(all.map(\.name) == ["middle", "same", "home", "wide"])
         #expect(all.last?.ranges.map(\.description) == ["10.0.0.1-10.0.0.3", "10.0.0.6-10.0.0.8"])
     }
@@ -99,20 +100,23 @@ import Wire
     @Test func aRestartWithResourcesAndAConfigMapChangesNothing() throws {
         let service = try #require(try Self.served().services[.named("web")])
         var rig = Rig()
-        rig.send(.pools(Pools(pools: [Self.fixed("home")]).adding(Self.routers().staying), from: .file))
+        rig.send(
+            .pools(
+                Pools(pools: [Self.fixed("home")]).addingConfigMapPools(Self.dhcpPools().keptBesideResources),
+                from: .file))
         rig.put(service)
         rig.putEndpoints("web", on: ["pi1"])
         rig.send(.change(.synced(.service)))
         rig.send(Self.resources(Self.fixed("home")))
-        rig.send(Self.configMap(Self.routers()))
+        rig.send(Self.configMap(Self.dhcpPools()))
         rig.sync()
         rig.pass(.seconds(30))
-        #expect(isUntouched(rig) && rig.answered.count == 1 && !rig.records.contains(.poolsRefused))
+        #expect(isUntouched(rig) && rig.announcedAddresses.count == 1 && !rig.records.contains(.poolsRefused))
     }
 
     @Test func theDHCPPoolMayBeRenamed() throws {
         var rig = try Self.served()
-        rig.send(Self.configMap(Self.routers("lan")))
+        rig.send(Self.configMap(Self.dhcpPools("lan")))
         rig.pass(.seconds(120))
         #expect(names(rig) == ["lan"] && isUntouched(rig))
         #expect(rig.services[.named("web")]?.annotations[Service.poolAnnotation] == "lan")
@@ -132,7 +136,7 @@ import Wire
         if remembers { service.annotations = [:] }
         let saved = Saved(remembered: remembers ? [service.ingressAddresses[0]: [.named("web")]] : [:])
         var rig = Rig(Settings(nodeName: "pi1", installationID: "a", allocation: .never), saved: saved)
-        rig.send(.pools(Self.routers(), from: .file))
+        rig.send(.pools(Self.dhcpPools(), from: .file))
         rig.put(service)
         rig.putEndpoints("web", on: ["pi1"])
         rig.sync()
@@ -144,10 +148,10 @@ import Wire
     /// The Service once had a lease, and the annotation is still there.
     @Test func aFixedAddressDoesNotPassAsLeased() throws {
         var rig = try Self.served()
-        rig.send(Self.configMap(Self.routers(beside: [Self.fixed("fixed")])))
+        rig.send(Self.configMap(Self.dhcpPools(beside: [Self.fixed("fixed")])))
         rig.change("web") { $0.annotations["metallb.io/address-pool"] = "fixed" }
         rig.pass(.seconds(30))
-        rig.send(Self.configMap(Self.routers()))
+        rig.send(Self.configMap(Self.dhcpPools()))
         #expect(rig.address(of: "web") == "192.168.1.240" && names(rig) == ["home", "fixed"])
     }
 }

@@ -23,7 +23,7 @@ import Wire
         return service
     }
 
-    private static func tell(_ rig: inout Rig, _ namespace: String, _ labels: [String: String]) {
+    private static func putNamespace(_ rig: inout Rig, _ namespace: String, _ labels: [String: String]) {
         rig.send(.change(.upserted(.namespace(Namespace(metadata: rig.meta("", namespace), labels: labels)))))
         rig.send(.change(.synced(.namespace)))
     }
@@ -84,12 +84,12 @@ import Wire
         var rig = Rig.leader(pools: pools, services: [held, Self.service("new")])
         #expect(rig.address(of: "new") == "192.168.1.200" && rig.address(of: "held") == "192.168.1.210")
 
-        Self.tell(&rig, "default", ["team": "a"])
+        Self.putNamespace(&rig, "default", ["team": "a"])
         rig.put(Self.service("later"))
         #expect(rig.address(of: "later") == "192.168.1.211" && rig.address(of: "held") == "192.168.1.210")
 
         // The Namespace goes to another team: its Services move, as far as there is room.
-        Self.tell(&rig, "default", ["team": "b"])
+        Self.putNamespace(&rig, "default", ["team": "b"])
         rig.pass(.seconds(1))
         let addresses = ["new", "held", "later"].map { rig.address(of: $0) }
         #expect(addresses == ["192.168.1.200", "192.168.1.201", "192.168.1.211"])

@@ -72,7 +72,7 @@ import Wire
         #expect(write(in: &rig) == 3)
         #expect(addresses(in: rig) == ["a 241", "b 240"])
         #expect(rig.events.count { $0.reason == "SwappingAddresses" } == 1)
-        #expect(rig.node.allocation.allocator.assignments.swaps.promises.entries.isEmpty)
+        #expect(rig.node.allocation.allocator.assignments.swaps.reservations.entries.isEmpty)
     }
 
     /// The names of the waiting Services come first. `steps` writes happen before the leader changes.

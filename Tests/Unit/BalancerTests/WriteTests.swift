@@ -211,30 +211,30 @@ import Wire
         #expect(outbox.hasRoomForEvent, "they do not stand still either")
         outbox.send(.event(event), for: .event, in: &turn)
         #expect(!outbox.hasRoomForEvent)
-        #expect(outbox.finish(WriteID(1)) != nil)
+        #expect(outbox.removeInFlightWrite(WriteID(1)) != nil)
         #expect(outbox.hasRoomForEvent)
         for _ in 0..<15 { outbox.send(.event(event), for: .event, in: &turn) }
         #expect(!outbox.hasRoomForEvent)
     }
 
     @Test func kubernetesEventsAreRateLimited() {
-        var queue = EventQueue()
+        var queue = KubernetesEventQueue()
         var outbox = Outbox()
         var sent = 0
         for second in 0..<4 {
             var turn = Turn(at: Instant.zero.advanced(by: .seconds(100 + second)), using: PRNG(seed: 1))
             for number in 0..<2_000 {
                 let key = ObjectKey.named("s\(number)")
-                turn.tell(
+                turn.recordEvent(
                     EventRecord(
                         kind: .service, object: ObjectMeta(key: key), level: .normal, reason: "Test", message: ""))
             }
             var before = -1
             while sent != before {
                 before = sent
-                queue.flush(through: &outbox, in: &turn)
+                queue.sendDueEvents(through: &outbox, in: &turn)
                 for directive in turn.directives {
-                    if case .write(let id, _) = directive, outbox.finish(id) != nil { sent += 1 }
+                    if case .write(let id, _) = directive, outbox.removeInFlightWrite(id) != nil { sent += 1 }
                 }
             }
             #expect(sent == 500 + 50 * second)

@@ -4,8 +4,7 @@ import Wire
 @testable import Bypass
 @testable import Model
 
-// The Balancer has types of the same names.
-typealias Instance = Bypass.Instance
+// The Balancer has a type of the same name.
 typealias Surroundings = Bypass.Surroundings
 
 func ip(_ text: String) -> IPAddress { IPAddress(text) ?? .v4(IPv4Address(rawValue: 0)) }

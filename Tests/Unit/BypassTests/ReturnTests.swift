@@ -24,7 +24,7 @@ import Wire
         rig.isHostUp = true
         rig.pass(.seconds(2))
         rig.daemons["pi2"]?.process = 2
-        rig.setDaemon(.heard)
+        rig.setDaemon(.alive)
         rig.pass(.seconds(1))
         return rig
     }
@@ -139,7 +139,7 @@ import Wire
         rig.cutPower()
         rig.pass(.seconds(8))
         rig.isHostUp = true
-        rig.setDaemon(.heard)
+        rig.setDaemon(.alive)
         rig.pass(.seconds(2))
         #expect(rig.failure == nil && rig.living() == nil)
     }
@@ -150,7 +150,7 @@ import Wire
         rig.cutPower()
         rig.pass(.seconds(8))
         rig.isHostUp = true
-        rig.setDaemon(.heard)
+        rig.setDaemon(.alive)
         rig.pass(.milliseconds(400))
         #expect(rig.failure?.cause == .recovering && rig.living() == Self.others)
         rig.podResult = .accepted
@@ -162,7 +162,7 @@ import Wire
         var rig = Self.rebooted()
         rig.cutPower()
         rig.isHostUp = true
-        rig.setDaemon(.heard)
+        rig.setDaemon(.alive)
         rig.pass(.seconds(2))
         #expect(rig.living() == Self.others)
     }
@@ -174,7 +174,7 @@ import Wire
         rig.pass(.seconds(2))
         rig.cutPower()
         rig.isHostUp = true
-        rig.setDaemon(.heard)
+        rig.setDaemon(.alive)
         rig.pass(.seconds(2))
         #expect(rig.living() == ["10.42.1.5", Self.new, "10.42.3.5"])
     }

@@ -21,15 +21,19 @@ struct Rig: Clocked {
         get { ([timer, hosts.nextDeadline] + replies.map(\.at)).compactMap { $0 }.min() }
         set {}
     }
-    var instance = Instance(nodeName: "pi1", at: .zero)
+    var instance = BypassController(nodeName: "pi1", at: .zero)
     var surroundings = Surroundings.home { didSet { judgeHosts() } }
     /// What the other nodes' daemons show.
-    var daemons = ["pi2": Evidence(.heard), "pi3": Evidence(.heard)] { didSet { judgeHosts() } }
+    var daemons = ["pi2": NodeEvidence(.alive), "pi3": NodeEvidence(.alive)] { didSet { judgeHosts() } }
     /// pi1's address.
     var network = "192.168.1.11/24" { didSet { judgeHosts() } }
     var isCutOff = false {
         didSet {
-            if isCutOff { _ = hosts.isolation.loseOthers() } else { _ = hosts.isolation.hearSomebody(at: now) }
+            if isCutOff {
+                _ = hosts.isolation.handleAllPeersLost()
+            } else {
+                _ = hosts.isolation.handlePeerReachable(at: now)
+            }
             judgeHosts()
         }
     }
@@ -47,12 +51,12 @@ struct Rig: Clocked {
     var podResult = ConnectOutcome.accepted
     var ownPodResult = ConnectOutcome.accepted
     var kernelProblem: String?
-    private(set) var directives: [Instance.Directive] = []
+    private(set) var directives: [BypassController.Directive] = []
     private(set) var plan: Plan?
     private var isStarted = false
     private var timer: Instant?
-    private(set) var probes: [Hosts.Directive] = []
-    private var hosts = Hosts()
+    private(set) var probes: [HostMonitor.Directive] = []
+    private var hosts = HostMonitor()
     private var replies: [(at: Instant, deliver: (inout Rig) -> Void)] = []
 
     init(mayHaveBooted: Bool = false, _ change: (inout Rig) -> Void = { _ in }) {
@@ -73,7 +77,7 @@ struct Rig: Clocked {
     var failure: Failure? { instance.failures["pi2"] }
     var lines: [String] { directives.compactMap { if case .log(let text, _) = $0 { text } else { nil } } }
     var reasons: [String] { directives.compactMap { if case .warn(_, let reason, _) = $0 { reason } else { nil } } }
-    var questionCount: Int { probes.count { if case .ask = $0 { true } else { false } } }
+    var questionCount: Int { probes.count { if case .resolve = $0 { true } else { false } } }
     var hasReset: Bool {
         directives.contains { if case .apply(let all) = $0 { all["pi2"]?.isOverdue == true } else { false } }
     }
@@ -87,30 +91,31 @@ struct Rig: Clocked {
 
     mutating func cutPower() {
         (isHostUp, podResult) = (false, .failed)
-        setDaemon(.silent)
+        setDaemon(.dead)
         pass(.milliseconds(100))
     }
 
     /// Changes what the daemon of pi2 shows. It is `suspected` by the gossip, and `silent` by its heartbeats.
-    mutating func setDaemon(_ status: Evidence.Status, isShuttingDown: Bool = false, isUnplugged: Bool = false) {
-        var evidence = Evidence(status)
-        (evidence.process, evidence.hasMissedHeartbeats) = (daemons["pi2"]?.process, status == .silent)
-        evidence.presence = Presence(isUnplugged ? "192.168.1.112/24" : "192.168.1.12/24")
-        evidence.presence?.isShuttingDown = isShuttingDown
+    mutating func setDaemon(_ status: NodeEvidence.Status, isShuttingDown: Bool = false, isUnplugged: Bool = false) {
+        var evidence = NodeEvidence(status)
+        (evidence.process, evidence.hasMissedHeartbeats) = (daemons["pi2"]?.process, status == .dead)
+        evidence.attributes = NodeAttributes(isUnplugged ? "192.168.1.112/24" : "192.168.1.12/24")
+        evidence.attributes?.isShuttingDown = isShuttingDown
         daemons["pi2"] = evidence
     }
 
     private mutating func judgeHosts() {
         guard isStarted else { return }
-        var evidence: [String: Evidence] = [:]
+        var evidence: [String: NodeEvidence] = [:]
         for (name, addresses) in surroundings.nodes where name != surroundings.nodeName {
-            evidence[name] = daemons[name] ?? Evidence()
+            evidence[name] = daemons[name] ?? NodeEvidence()
             evidence[name]?.addresses = addresses
         }
         let interface = Interface(
             index: 2, name: "eth0", macAddress: MACAddress(rawValue: 9), isUp: true,
             addresses: [Prefix(network)].compactMap { $0 })
-        hosts.follow(evidence, in: .init(LocalNetworks([Model.Link(interface)]), addresses: [], port: 7946), at: now)
+        hosts.updateEvidence(
+            evidence, in: .init(LocalNetworks([Model.Link(interface)]), addresses: [], port: 7946), at: now)
         probeHosts()
     }
 
@@ -120,16 +125,22 @@ struct Rig: Clocked {
         }
         var slice = EndpointSlice(metadata: ObjectMeta(key: key("web")), serviceName: "web", endpoints: endpoints)
         slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
-        for directive in hosts.act(at: now, slices: EndpointSlices([slice])) {
+        for directive in hosts.probeAndUpdateStates(at: now, slices: EndpointSlices([slice])) {
             probes.append(directive)
             switch directive {
-            case .ask(let address):
+            case .resolve(let address):
                 let answers = isHostUp ? links : []
-                for link in answers { after(1) { $0.hosts.hear(.answered(address, by: link), at: $0.now) } }
-                after(isHostUp ? 100 : 300) { $0.hosts.hear(.ended(address, answers: answers), at: $0.now) }
+                for link in answers {
+                    after(1) { $0.hosts.handleResolverReport(.answered(address, by: link), at: $0.now) }
+                }
+                after(isHostUp ? 100 : 300) {
+                    $0.hosts.handleResolverReport(.ended(address, answers: answers), at: $0.now)
+                }
             case .connect(let address):
                 let outcome = outcome(at: address)
-                after(outcome == .failed ? 500 : 1) { $0.hosts.hear(outcome, from: address, at: $0.now) }
+                after(outcome == .failed ? 500 : 1) {
+                    $0.hosts.handleConnectOutcome(outcome, from: address, at: $0.now)
+                }
             case .resynchronize: break
             }
         }
@@ -157,7 +168,7 @@ struct Rig: Clocked {
         }
     }
 
-    mutating func send(_ event: Instance.Event) {
+    mutating func send(_ event: BypassController.Event) {
         guard isStarted else { return }
         for directive in instance.handle(event, at: now) {
             directives.append(directive)

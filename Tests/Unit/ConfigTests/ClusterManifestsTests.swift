@@ -24,20 +24,20 @@ import Testing
     }
 
     @Test func theyMeanWhatAFileWithThemMeans() throws {
-        let text = Self.manifests([Self.advertisement, Self.pool]).inForce.text
+        let text = Self.manifests([Self.advertisement, Self.pool]).activeResources.text
         #expect(
             try PoolsReader.read(Array(text.utf8), file: "F") == WrappedPoolsTests.read(WrappedPoolsTests.text).pools)
     }
 
     @Test func withoutAPoolThereIsNothing() {
-        #expect(Self.manifests([Self.advertisement]).inForce.isEmpty)
+        #expect(Self.manifests([Self.advertisement]).activeResources.isEmpty)
         let key = ObjectKey(namespace: "lb", name: "default")
         let deleted = Self.manifests([Self.pool, Self.advertisement, .deleted(.ipAddressPool, key)])
-        #expect(deleted.inForce.isEmpty)
+        #expect(deleted.activeResources.isEmpty)
     }
 
     @Test func aLineBelongsToItsResource() {
-        let resources = Self.manifests([Self.pool, Self.advertisement]).inForce
+        let resources = Self.manifests([Self.pool, Self.advertisement]).activeResources
         let lines = resources.text.split(separator: "\n")
         #expect(lines.count == 9)
         let names = (1...9).map { resources.resource(atLine: $0)?.metadata.key.name }

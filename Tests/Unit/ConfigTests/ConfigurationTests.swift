@@ -237,7 +237,7 @@ import Wire
             let interfaces = names.enumerated().map { index, name in
                 Interface(index: UInt32(index + 1), name: name, macAddress: nil, isUp: true)
             }
-            return patterns.judge(interfaces).filter { !$0.isExcluded }.map {
+            return patterns.applyPatterns(to: interfaces).filter { !$0.isExcluded }.map {
                 $0.interface.name + ($0.isNamed ? "*" : "")
             }
         }
@@ -250,7 +250,7 @@ import Wire
         let interfaces = ["eth0", "br-lan"].enumerated().map { index, name in
             Interface(index: UInt32(index + 2), name: name, macAddress: nil, isUp: true)
         }
-        #expect(InterfacePatterns().judge(interfaces).map(\.isWireless) == [false, false])
-        #expect(InterfacePatterns(wireless: ["^br"]).judge(interfaces).map(\.isWireless) == [false, true])
+        #expect(InterfacePatterns().applyPatterns(to: interfaces).map(\.isWireless) == [false, false])
+        #expect(InterfacePatterns(wireless: ["^br"]).applyPatterns(to: interfaces).map(\.isWireless) == [false, true])
     }
 }

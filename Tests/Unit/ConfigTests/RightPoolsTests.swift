@@ -10,7 +10,7 @@ import Testing
     private static func read(_ text: String, after right: inout RightPools) throws -> (names: [String], told: [String])
     {
         let reading = try right.read(Array(text.utf8), file: "F") { _ in }
-        return (reading.pools.pools.map(\.name), reading.mistakes.map(\.problem))
+        return (reading.pools.pools.map(\.name), reading.problems.map(\.problem))
     }
 
     private static func pools(_ pools: (name: String, addresses: String)...) -> String {
@@ -30,7 +30,7 @@ import Testing
         let reading = try right.read(Array(new.utf8), file: "F") { _ in }
         #expect(reading.pools.pools.map(\.name) == ["attic", "cellar", "shed"])
         #expect(reading.pools.pools[1].ranges.map(\.count) == [16])
-        #expect(reading.mistakes.map(\.problem) == ["\(mistake) keeps its previous settings"])
+        #expect(reading.problems.map(\.problem) == ["\(mistake) keeps its previous settings"])
         // What the mirror gets is right in itself, for the next start.
         #expect(
             try PoolsReader.read(Array(reading.text.utf8), file: "M").pools.map(\.name) == ["attic", "cellar", "shed"])
@@ -98,7 +98,7 @@ import Testing
         #expect(reading.pools.pools.count == 1 && reading.pools.peers.map(\.peerASN) == [64513])
         #expect(
             warnings == ["BGPPeer lb/router: warning: unknown key \"peerASNs\" in the spec of a BGPPeer is ignored"]
-                && reading.mistakes.isEmpty)
+                && reading.problems.isEmpty)
     }
 
     @Test func anObjectWithAMistakeStaysAsItWas() throws {
@@ -110,14 +110,14 @@ import Testing
         let (reading, _) = try Self.read([greedy, Self.attic, wrong], after: &right)
         #expect(reading.pools.pools.map(\.name) == ["attic"])
         #expect(reading.pools.pools[0].l2Advertisements.map(\.interfaces) == [["eth0"]])
-        let told = reading.mistakes.map(\.problem)
+        let told = reading.problems.map(\.problem)
         #expect(told.count == 2)
         #expect(told.contains { $0.hasPrefix("IPAddressPool lb/a: error: ") && $0.hasSuffix(": it is ignored") })
         #expect(
             told.contains {
                 $0.hasPrefix("L2Advertisement lb/all: ") && $0.hasSuffix(": it keeps its previous settings")
             })
-        #expect(Set(reading.mistakes.compactMap(\.object?.metadata.key.name)) == ["a", "all"])
+        #expect(Set(reading.problems.compactMap(\.object?.metadata.key.name)) == ["a", "all"])
     }
 
     /// The daemon starts anew while the mistake is there: the mirror has what was right.
@@ -129,7 +129,7 @@ import Testing
         _ = try right.read(mirror, file: "pools.yaml") { _ in }
         let wrong = Self.resource(.ipAddressPool, "attic", "{addresses: [10.0.0.9-10.0.0.1]}")
         let (after, _) = try Self.read([wrong, Self.all], after: &right)
-        #expect(after.pools == before.pools && after.mistakes.count == 1)
+        #expect(after.pools == before.pools && after.problems.count == 1)
     }
 
     @Test func theMirrorKeepsTheDHCPPoolOfATextWithAMistake() throws {
@@ -137,7 +137,7 @@ import Testing
         let text = Self.pools(("home", "dhcp"), ("cellar", "10.0.1.9-10.0.1.1"))
         let reading = try right.read(Array(text.utf8), file: "F") { _ in }
         let mirrored = try PoolsReader.read(Mirror.contents(of: reading.text, origin: "ConfigMap lb/c"), file: "M")
-        #expect(mirrored == reading.pools && mirrored.staying.map(\.isLeased) == [true])
+        #expect(mirrored == reading.pools && mirrored.keptBesideResources.map(\.isLeased) == [true])
     }
 
     /// Earlier releases skip these comments, and find the rest as they wrote it.
@@ -145,9 +145,9 @@ import Testing
         var right = RightPools()
         let (resources, _) = try Self.read([Self.attic, Self.all], after: &right)
         let configMap = try PoolsReader.read(Array(Self.pools(("attic", "dhcp")).utf8), file: "F")
-        let both = resources.pools.adding(configMap.staying)
+        let both = resources.pools.addingConfigMapPools(configMap.keptBesideResources)
         let alone = Mirror.text(of: resources.pools, manifests: resources.text)
-        let text = Mirror.text(alone, beside: both.staying)
+        let text = Mirror.text(alone, beside: both.keptBesideResources)
         #expect(
             text.hasPrefix(alone) && text.dropFirst(alone.count).split(separator: "\n").allSatisfy { $0.first == "#" })
         let mirror = Mirror.contents(of: text, origin: "resources")

@@ -14,12 +14,12 @@ private struct Rig {
     /// The ports whose only pods are on silent nodes.
     var ports: [SocketAddress: Set<String>] = [:]
     private(set) var held = Takeovers.Held()
-    private(set) var directives: [Connections.Instance.Directive] = []
+    private(set) var directives: [Connections.HandoverController.Directive] = []
     private(set) var wakeAt: Instant?
-    private var instance = Connections.Instance(nodeName: "new", number: 1)
+    private var instance = Connections.HandoverController(nodeName: "new", number: 1)
 
     /// The nodes that were asked for their connections. None replies.
-    var donors: Set<String> {
+    var queriedNodes: Set<String> {
         var donors: Set<String> = []
         for case .send(let message, to: let node) in directives { if case .list = message.body { donors.insert(node) } }
         return donors
@@ -41,7 +41,7 @@ private struct Rig {
         now = end
     }
 
-    mutating func send(_ event: Connections.Instance.Event) {
+    mutating func send(_ event: Connections.HandoverController.Event) {
         let new = instance.handle(event, at: now)
         directives += new
         for case .wake(at: let instant) in new { wakeAt = instant }
@@ -66,7 +66,7 @@ private struct Rig {
         rig.pass(.milliseconds(4_999))
         #expect(rig.held.addresses == [Rig.address])
         rig.pass(.seconds(1))
-        #expect(rig.held == Takeovers.Held() && rig.donors.isEmpty)
+        #expect(rig.held == Takeovers.Held() && rig.queriedNodes.isEmpty)
     }
 
     @Test(arguments: [(6, true), (898, true), (901, false)])
@@ -76,9 +76,9 @@ private struct Rig {
         rig.pass(.seconds(seconds))
         #expect(rig.directives.count < 30, "it does not poll")
         rig.send(.surroundings(.init(participants: ["old"], owned: [Rig.address])))
-        #expect(rig.donors.isEmpty && rig.held.addresses.isEmpty != isAsked, "the bypass gets a moment to end")
+        #expect(rig.queriedNodes.isEmpty && rig.held.addresses.isEmpty != isAsked, "the bypass gets a moment to end")
         rig.pass(.seconds(1))
-        #expect(rig.donors == (isAsked ? ["old"] : []))
+        #expect(rig.queriedNodes == (isAsked ? ["old"] : []))
     }
 
     @Test func anAddressThatMovesOnTakesTheAbsentOwnerAlong() {
@@ -92,7 +92,7 @@ private struct Rig {
         #expect(rig.held == Takeovers.Held())
         rig.send(.surroundings(.init(participants: ["second", "old"], owned: [Rig.address])))
         rig.pass(.seconds(1))
-        #expect(rig.donors == ["second", "old"])
+        #expect(rig.queriedNodes == ["second", "old"])
     }
 
     @Test func clientsWaitWhileNoPodIsReachable() {
@@ -120,7 +120,7 @@ private struct Rig {
         var rig = Rig()
         rig.takeOver(absent: ["old", "older"])
         rig.send(.surroundings(.init(participants: ["older", "third"], owned: isOwner ? [Rig.address] : [])))
-        #expect(rig.donors == (isOwner ? ["older"] : []))
+        #expect(rig.queriedNodes == (isOwner ? ["older"] : []))
     }
 
     @Test func aNodeThatReachesNobodyProtectsItsOwnAddresses() {

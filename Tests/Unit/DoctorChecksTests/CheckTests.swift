@@ -207,11 +207,11 @@ import Wire
     // MARK: Who answers
 
     private static let black = MACAddress(rawValue: 0x0200_C0A8_020C)
-    private static let stranger = MACAddress(rawValue: 0x0200_C0A8_0242)
+    private static let unknownMAC = MACAddress(rawValue: 0x0200_C0A8_0242)
 
     private func answers(_ owner: String, _ stations: [MACAddress]?) throws -> [Finding] {
         let answer = AnswersCheck.Answer(
-            address: .v4(try address("192.168.2.129")), owner: owner, stations: stations)
+            address: .v4(try address("192.168.2.129")), owner: owner, macAddresses: stations)
         return AnswersCheck.findings(
             AnswersCheck.Evidence(node: "gooseberry", answers: [answer], nodes: [Self.black: "blackberry"]),
             naming: { "\($0), Maker" })
@@ -228,7 +228,7 @@ import Wire
 
     @Test func anybodyElseIsAnError() throws {
         for owner in ["gooseberry", "blackberry"] {
-            let stations = owner == "blackberry" ? [Self.black, Self.stranger] : [Self.stranger]
+            let stations = owner == "blackberry" ? [Self.black, Self.unknownMAC] : [Self.unknownMAC]
             let findings = try answers(owner, stations)
             #expect(findings.map(\.level) == [.error])
             #expect(

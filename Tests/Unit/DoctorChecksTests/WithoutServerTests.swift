@@ -22,7 +22,7 @@ import Wire
     @Test(arguments: [("pi2", Finding.Level.unknown), ("pi", .error)])
     func anUnknownHostMayBeANode(owner: String, level: Finding.Level) throws {
         let answer = AnswersCheck.Answer(
-            address: try #require(IPAddress("192.168.2.129")), owner: owner, stations: [MACAddress(rawValue: 2)])
+            address: try #require(IPAddress("192.168.2.129")), owner: owner, macAddresses: [MACAddress(rawValue: 2)])
         let findings = AnswersCheck.findings(.init(node: "pi", answers: [answer], isStale: true), naming: \.description)
         #expect(findings.map(\.level) == [level] && !findings[0].what.contains("not a node"))
     }

@@ -114,7 +114,7 @@ import Wire
     @Test func anOverdueTimerIsDueAndOneThatWaitsIsNot() throws {
         let loop = try Loop()
         let timer = try loop.timer {}
-        let isDue = { loop.sources.look(at: loop.now).map(\.isDue) }
+        let isDue = { loop.sources.snapshot(at: loop.now).map(\.isDue) }
         #expect(isDue() == [false])
         timer.arm(at: .zero)
         #expect(isDue() == [true])
@@ -126,8 +126,8 @@ import Wire
         let loop = try Loop()
         var timer: EventLoop.Timer? = try loop.timer {}
         timer?.arm(at: loop.now)
-        #expect(loop.sources.look(at: loop.now).count == 1)
+        #expect(loop.sources.snapshot(at: loop.now).count == 1)
         timer = nil
-        #expect(loop.sources.look(at: loop.now).isEmpty)
+        #expect(loop.sources.snapshot(at: loop.now).isEmpty)
     }
 }

@@ -29,7 +29,7 @@ struct World {
     }
 
     private struct Node {
-        var instance: Forwarding.Instance
+        var instance: Forwarding.DataPathChecker
         /// Of its pod; nil if it has none.
         var habit: Habit?
         /// Whether its firewall keeps the gossip's port from the pod network.
@@ -52,7 +52,7 @@ struct World {
     /// Whether a node has reported a defect, and had to.
     private(set) var hasFoundFault = false
 
-    init(seed: UInt64, mutation: Forwarding.Instance.Mutation? = nil) {
+    init(seed: UInt64, mutation: Forwarding.DataPathChecker.Mutation? = nil) {
         var rng = PRNG(seed: seed)
         let count = Int.random(in: 2...5, using: &rng)
         let order = (0..<count).shuffled(using: &rng)
@@ -168,7 +168,7 @@ struct World {
         return reading
     }
 
-    private mutating func carryOut(_ directive: Forwarding.Instance.Directive, on node: Int) {
+    private mutating func carryOut(_ directive: Forwarding.DataPathChecker.Directive, on node: Int) {
         switch directive {
         case .report(let diagnosis): nodes[node].defect = diagnosis?.defect
         case .connect(let end):

@@ -17,8 +17,8 @@ import Testing
         #expect(found > Self.seeds.count / 10)
     }
 
-    @Test(arguments: Forwarding.Instance.Mutation.allCases)
-    func aPlantedBugIsFound(mutation: Forwarding.Instance.Mutation) {
+    @Test(arguments: Forwarding.DataPathChecker.Mutation.allCases)
+    func aPlantedBugIsFound(mutation: Forwarding.DataPathChecker.Mutation) {
         let isFound = Self.seeds.contains {
             var world = World(seed: $0, mutation: mutation)
             return world.run()?.contains("without cause") == true

@@ -4,7 +4,7 @@ import Wire
 /// Several failure detectors on one network with loss and delay, from a seed.
 struct Network {
     struct Node {
-        var instance: Instance
+        var instance: FailureDetector
         var isUp = true
         /// Packets that arrive until then are queued.
         var frozenUntil: Instant?
@@ -13,7 +13,7 @@ struct Network {
     }
 
     /// A report, when and by whom.
-    struct Told: Hashable {
+    struct RecordedReport: Hashable {
         var by: String
         var at: Instant
         var report: Report
@@ -31,11 +31,11 @@ struct Network {
     var now = Instant.zero
     var rng: PRNG
     var nodes: [String: Node] = [:]
-    var told: [Told] = []
+    var reports: [RecordedReport] = []
     /// What each node has last reported of the others' steady heartbeats.
     private(set) var steady: [String: [String: Bool]] = [:]
     /// The `.overdue` reports, which are not in `reports`.
-    private(set) var overdue: [Told] = []
+    private(set) var overdue: [RecordedReport] = []
     var packetCount = 0
     /// Applies to each packet and each receiver independently.
     var lossPercent = 0
@@ -44,7 +44,7 @@ struct Network {
     /// The directions in which all packets are dropped: from, to.
     var cuts: Set<[String]> = []
     /// Whether multicast is delivered.
-    var carriesGroups = true
+    var deliversMulticast = true
     private var arrivals: [Arrival] = []
     private var arrivalCount = 0
 
@@ -52,7 +52,7 @@ struct Network {
         rng = PRNG(seed: seed)
         let instances = Dictionary(uniqueKeysWithValues: zip(names, 1...).map { ($0, UInt64($1)) })
         for name in names {
-            nodes[name] = Node(instance: Instance(name: name, instance: instances[name] ?? 0, timing: timing))
+            nodes[name] = Node(instance: FailureDetector(name: name, instance: instances[name] ?? 0, timing: timing))
         }
         for name in names { handle(.members(instances.filter { $0.key != name }), by: name) }
     }
@@ -65,15 +65,15 @@ struct Network {
             switch directive {
             case .send(let packet, to: .network), .send(let packet, to: .group):
                 packetCount += 1
-                guard carriesGroups else { break }
+                guard deliversMulticast else { break }
                 for other in nodes.keys.sorted() where other != name { send(packet, from: name, to: other) }
             case .send(let packet, to: .member(let other)), .send(let packet, to: .unreached(let other)):
                 packetCount += 1
                 send(packet, from: name, to: other)
             case .wake(let at): nodes[name]?.wakeAt = at
-            case .report(.overdue(let node)): overdue.append(Told(by: name, at: now, report: .overdue(node)))
+            case .report(.overdue(let node)): overdue.append(RecordedReport(by: name, at: now, report: .overdue(node)))
             case .report(.steady(let node, let isOn)): steady[name, default: [:]][node] = isOn
-            case .report(let report): told.append(Told(by: name, at: now, report: report))
+            case .report(let report): reports.append(RecordedReport(by: name, at: now, report: report))
             }
         }
     }
@@ -126,8 +126,8 @@ struct Network {
     }
 
     /// The times at which other nodes declared `node` unreachable.
-    func silences(of node: String) -> [Instant] {
-        told.compactMap { told in
+    func unreachableTimes(of node: String) -> [Instant] {
+        reports.compactMap { told in
             if case .silent(node, for: _) = told.report { told.at } else { nil }
         }
     }

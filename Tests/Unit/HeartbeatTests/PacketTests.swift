@@ -10,7 +10,7 @@ import Wire
             Packet(
                 sender: "pi1", instance: 0x0102_0304_0506_0708, counter: 9,
                 body: .beat(
-                    Beat(
+                    HeartbeatPayload(
                         claimCount: 2, digest: 0x0B0A, intervalMilliseconds: 75, pauseMilliseconds: 5_000
                     )
                 )),
@@ -22,7 +22,7 @@ import Wire
         (
             Packet(
                 sender: "a", instance: 1, counter: 1,
-                body: .beat(Beat(claimCount: 0, intervalMilliseconds: 80, isSteady: true))),
+                body: .beat(HeartbeatPayload(claimCount: 0, intervalMilliseconds: 80, isSteady: true))),
             [
                 1, 1, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 1, 1, 0x61, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x80,
                 80, 0, 0,

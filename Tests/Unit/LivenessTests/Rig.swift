@@ -19,18 +19,18 @@ struct Rig: Clocked {
     /// The MAC addresses from which pi2's kernel replies.
     var links = [Self.cable]
     var hasGateway = true
-    var waitsForOwners = true { didSet { follow() } }
-    var evidence = Evidence(.heard) { didSet { follow() } }
-    private(set) var hosts = Hosts()
-    private(set) var directives: [Hosts.Directive] = []
+    var waitsForOwners = true { didSet { updateEvidence() } }
+    var evidence = NodeEvidence(.alive) { didSet { updateEvidence() } }
+    private(set) var hosts = HostMonitor()
+    private(set) var directives: [HostMonitor.Directive] = []
     private var reports: [(at: Instant, report: Resolver.Report)] = []
     private let gateway = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0101)), on: 2)
 
     init() {
-        (evidence.process, evidence.takesPart, evidence.isAnnouncing) = (1, true, true)
-        evidence.presence = Presence("192.168.1.12/24,grace,*\(Self.cable)")
+        (evidence.process, evidence.isParticipating, evidence.isAnnouncing) = (1, true, true)
+        evidence.attributes = NodeAttributes("192.168.1.12/24,grace,*\(Self.cable)")
         evidence.addresses = [.v4(IPv4Address(rawValue: 0xC0A8_010C))]
-        follow()
+        updateEvidence()
         pass(.seconds(20))
     }
 
@@ -39,46 +39,48 @@ struct Rig: Clocked {
 
     /// Stops pi2's heartbeats; the probe round ends without a reply.
     mutating func loseHeartbeats() {
-        hosts.suspect("pi2", at: now)
-        act()
+        hosts.handleOverdueHeartbeats(of: "pi2", at: now)
+        runProbes()
         pass(.milliseconds(25))
         var new = evidence
-        (new.status, new.since, new.hasMissedHeartbeats) = (.silent, now, true)
+        (new.status, new.since, new.hasMissedHeartbeats) = (.dead, now, true)
         evidence = new
     }
 
-    mutating func hearHeartbeats(of process: UInt64) {
+    mutating func receiveHeartbeats(of process: UInt64) {
         var new = evidence
-        (new.status, new.hasMissedHeartbeats, new.process) = (.heard, false, process)
+        (new.status, new.hasMissedHeartbeats, new.process) = (.alive, false, process)
         evidence = new
     }
 
     mutating func pass(_ duration: Duration) {
         pass(duration) { rig in
-            for each in rig.reports where each.at <= rig.now { rig.hosts.hear(each.report, at: rig.now) }
+            for each in rig.reports where each.at <= rig.now {
+                rig.hosts.handleResolverReport(each.report, at: rig.now)
+            }
             rig.reports.removeAll { [now = rig.now] in $0.at <= now }
-            rig.act()
+            rig.runProbes()
         }
     }
 
-    private mutating func follow() {
+    private mutating func updateEvidence() {
         guard let own = Prefix("192.168.1.11/24") else { return }
         let interface = Interface(
             index: 2, name: "eth0", macAddress: MACAddress(rawValue: 9), isUp: true, addresses: [own])
-        var surroundings = Hosts.Surroundings(
+        var surroundings = HostMonitor.LocalNode(
             LocalNetworks([Model.Link(interface)]), addresses: [own.address], port: 7_946)
         (surroundings.pools, surroundings.gateways) = ([own.range], [gateway])
         surroundings.waitsForOwners = waitsForOwners
-        hosts.follow(["pi2": evidence], in: surroundings, at: now)
-        act()
+        hosts.updateEvidence(["pi2": evidence], in: surroundings, at: now)
+        runProbes()
     }
 
-    private mutating func act() {
-        let new = hosts.act(at: now, slices: EndpointSlices())
+    private mutating func runProbes() {
+        let new = hosts.probeAndUpdateStates(at: now, slices: EndpointSlices())
         directives += new
-        for case .connect(let address) in new { hosts.hear(.failed, from: address, at: now) }
-        if hosts.isDue(at: now) { act() }
-        for case .ask(let address) in new where !reports.contains(where: { $0.report.question == address }) {
+        for case .connect(let address) in new { hosts.handleConnectOutcome(.failed, from: address, at: now) }
+        if hosts.isDue(at: now) { runProbes() }
+        for case .resolve(let address) in new where !reports.contains(where: { $0.report.question == address }) {
             let senders = address != gateway ? links : hasGateway ? [MACAddress(rawValue: 0x0200_0000_00FF)] : []
             reports += senders.map { (now.advanced(by: .milliseconds(1)), .answered(address, by: $0)) }
             let end = now.advanced(by: .milliseconds(senders.isEmpty ? 300 : 100))

@@ -14,7 +14,7 @@ private struct Rig: Clocked {
     var directives: [Names.Directive] = []
     var isWorkerBusy = false
     private(set) var names: Names
-    private var balancer = Instance(Settings(nodeName: "pi1", installationID: "a"))
+    private var balancer = LoadBalancer(Settings(nodeName: "pi1", installationID: "a"))
     private var rng = PRNG(seed: 1)
 
     init(saved: [String: [String]] = [:]) {
@@ -29,7 +29,7 @@ private struct Rig: Clocked {
 
     mutating func send(_ event: Event) {
         var changes: Set<ViewPart> = []
-        _ = balancer.handle(event, at: now, using: &rng, noting: &changes)
+        _ = balancer.handle(event, at: now, using: &rng, changes: &changes)
         if !changes.isEmpty { handle(.changed(changes)) }
     }
 

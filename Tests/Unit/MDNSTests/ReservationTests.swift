@@ -81,7 +81,7 @@ private struct Timeline {
 
     @Test func aFloodOfHostNamesIsBounded() {
         var sightings = Sightings()
-        for number in 0..<5_000 { sightings.note("n\(number).local", laptop.address, at: .zero) }
+        for number in 0..<5_000 { sightings.record("n\(number).local", laptop.address, at: .zero) }
         #expect((256...512).contains(sightings.devices(before: Instant(nanoseconds: 1), today: 0, at: .zero).count))
     }
 }

@@ -7,7 +7,7 @@ import Wire
 @Suite struct WishesTests {
     func lines(_ source: Wishes.Source) -> [String] {
         let wishes = Wishes([source], entries: [])
-        return wishes.forwards.map { "\($0.port) \($0.target)" } + wishes.mistakes.map(\.text)
+        return wishes.forwards.map { "\($0.port) \($0.target)" } + wishes.problems.map(\.text)
     }
 
     @Test func theExternalPortComesFirst() {
@@ -20,7 +20,7 @@ import Wire
     ])
     func aMistakeOpensNothing(text: String) {
         let wishes = Wishes([source(text)], entries: [])
-        #expect(wishes.forwards.isEmpty && wishes.mistakes.map { $0.text.hasPrefix("\"\(text)\" in ") } == [true])
+        #expect(wishes.forwards.isEmpty && wishes.problems.map { $0.text.hasPrefix("\"\(text)\" in ") } == [true])
     }
 
     @Test func kubeVIPsAnnotationCountsOnlyAlone() {
@@ -64,7 +64,7 @@ import Wire
         let former = [Entry.blank(forward(443), node: "a")]
         let wishes = Wishes([moved, older], entries: former)
         #expect(wishes.forwards.map(\.target.address.description) == addresses)
-        #expect(wishes.mistakes.map(\.service) == ["default/app"] && wishes.needs(forward(443), among: former))
+        #expect(wishes.problems.map(\.service) == ["default/app"] && wishes.needs(forward(443), among: former))
         let successors = wishes.forwards.map { Entry.blank($0, node: "b") }
         #expect(wishes.needs(forward(443), among: former + successors) == addresses.isEmpty)
         #expect(Wishes([source(""), older], entries: former).forwards.map(\.service) == ["default/app"])
@@ -73,6 +73,6 @@ import Wire
     @Test func limits() {
         #expect(lines(source(String(repeating: "443,", count: 33))).map { $0.contains("limit is 32") } == [true])
         let wishes = Wishes((1...500).map { source("\($0):443, \($0):51820/udp", name: "s\($0)") }, entries: [])
-        #expect(wishes.forwards.count == 128 && wishes.mistakes.count == 128)
+        #expect(wishes.forwards.count == 128 && wishes.problems.count == 128)
     }
 }

@@ -26,7 +26,7 @@ import Wire
         for number in 0..<count {
             history.append(entry(number))
             guard number % step == 0 || number == count - 1 else { continue }
-            for (number, contents) in history.takeUnsaved() { files[number] = contents }
+            for (number, contents) in history.drainUnsaved() { files[number] = contents }
         }
         return files
     }
@@ -43,12 +43,12 @@ import Wire
 
     @Test func oneMoreEntryCostsOneSmallFile() throws {
         var history = Self.filled(950)
-        #expect(history.takeUnsaved().count == 10)
+        #expect(history.drainUnsaved().count == 10)
         history.append(Self.entry(950))
-        let changed = history.takeUnsaved()
+        let changed = history.drainUnsaved()
         #expect(changed.map(\.number) == [9])
         #expect(try #require(changed.first).contents.count < 8_192)
-        #expect(history.takeUnsaved().isEmpty)
+        #expect(history.drainUnsaved().isEmpty)
     }
 
     /// Each write costs the SD card something, however much happens.
@@ -68,7 +68,7 @@ import Wire
         var timer: EventLoop.Timer?
         timer = try loop.timer {
             number += 1
-            keeper.note(.warning, "number \(number)", nil)
+            keeper.recordLogLine(.warning, "number \(number)", nil)
             timer?.arm(at: loop.now.advanced(by: .milliseconds(20)))
         }
         timer?.arm(at: start)
@@ -84,7 +84,7 @@ import Wire
         var files = Self.files(1_234, step: 50)
         var history = History(files: Array(files.values))
         for number in 1_234..<1_300 { history.append(Self.entry(number)) }
-        for (number, contents) in history.takeUnsaved() { files[number] = contents }
+        for (number, contents) in history.drainUnsaved() { files[number] = contents }
         #expect(History(files: Array(files.values)).entries == Self.filled(1_300).entries)
     }
 

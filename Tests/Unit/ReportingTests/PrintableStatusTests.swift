@@ -64,7 +64,7 @@ import Wire
         for time in 0..<History.fileLength {
             history.append(HistoryEntry(.warning, "\(time)\(odd)\(long)", time: time))
         }
-        let file = try #require(history.takeUnsaved().first).contents
+        let file = try #require(history.drainUnsaved().first).contents
         #expect(file.count < 1 << 19 && !file.contains(0x9b))
         #expect(History(files: [file]).entries == history.entries)
         let text = HistoryText.text(of: [history.entries[0]])

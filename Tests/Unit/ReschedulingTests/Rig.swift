@@ -10,7 +10,7 @@ import Wire
 struct Rig {
     static let key = ObjectKey(namespace: "home", name: "app")
 
-    var instance = Instance()
+    var instance = LostNodeDetector()
     var situation = Situation(nodeName: "a", nodes: [:], hosts: ["b": HostState(.silent, .unreachable)], leader: "a")
     var now = Instant(nanoseconds: 1_000_000_000_000)
     var wakeAt: Instant?
@@ -57,7 +57,7 @@ struct Rig {
         Issue.record("the timer spins")
     }
 
-    private mutating func handle(_ first: Instance.Event) {
+    private mutating func handle(_ first: LostNodeDetector.Event) {
         var events = [first]
         while !events.isEmpty, calls.count < 10_000 {
             for directive in instance.handle(events.removeFirst(), in: situation, at: now) {

@@ -171,7 +171,7 @@ import Wire
         // It asks nobody: there is none that would answer.
         timing.probeInterval = .seconds(3_600)
         var rng = PRNG(seed: 1)
-        var instance = Instance(name: "n4", address: .pi(14), timing: timing)
+        var instance = GossipProtocol(name: "n4", address: .pi(14), timing: timing)
         var events = [(Duration.zero, Event.started)]
         events += try capture.datagrams.map { packet in
             (packet.time, Event.received(try capture.codec.decode(packet.bytes[...]).messages, from: packet.source))

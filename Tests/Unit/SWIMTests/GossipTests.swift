@@ -17,7 +17,7 @@ import Wire
         var queue = BroadcastQueue()
         queue.insert(Self.alive(2), about: .member("b"))
         queue.insert(.dead(Dead(incarnation: 1, node: "b", from: "a")), about: .member("b"))
-        let messages = queue.take(within: Budget(limitBytes: 1_000), transmitLimit: 4)
+        let messages = queue.dequeue(within: Budget(limitBytes: 1_000), transmitLimit: 4)
         #expect(messages == [.dead(Dead(incarnation: 1, node: "b", from: "a"))])
     }
 
@@ -25,7 +25,7 @@ import Wire
         var queue = BroadcastQueue()
         queue.insert(Self.alive(2), about: .member("b"))
         for _ in 0..<4 {
-            let messages = queue.take(within: Budget(limitBytes: 1_000), transmitLimit: 4)
+            let messages = queue.dequeue(within: Budget(limitBytes: 1_000), transmitLimit: 4)
             #expect(messages == [Self.alive(2)])
         }
         #expect(queue.isEmpty)
@@ -35,15 +35,15 @@ import Wire
     @Test func theOrderIsMemberlists() {
         var queue = BroadcastQueue()
         queue.insert(Self.alive(2), about: .member("b"))
-        _ = queue.take(within: Budget(limitBytes: 1_000), transmitLimit: 4)
+        _ = queue.dequeue(within: Budget(limitBytes: 1_000), transmitLimit: 4)
         queue.insert(Self.alive(3), about: .member("c"))
         queue.insert(Self.alive(4, metadata: 300), about: .member("d"))
         queue.insert(Self.alive(5), about: .member("e"))
         _ = queue.insert([1])
         var other = queue
-        let all = queue.take(within: Budget(limitBytes: 1_000), transmitLimit: 4)
+        let all = queue.dequeue(within: Budget(limitBytes: 1_000), transmitLimit: 4)
         #expect(all == [Self.alive(4, metadata: 300), Self.alive(5), Self.alive(3), Self.alive(2), .user([1])])
-        let few = other.take(within: Budget(limitBytes: 300), transmitLimit: 4)
+        let few = other.dequeue(within: Budget(limitBytes: 300), transmitLimit: 4)
         #expect(few == [Self.alive(5), Self.alive(3), Self.alive(2), .user([1])])
     }
 
@@ -53,7 +53,7 @@ import Wire
         #expect(held == 128)
         let isLastHeld = queue.insert([200])
         #expect(!isLastHeld)
-        let left = queue.take(within: Budget(limitBytes: 10_000), transmitLimit: 4)
+        let left = queue.dequeue(within: Budget(limitBytes: 10_000), transmitLimit: 4)
         #expect(left.count == 128)
         #expect(left.contains(.user([200])))
         #expect(!left.contains(.user([0])))

@@ -213,7 +213,7 @@ import Wire
         ]
         #expect(rig.directives.contains(.send(news, to: .host(2))))
 
-        var peer = Instance(name: "b", address: .host(2))
+        var peer = GossipProtocol(name: "b", address: .host(2))
         var rng = PRNG(seed: 2)
         _ = peer.handle(.started, at: .zero, using: &rng)
         _ = peer.handle(

@@ -15,7 +15,7 @@ struct Network {
     }
 
     struct Node {
-        var instance: Instance
+        var instance: GossipProtocol
         var isUp = true
         var isStopped = false
         /// What came in while it was stopped.
@@ -65,7 +65,7 @@ struct Network {
     init(_ count: Int, timing: Timing = .lan, seed: UInt64 = 1) {
         rng = PRNG(seed: seed)
         nodes = (1...count).map {
-            Node(instance: Instance(name: .member($0), address: .host($0), timing: timing))
+            Node(instance: GossipProtocol(name: .member($0), address: .host($0), timing: timing))
         }
     }
 
@@ -99,7 +99,7 @@ struct Network {
     mutating func restart(_ node: Int, join addresses: [SocketAddress]) {
         let old = nodes[node].instance
         nodes[node] = Node(
-            instance: Instance(
+            instance: GossipProtocol(
                 name: .member(node + 1), address: .host(node + 1), timing: old.timing),
             wakeNumber: nodes[node].wakeNumber)
         send(.started, to: node)

@@ -6,7 +6,7 @@ import Wire
 /// One `GossipProtocol`, named "a", and a clock that the test moves: events in, directives out. Timers fire when they
 /// are due; every other event comes from the test.
 struct Rig: Clocked {
-    var instance: Instance
+    var instance: GossipProtocol
     var now = Instant.zero
     /// All directives since the last `clear`.
     var directives: [Directive] = []
@@ -15,7 +15,7 @@ struct Rig: Clocked {
 
     /// A member that has started and knows no other member.
     init(timing: Timing = .lan, metadata: [UInt8] = []) {
-        instance = Instance(name: "a", address: .host(1), metadata: metadata, timing: timing)
+        instance = GossipProtocol(name: "a", address: .host(1), metadata: metadata, timing: timing)
         send(.started)
     }
 
@@ -36,7 +36,7 @@ struct Rig: Clocked {
 
     /// Takes what is to be gossiped away, as if it had been sent.
     mutating func drain() {
-        _ = instance.queue.take(within: Budget(limitBytes: 1 << 20), transmitLimit: 1)
+        _ = instance.queue.dequeue(within: Budget(limitBytes: 1 << 20), transmitLimit: 1)
     }
 
     mutating func clear() { directives = [] }
@@ -135,7 +135,7 @@ extension Member {
     }
 }
 
-extension Instance {
+extension GossipProtocol {
     /// How poorly this node itself does, from 0 (well) to `Timing.awarenessMaximum` - 1 (Lifeguard).
     var awarenessScore: Int { awareness.score }
 

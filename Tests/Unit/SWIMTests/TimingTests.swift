@@ -59,7 +59,7 @@ import Wire
         func pass(_ count: Int, _ happen: (inout RoundTrip) -> Void) {
             for _ in 0..<count {
                 happen(&roundTrip)
-                if let factor = roundTrip.takeNews(.fast) { told.append(factor) }
+                if let factor = roundTrip.updateFactorToReport(.fast) { told.append(factor) }
             }
         }
         pass(100) { $0.measured(.milliseconds(2)) }
@@ -72,7 +72,7 @@ import Wire
         #expect(told == [2, 4])
         pass(500) { $0.measured(.milliseconds(2)) }
         #expect(told == [2, 4, 1])
-        #expect(roundTrip.takeNews(.lan) == nil)
+        #expect(roundTrip.updateFactorToReport(.lan) == nil)
     }
 
     /// A member whose answer took 400 ms: 400 + 4 × 200 ms is 4.8 times 250 ms, so a probe has 2.4 s and a suspicion

@@ -30,7 +30,7 @@ extension Versions {
 
     @Test func thisNodeUsesWhatAllSpeak() {
         let address = SocketAddress(.v4(IPv4Address(rawValue: 0xC0A8_020B)), port: 7946)
-        var instance = Instance(name: "pi1", address: address)
+        var instance = GossipProtocol(name: "pi1", address: address)
         var rng = PRNG(seed: 1)
         _ = instance.handle(.started, at: .zero, using: &rng)
         // With MetalLB's speakers, which know no such versions.

@@ -103,7 +103,9 @@ import Wire
                 kinds.append("state")
                 #expect(Set(state.nodes.map(\.alive.node)) == Set(Release.nodes.keys))
                 for node in state.nodes { _ = try check(.alive(node.alive), from: sample.sender) }
-                let told = try #require(Layer2.Exchange(nodeName: "other").news(inState: state.userState))
+                let told = try #require(
+                    Layer2.OwnerRecordExchange(nodeName: "other").recordBytesIfDifferent(inGossipState: state.userState)
+                )
                 #expect(Set(try registers(in: Array(told)).map(\.address.description)) == release.owned)
             case .user, .error: Issue.record("no release sends \(message)")
             }
@@ -142,7 +144,9 @@ import Wire
             return "dead"
         case .alive(let alive):
             #expect(try alive.address == place(of: alive.node))
-            if !Metadata.isYetToCome(alive.metadata) { try check(metadata: alive.metadata, of: alive.node) }
+            if !GossipMetadata.isStartupPlaceholder(alive.metadata) {
+                try check(metadata: alive.metadata, of: alive.node)
+            }
             return "alive"
         case .user:
             return "user"
@@ -150,19 +154,19 @@ import Wire
     }
 
     private func check(metadata bytes: [UInt8], of node: String) throws {
-        let (metadata, number) = (try #require(Metadata(bytes)), try #require(Release.nodes[node]))
-        #expect(metadata.presence.prefixes.map(\.description).contains("192.168.2.\(number)/24"))
-        #expect(metadata.presence.isPreferred == (node == "gooseberry"))
+        let (metadata, number) = (try #require(GossipMetadata(bytes)), try #require(Release.nodes[node]))
+        #expect(metadata.attributes.prefixes.map(\.description).contains("192.168.2.\(number)/24"))
+        #expect(metadata.attributes.isPreferred == (node == "gooseberry"))
         #expect(metadata.bytes == bytes)
     }
 
     // MARK: lbd's own messages
 
-    private func registers(in bytes: [UInt8]) throws -> Registers.Entries {
+    private func registers(in bytes: [UInt8]) throws -> OwnerRecords.Entries {
         var reader = ByteReader(bytes)
-        let entries = try Registers.read(from: &reader)
+        let entries = try OwnerRecords.decode(from: &reader)
         #expect(Set(entries.map(\.register.owner)) == ["gooseberry"])
-        #expect(Registers.encode(entries, maximumBytes: .max) == [bytes])
+        #expect(OwnerRecords.encode(entries, maximumBytes: .max) == [bytes])
         return entries
     }
 
@@ -184,24 +188,24 @@ import Wire
         for kind in ["registers", "answer", "wanted", "metadata", "finding", "doubted"] {
             let message = try direct(kind, of: release)
             switch message.body {
-            case .registers(let bytes):
+            case .ownerRecords(let bytes):
                 #expect(kind == "registers")
                 #expect(try release.owned.isSuperset(of: registers(in: bytes).map(\.address.description)))
-            case .answer(let bytes, to: _):
+            case .syncReply(let bytes, to: _):
                 #expect(kind == "answer")
                 #expect(Set(try registers(in: bytes).map(\.address.description)) == release.owned)
-            case .wanted:
+            case .syncRequest:
                 #expect(kind == "wanted")
             case .metadata(let bytes):
                 #expect(kind == "metadata")
                 try check(metadata: bytes, of: message.sender)
-            case .finding(let bytes):
+            case .replyCheckReport(let bytes):
                 var reader = ByteReader(bytes)
-                let finding = try Layer2.Finding(from: &reader)
+                let finding = try Layer2.ReplyCheckReport(from: &reader)
                 #expect(kind == "finding" && release.owned.contains(finding.address.description))
-                #expect(finding.isHearing && finding.stations.map(\.description) == ["02:00:c0:a8:02:0b"])
+                #expect(finding.receivesReplies && finding.macAddresses.map(\.description) == ["02:00:c0:a8:02:0b"])
                 #expect(finding.bytes == bytes)
-            case .doubted(let address):
+            case .replyCheckRequest(let address):
                 #expect(kind == "doubted" && release.owned.contains(address.description))
             case .offer: Issue.record("the sample of \(kind) is an offer")
             }
@@ -212,18 +216,18 @@ import Wire
         guard case .beat(let beat) = try heartbeat("beat", of: release),
             case .inquiry(_, let missed) = try heartbeat("inquiry", of: release),
             case .finding(_, let reported, let silence) = try heartbeat("inquiry-finding", of: release),
-            case .answer(let bytes, to: _) = try direct("answer", of: release).body
+            case .syncReply(let bytes, to: _) = try direct("answer", of: release).body
         else { throw CocoaError(.coderReadCorrupt) }
         // Since 0.4, nodes without addresses send heartbeats too.
         let senders: Set = release.isAtLeast("0.4") ? Set(Release.nodes.keys) : ["gooseberry"]
         #expect(senders.isSuperset(of: [missed, reported]) && silence < 60_000)
         // Nodes that compute different digests would ask each other for their registers for ever.
-        var known = Registers()
-        for entry in try registers(in: bytes) { _ = known.merge(entry.register, at: entry.address) }
+        var known = OwnerRecords()
+        for entry in try registers(in: bytes) { _ = known.merge(entry.register, for: entry.address) }
         let digest = try #require(known.digests["gooseberry"])
         // A shared address counts twice: its owner also carries some of its clients.
         let count = release.owned.count + (release.isAtLeast("0.3") ? 1 : 0)
-        #expect(beat == Beat(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
+        #expect(beat == HeartbeatPayload(claimCount: UInt32(count), digest: digest, intervalMilliseconds: 80))
     }
 
     @Test(arguments: Release.since("0.4")) func heartbeatsOfANodeWithoutAddressesOpen(_ release: Release) throws {

@@ -111,13 +111,13 @@ import Wire
         #expect(history.entries.contains { $0.kind == .warning && $0.text.contains("default/pending") })
         #expect(history.entries.contains { $0.kind == .move && $0.to == "gooseberry" && $0.reason == "new" })
         history.append(HistoryEntry(.notice, "upgraded", time: 1))
-        let written = history.takeUnsaved()
+        let written = history.drainUnsaved()
         try expectJSON(written.first?.contents ?? [], contains: stored)
     }
 
     @Test(arguments: Release.all) func theHandoverOpens(_ release: Release) throws {
         try withCopy(of: "run", in: release) { path in
-            let handover = try #require(RuntimeFolder(path).takeHandover())
+            let handover = try #require(RuntimeFolder(path).readAndDeleteHandover())
             #expect(Set(handover.claims.map(\.address.description)) == release.owned)
             #expect(Set(handover.epochs.keys.map(\.description)) == release.owned)
             #expect(handover.routed?.addresses.map(\.description) == ["10.9.0.1"])
@@ -186,7 +186,7 @@ import Wire
         for (node, number) in Release.nodes {
             let lease = try take("lbd-node-\(node)")
             let text = try #require(lease.addresses)
-            let (presence, edition) = (Presence(text), try #require(Edition(among: text)))
+            let (presence, edition) = (NodeAttributes(text), try #require(AttributesVersion(inAnnotation: text)))
             let prefixes = ["10.77.0.\(number)/24", "192.168.2.\(number)/24", "fd00:2::\(number)/64"]
             #expect(lease.holderIdentity == node)
             #expect(presence.prefixes.map(\.description) == prefixes)
@@ -195,7 +195,7 @@ import Wire
         }
         if release.isAtLeast("0.2") {
             let text = try take("lbd-bindings").addresses ?? ""
-            let bindings = Bindings.bindings(in: text).map { "\($0.service) \($0.address)" }
+            let bindings = AddressHistory.parseEntries(from: text).map { "\($0.service) \($0.address)" }
             #expect(bindings.sorted() == ["default/first 192.168.2.128", "default/second 192.168.2.129"])
         }
         // FeatureSampleTests opens these.

@@ -36,89 +36,91 @@ import Wire
     // MARK: Timing
 
     @Test func twoFailuresInARowCount() {
-        var pace = CheckPace()
+        var pace = HealthCheckTiming()
         pace.isUrgent = true
-        #expect(pace.note(Self.pass, after: .milliseconds(5)).news == Self.pass)
-        let first = pace.note(Self.failure, after: .milliseconds(1))
-        #expect(first.news == nil && first.pause == CheckPace.repeatPause)
-        #expect(pace.note(Self.pass, after: .milliseconds(5)).news == nil, "one may be chance")
-        _ = pace.note(Self.failure, after: .milliseconds(1))
-        let second = pace.note(Self.failure, after: .milliseconds(1))
-        #expect(second.news == Self.failure && second.pause == CheckPace.period - .milliseconds(1))
-        #expect(pace.note(Self.failure, after: .milliseconds(1)).news == nil, "it is told once")
-        #expect(pace.note(Self.pass, after: .milliseconds(5)).news == Self.pass)
+        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
+        let first = pace.recordResult(Self.failure, after: .milliseconds(1))
+        #expect(first.news == nil && first.pause == HealthCheckTiming.repeatPause)
+        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == nil, "one may be chance")
+        _ = pace.recordResult(Self.failure, after: .milliseconds(1))
+        let second = pace.recordResult(Self.failure, after: .milliseconds(1))
+        #expect(second.news == Self.failure && second.pause == HealthCheckTiming.period - .milliseconds(1))
+        #expect(pace.recordResult(Self.failure, after: .milliseconds(1)).news == nil, "it is told once")
+        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
     }
 
     /// A hung program is detected within a second of its first missing response.
     @Test func twoTimeoutsFitIntoASecond() {
-        #expect(CheckPace().limit * 2 + CheckPace.repeatPause < .seconds(1))
+        #expect(HealthCheckTiming().timeout * 2 + HealthCheckTiming.repeatPause < .seconds(1))
     }
 
     @Test func aSlowProgramGetsMoreTime() {
-        var pace = CheckPace()
-        for _ in 0..<20 { _ = pace.note(Self.pass, after: .milliseconds(200)) }
-        #expect(pace.limit == .milliseconds(800))
-        for _ in 0..<40 { _ = pace.note(Self.pass, after: .seconds(2)) }
-        #expect(pace.limit == CheckPace.patience.most)
+        var pace = HealthCheckTiming()
+        for _ in 0..<20 { _ = pace.recordResult(Self.pass, after: .milliseconds(200)) }
+        #expect(pace.timeout == .milliseconds(800))
+        for _ in 0..<40 { _ = pace.recordResult(Self.pass, after: .seconds(2)) }
+        #expect(pace.timeout == HealthCheckTiming.timeoutBounds.most)
     }
 
     /// Three busy hosts would hand the address round for ever.
     @Test func theTimeoutGrowsIfItWasTooShort() {
-        var pace = CheckPace()
+        var pace = HealthCheckTiming()
         pace.isUrgent = true
         let late = CheckResult(.fails, reason: "no answer within 350 ms")
-        _ = pace.note(Self.pass, after: .milliseconds(5))
-        var limits = [pace.limit]
+        _ = pace.recordResult(Self.pass, after: .milliseconds(5))
+        var limits = [pace.timeout]
         for _ in 0..<4 {
-            for _ in 0..<2 { _ = pace.note(late, after: pace.limit, isLate: true) }
-            #expect(pace.note(Self.pass, after: .milliseconds(5)).news == Self.pass)
-            limits.append(pace.limit)
+            for _ in 0..<2 { _ = pace.recordResult(late, after: pace.timeout, isLate: true) }
+            #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
+            limits.append(pace.timeout)
         }
         #expect(limits == [.milliseconds(350), .milliseconds(1_400), .milliseconds(5_600), .seconds(8), .seconds(8)])
         // A minute later it is forgotten, step by step.
-        for _ in 0..<450 { _ = pace.note(Self.pass, after: .milliseconds(5)) }
-        #expect(pace.limit == .milliseconds(350))
+        for _ in 0..<450 { _ = pace.recordResult(Self.pass, after: .milliseconds(5)) }
+        #expect(pace.timeout == .milliseconds(350))
     }
 
     /// A crash is no sign that the timeout was too short.
     @Test func aCrashDoesNotRaiseTheTimeout() {
-        var pace = CheckPace()
-        for _ in 0..<2 { _ = pace.note(Self.failure, after: .milliseconds(1)) }
-        _ = pace.note(Self.pass, after: .milliseconds(5))
-        #expect(pace.limit == .milliseconds(350))
+        var pace = HealthCheckTiming()
+        for _ in 0..<2 { _ = pace.recordResult(Self.failure, after: .milliseconds(1)) }
+        _ = pace.recordResult(Self.pass, after: .milliseconds(5))
+        #expect(pace.timeout == .milliseconds(350))
     }
 
     /// The seconds at which a server's etcd is declared down or up: checked every two, it is down from 10 to 40.
-    private func times(isOwner: Bool) -> [Int64] {
-        var patience = EtcdPatience()
+    private func etcdStateChangeSeconds(isOwner: Bool) -> [Int64] {
+        var patience = EtcdOutageDetector()
         return (0..<30).map { $0 * 2 }.filter { second in
-            let before = patience.isOver
+            let before = patience.isEtcdDown
             let time = Instant.zero.advanced(by: .seconds(second))
-            patience.note(hasEtcd: !(10..<40).contains(second), isOwner: isOwner, at: time)
-            return patience.isOver != before
+            patience.recordResult(hasEtcd: !(10..<40).contains(second), isOwner: isOwner, at: time)
+            return patience.isEtcdDown != before
         }
     }
 
     /// Without a quorum the owner is the last to report the outage, and the first to have its etcd back: the address
     /// stays.
     @Test func withoutAQuorumTheOwnerFailsLastAndRecoversFirst() {
-        #expect(times(isOwner: true) == [22, 40])
-        #expect(times(isOwner: false) == [14, 46])
+        #expect(etcdStateChangeSeconds(isOwner: true) == [22, 40])
+        #expect(etcdStateChangeSeconds(isOwner: false) == [14, 46])
     }
 
     @Test func etcdMayBeMissingForAMoment() {
-        var patience = EtcdPatience()
+        var patience = EtcdOutageDetector()
         for second in Int64(0)..<60 {
             let time = Instant.zero.advanced(by: .seconds(second))
-            patience.note(hasEtcd: second % 10 > 6, isOwner: true, at: time)
-            #expect(!patience.isOver)
+            patience.recordResult(hasEtcd: second % 10 > 6, isOwner: true, at: time)
+            #expect(!patience.isEtcdDown)
         }
     }
 
     // MARK: With a program
 
     /// Runs the loop until the check reports a result, and returns it.
-    private func news(_ check: CheckTarget, isOwn: Bool = false, after change: () -> Void = {}) throws -> CheckResult? {
+    private func firstResult(_ check: CheckTarget, isOwn: Bool = false, after change: () -> Void = {}) throws
+        -> CheckResult?
+    {
         let loop = try Loop()
         var result: CheckResult?
         let entry = Configuration.HostAddress(addresses: [Self.loopback], check: check)
@@ -135,22 +137,22 @@ import Wire
 
     @Test func aProgramThatListensPasses() throws {
         let listener = try TCPListener(at: SocketAddress(Self.loopback, port: 0))
-        #expect(try news(.tcp(listener.address)) == Self.pass)
+        #expect(try firstResult(.tcp(listener.address)) == Self.pass)
         // It accepts, and says nothing.
-        let silent = try news(.http(scheme: "http", listener.address, path: "/"))
+        let silent = try firstResult(.http(scheme: "http", listener.address, path: "/"))
         #expect(silent?.verdict == .fails && silent?.reason?.hasPrefix("no answer within 3") == true)
     }
 
     @Test func aProgramThatDoesNotListenFails() throws {
         let port = try TCPListener(at: SocketAddress(Self.loopback, port: 0)).address.port
         let place = SocketAddress(Self.loopback, port: port)
-        #expect(try news(.tcp(place))?.verdict == .fails)
-        #expect(try news(.http(scheme: "http", place, path: "/"))?.verdict == .fails)
+        #expect(try firstResult(.tcp(place))?.verdict == .fails)
+        #expect(try firstResult(.http(scheme: "http", place, path: "/"))?.verdict == .fails)
     }
 
     @Test func aCheckOfAnotherHostIsRefused() throws {
         let elsewhere = SocketAddress(.v4(IPv4Address(rawValue: 0xC000_0201)), port: 53)
-        let result = try news(.tcp(elsewhere))
+        let result = try firstResult(.tcp(elsewhere))
         #expect(result == CheckResult(.fails, reason: "192.0.2.1 is not an address of this host"))
     }
 }

@@ -17,25 +17,25 @@ import Wire
         var peer = Peer(localASN: 1, peerASN: 2, address: .v4(IPv4Address(rawValue: 1)))
         peer.passwordSecret = "router"
         let peering = Peering(peer, node: "pi1", addresses: [])
-        passwords.need(["router"])
-        #expect(asked == ["router"] && missing.isEmpty && passwords.complete(peering) == nil)
+        passwords.setRequiredSecrets(["router"])
+        #expect(asked == ["router"] && missing.isEmpty && passwords.addingPassword(to: peering) == nil)
 
         func secret(_ name: String, _ password: String?) -> Secret {
             let key = ObjectKey(namespace: "metallb-system", name: name)
             return Secret(metadata: ObjectMeta(key: key), secretKey: nil, password: password.map { Array($0.utf8) })
         }
-        passwords.adopt(secret("other", "a"))
-        passwords.adopt(secret("router", nil))
+        passwords.storePassword(from: secret("other", "a"))
+        passwords.storePassword(from: secret("router", nil))
         #expect(changes == 0)
-        passwords.adopt(secret("router", "a"))
-        passwords.adopt(secret("router", "a"))
+        passwords.storePassword(from: secret("router", "a"))
+        passwords.storePassword(from: secret("router", "a"))
         #expect(changes == 1 && missing == [nil])
-        let complete = try #require(passwords.complete(peering))
-        #expect(complete.peer.password == "a" && passwords.strip(complete) == peering)
-        passwords.adopt(secret("router", "b"))
-        #expect(changes == 2 && passwords.complete(peering)?.peer.password == "b")
+        let complete = try #require(passwords.addingPassword(to: peering))
+        #expect(complete.peer.password == "a" && passwords.removingPassword(from: complete) == peering)
+        passwords.storePassword(from: secret("router", "b"))
+        #expect(changes == 2 && passwords.addingPassword(to: peering)?.peer.password == "b")
 
-        passwords.need([])
-        #expect(passwords.complete(peering) == nil)
+        passwords.setRequiredSecrets([])
+        #expect(passwords.addingPassword(to: peering) == nil)
     }
 }

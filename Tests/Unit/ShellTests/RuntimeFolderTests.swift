@@ -30,11 +30,11 @@ import Wire
         let place = FileManager.default.temporaryDirectory.appendingPathComponent("lbd-\(UUID().uuidString)")
         defer { try? FileManager.default.removeItem(at: place) }
         let folder = RuntimeFolder(place.path)
-        #expect(folder.takeHandover() == nil)
+        #expect(folder.readAndDeleteHandover() == nil)
         // The file is written at once: a daemon that exits cannot wait for long.
-        try folder.leave(Self.handover)
-        #expect(folder.takeHandover() == Self.handover)
-        #expect(folder.takeHandover() == nil)
+        try folder.writeHandover(Self.handover)
+        #expect(folder.readAndDeleteHandover() == Self.handover)
+        #expect(folder.readAndDeleteHandover() == nil)
     }
 
     @Test(arguments: ["", "{}", "[1]", #"{"leftAtNanoseconds": "now", "claims": []}"#])

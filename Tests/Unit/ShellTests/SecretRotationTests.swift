@@ -16,25 +16,25 @@ extension SecretRotation {
     @Test func theFirstSecretIsUsedAtOnce() {
         var rotation = SecretRotation(kept: [], at: .zero)
         #expect(rotation.accepted.isEmpty && rotation.current == nil)
-        rotation.adopt(Self.old, at: .zero)
+        rotation.beginRotation(to: Self.old, at: .zero)
         #expect(rotation.accepted == [Self.old])
         #expect(rotation.nextDeadline == nil)
-        rotation.adopt(Self.old, at: after(1))
+        rotation.beginRotation(to: Self.old, at: after(1))
         #expect(rotation.accepted == [Self.old])
     }
 
     /// The Secret was deleted with its namespace, the nodes have booted, and now there is a new one.
     @Test func aKeptSecretThatOthersUseIsReplacedWithoutAGap() {
         var rotation = SecretRotation(kept: [Self.old], at: .zero)
-        rotation.confirm()
-        rotation.adopt(Self.new, at: after(100))
+        rotation.markCurrentSecretInUse()
+        rotation.beginRotation(to: Self.new, at: after(100))
         #expect(rotation.accepted == [Self.old, Self.new])
     }
 
     @Test func aNewSecretIsAcceptedThenUsedThenTheOldOneExpires() {
         var rotation = SecretRotation(kept: [], at: .zero)
-        rotation.adopt(Self.old, at: .zero)
-        rotation.adopt(Self.new, at: after(100))
+        rotation.beginRotation(to: Self.old, at: .zero)
+        rotation.beginRotation(to: Self.new, at: after(100))
         #expect(rotation.accepted == [Self.old, Self.new])
         #expect(rotation.kept == [Self.new, Self.old])
         #expect(rotation.nextDeadline == after(110))
@@ -54,25 +54,25 @@ extension SecretRotation {
     @Test func aSecretSavedBeforeABootIsReplacedAtOnce() {
         var rotation = SecretRotation(kept: [Self.old], at: .zero)
         #expect(rotation.accepted == [Self.old])
-        rotation.adopt(Self.new, at: after(1))
+        rotation.beginRotation(to: Self.new, at: after(1))
         #expect(rotation.accepted == [Self.new, Self.old])
-        rotation.adopt(Self.third, at: after(2))
+        rotation.beginRotation(to: Self.third, at: after(2))
         #expect(rotation.accepted == [Self.new, Self.third, Self.old])
     }
 
     @Test func aConfirmedSavedSecretIsRotatedNormally() {
         var rotation = SecretRotation(kept: [Self.old, Self.third], at: .zero)
-        rotation.adopt(Self.old, at: after(1))
+        rotation.beginRotation(to: Self.old, at: after(1))
         #expect(rotation.accepted == [Self.old, Self.third])
-        rotation.adopt(Self.new, at: after(2))
+        rotation.beginRotation(to: Self.new, at: after(2))
         #expect(rotation.current == Self.old)
     }
 
     @Test func aRotationThatIsTakenBackLeavesTheSecretInUse() {
         var rotation = SecretRotation(kept: [], at: .zero)
-        rotation.adopt(Self.old, at: .zero)
-        rotation.adopt(Self.new, at: after(1))
-        rotation.adopt(Self.old, at: after(2))
+        rotation.beginRotation(to: Self.old, at: .zero)
+        rotation.beginRotation(to: Self.new, at: after(1))
+        rotation.beginRotation(to: Self.old, at: after(2))
         #expect(rotation.accepted == [Self.old, Self.new])
         rotation.advance(to: after(60))
         #expect(rotation.current == Self.old)
@@ -80,10 +80,10 @@ extension SecretRotation {
 
     @Test func aSecretThatComesBackIsNotAcceptedTwice() {
         var rotation = SecretRotation(kept: [], at: .zero)
-        rotation.adopt(Self.old, at: .zero)
-        rotation.adopt(Self.new, at: after(1))
+        rotation.beginRotation(to: Self.old, at: .zero)
+        rotation.beginRotation(to: Self.new, at: after(1))
         rotation.advance(to: after(20))
-        rotation.adopt(Self.old, at: after(21))
+        rotation.beginRotation(to: Self.old, at: after(21))
         #expect(rotation.accepted == [Self.new, Self.old])
         rotation.advance(to: after(40))
         #expect(rotation.accepted == [Self.old, Self.new])
@@ -92,7 +92,7 @@ extension SecretRotation {
     @Test func noMoreThanFourAreAccepted() {
         var rotation = SecretRotation(kept: [], at: .zero)
         for number in 0..<20 {
-            rotation.adopt([UInt8(number)], at: after(number * 15))
+            rotation.beginRotation(to: [UInt8(number)], at: after(number * 15))
             #expect(rotation.accepted.count <= SecretRotation.maximumCount)
         }
         let kept = SecretRotation(kept: (0..<20).map { [UInt8($0)] }, at: .zero)

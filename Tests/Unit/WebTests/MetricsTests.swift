@@ -52,8 +52,8 @@ import Wire
         let move = Move(
             addresses: [address], services: [], from: "raspberry", to: "gooseberry", reason: .silent, at: .zero,
             silence: .milliseconds(214))
-        figures.counts.note(move, at: "gooseberry")
-        figures.counts.note(move, at: "blackberry")
+        figures.counts.countTakeover(move, at: "gooseberry")
+        figures.counts.countTakeover(move, at: "blackberry")
         let lines = lines(figures)
         #expect(lines.contains(#"lbd_takeovers_total{reason="silent"} 1"#))
         #expect(lines.contains(#"lbd_takeovers_total{reason="stopped"} 0"#))

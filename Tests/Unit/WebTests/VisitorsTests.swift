@@ -16,7 +16,7 @@ import Wire
         method: String = "GET", by visitors: Visitors = visitors
     ) -> Visitors.Verdict {
         guard let client = IPAddress(client) else { return .refused(0, "") }
-        return visitors.judge(Request(method: method, path: path, host: host, client: client))
+        return visitors.verdict(for: Request(method: method, path: path, host: host, client: client))
     }
 
     private func status(_ verdict: Visitors.Verdict) -> Int {

@@ -9,8 +9,8 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case inNoPool(IPAddress, isLeasing: Bool)
     case notInPool(IPAddress, String)
     case otherNetwork(IPAddress, HostRange)
-    case inUse(IPAddress, by: Occupant)
-    case barred(IPAddress, Obstacle)
+    case inUse(IPAddress, by: Assignee)
+    case barred(IPAddress, ReservedAddress)
     case usedElsewhere(IPAddress, by: MACAddress)
     /// The router may forward a port of the Service at this address, for another Service.
     case forwarded(ForwardedPort)
@@ -46,7 +46,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     }
 
     /// Whether other Services have the addresses.
-    var isForOthers: Bool {
+    var isUsedByOtherServices: Bool {
         switch self {
         case .inUse, .exhausted: true
         default: false
@@ -54,7 +54,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     }
 
     /// Whether the failure ends within seconds, so that a Service waits for the address that it prefers.
-    var isBrief: Bool {
+    var isTransient: Bool {
         switch self {
         case .unproven: true
         case .forwarded(let port): !port.isStuck
@@ -102,7 +102,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         case .exhausted(let pool?, let families, barred: []):
             "no free \(families.words) address in the pool \"\(pool)\""
         case .exhausted(let pool?, let families, let barred):
-            "no \(families.words) address of the pool \"\(pool)\" can be used (\(Self.list(barred)))"
+            "no \(families.words) address of the pool \"\(pool)\" can be used (\(Self.joinedCauses(of: barred)))"
         case .exhausted(nil, let families, _):
             "no free \(families.words) address in any pool with auto-assign"
         case .answeredByOne(let station):
@@ -114,7 +114,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    private static func list(_ failures: [AllocationFailure]) -> String {
+    private static func joinedCauses(of failures: [AllocationFailure]) -> String {
         let rest = failures.count > barredLimit ? ["and \(failures.count - barredLimit) more"] : []
         return (failures.prefix(barredLimit).map(\.cause) + rest).joined(separator: "; ")
     }
@@ -169,7 +169,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     }
 
     /// The `cure` as `lbd doctor` prints it after the `cause`, for the Service `key`.
-    func remedy(for key: ObjectKey) -> Advice {
+    func doctorAdvice(for key: ObjectKey) -> Advice {
         let sentence = cure.prefix(1).uppercased() + cure.dropFirst()
         return switch self {
         case .inUse(_, let occupant) where !occupant.finalizers.isEmpty:
@@ -178,11 +178,11 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             Advice(sentence)
         case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .barred, .duplicate, .usedElsewhere, .unknownPool,
             .noPool:
-            Advice("\(sentence):", key.kubectl("edit"))
+            Advice("\(sentence):", key.kubectlServiceCommand("edit"))
         case .unproven:
             Advice("\(sentence):", "journalctl -u lbd")
         case .foreignStatus:
-            Advice("\(sentence):", key.kubectl("describe"))
+            Advice("\(sentence):", key.kubectlServiceCommand("describe"))
         case .unleased:
             Advice("\(sentence), or use a pool of fixed addresses: see man lbd-pools.yaml.")
         case .noNetwork:
@@ -196,7 +196,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
 }
 
 /// A Service that has an address which another one requests.
-struct Occupant: Hashable, CustomStringConvertible {
+struct Assignee: Hashable, CustomStringConvertible {
     var service: ObjectKey
     /// Why the two may not share it.
     var conflict: Sharing.Conflict

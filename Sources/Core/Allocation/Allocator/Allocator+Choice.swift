@@ -8,13 +8,13 @@ extension Allocator {
     /// are addresses of one pool that it has and keeps. The others are those that it requests; else the first of the
     /// pool that it requests or already has an address of; else the first of the pools with auto-assign, those with
     /// `serviceAllocation` before others.
-    mutating func choose(
+    mutating func chooseAddresses(
         for request: Request, keeping kept: [IPAddress] = [], of key: ObjectKey
     ) throws(AllocationFailure) -> [IPAddress] {
         var unproven: [IPAddress] = []
         for address in request.addresses where !kept.contains(address) {
             do throws(AllocationFailure) {
-                try check(address, for: request, of: key)
+                try checkAssignable(address, for: request, of: key)
             } catch {
                 guard case .unproven = error else { throw error }
                 unproven.append(address)
@@ -26,17 +26,17 @@ extension Allocator {
             if let stray = given.first(where: { !pools.pools[index].contains($0) }) {
                 throw .notInPool(stray, pools.pools[index].name)
             }
-            return try choose(inPoolAt: index, for: request, beside: given, of: key)
+            return try chooseAddresses(inPoolAt: index, for: request, keeping: given, of: key)
         }
         if let name = request.pool {
-            guard let index = pools.pools.firstIndex(where: { $0.isCalled(name) }) else { throw .unknownPool(name) }
+            guard let index = pools.pools.firstIndex(where: { $0.matchesName(name) }) else { throw .unknownPool(name) }
             guard request.mayUse(pools.pools[index]) else { throw .notForService(name) }
-            return try choose(inPoolAt: index, for: request, beside: [], of: key)
+            return try chooseAddresses(inPoolAt: index, for: request, keeping: [], of: key)
         }
-        return try chooseAnywhere(for: request, of: key)
+        return try chooseFromAutoAssignPools(for: request, of: key)
     }
 
-    private mutating func chooseAnywhere(
+    private mutating func chooseFromAutoAssignPools(
         for request: Request, of key: ObjectKey
     ) throws(AllocationFailure) -> [IPAddress] {
         var hasFamilies = false
@@ -48,26 +48,26 @@ extension Allocator {
         var isFull = false
         var closed: AllocationFailure?
         var awaited: AllocationFailure?
-        for index in book.order where pools.pools[index].isAutoAssigned {
+        for index in book.poolOrder where pools.pools[index].isAutoAssigned {
             let pool = pools.pools[index]
             guard request.mayUse(pool) else {
                 closed = closed ?? .notForService(pool.name)
                 continue
             }
             hasFamilies =
-                hasFamilies || request.families.allSatisfy(pool.mayHave)
+                hasFamilies || request.families.allSatisfy(pool.supportsFamily)
             let found: [IPAddress]
             do throws(AllocationFailure) {
-                found = try choose(inPoolAt: index, for: request, beside: [], of: key)
+                found = try chooseAddresses(inPoolAt: index, for: request, keeping: [], of: key)
             } catch {
                 switch error {
                 case .unproven, .unleased(_, on: _, isUnanswered: false): throw error
-                case .forwarded where error.isBrief: throw error
+                case .forwarded where error.isTransient: throw error
                 case .unleased, .forwarded: awaited = awaited ?? error
                 case .noNetwork: networkless = networkless ?? error
                 case .outOfReach: outOfReach = outOfReach ?? error
                 case .exhausted(_, _, let reasons):
-                    let hasAll = request.families.allSatisfy { book.isInReach(poolAt: index, of: $0) }
+                    let hasAll = request.families.allSatisfy { book.isInNodeSubnet(poolAt: index, of: $0) }
                     isReached = isReached || hasAll
                     if reasons.isEmpty { isFull = isFull || hasAll } else { unusable = unusable ?? error }
                 default: break
@@ -86,14 +86,14 @@ extension Allocator {
         if let awaited { throw awaited }
         if let networkless { throw networkless }
         if let outOfReach, !isReached { throw outOfReach }
-        if hasFamilies, let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
+        if hasFamilies, let proxy = conflictDetection.proxyARPHost { throw .answeredByOne(proxy) }
         if let unusable, !isFull { throw unusable }
         throw hasFamilies ? .exhausted(nil, request.families, barred: []) : closed ?? .noPool(request.families)
     }
 
     /// Completes `given` with the first address of this pool for each family of `request` that is missing.
-    private mutating func choose(
-        inPoolAt index: Int, for request: Request, beside given: [IPAddress], of key: ObjectKey
+    private mutating func chooseAddresses(
+        inPoolAt index: Int, for request: Request, keeping given: [IPAddress], of key: ObjectKey
     ) throws(AllocationFailure) -> [IPAddress] {
         var lacking: [AddressFamily] = []
         var found: [IPAddress] = []
@@ -103,7 +103,7 @@ extension Allocator {
                 found.append(address)
                 continue
             }
-            switch first(inPoolAt: index, of: family, for: request, of: key) {
+            switch findAvailableAddress(inPoolAt: index, of: family, for: request, of: key) {
             case .found(let address): found.append(address)
             case .unproven(let address): unproven.append(address)
             case .unleased(let isUnanswered):
@@ -125,13 +125,13 @@ extension Allocator {
                 throw .noNetwork(pool.name, hosts)
             }
             if let range = pool.ranges.first(where: { range in
-                lacking.contains(range.family) && !book.isInReach(poolAt: index, of: range.family)
+                lacking.contains(range.family) && !book.isInNodeSubnet(poolAt: index, of: range.family)
             }) {
                 throw .outOfReach(range.description, pool: pool.name)
             }
-            if let proxy = conflictDetection.proxy { throw .answeredByOne(proxy) }
+            if let proxy = conflictDetection.proxyARPHost { throw .answeredByOne(proxy) }
             for family in lacking {
-                let reasons = whyAllAreBarred(inPoolAt: index, of: family)
+                let reasons = unusableAddressReasons(inPoolAt: index, of: family)
                 guard reasons.isEmpty else { throw .exhausted(pool.name, [family], barred: reasons) }
             }
             throw .exhausted(pool.name, lacking, barred: [])
@@ -140,68 +140,72 @@ extension Allocator {
     }
 
     /// Why each address of `family` in an exhausted pool is unusable; empty if Services have some of them.
-    private func whyAllAreBarred(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
+    private func unusableAddressReasons(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
         let pool = pools.pools[index]
-        let reserved = book.obstacles.inside(pool).filter { $0.address.family == family }
-        let held = reserved.count { $0.obstacle.isFinal && !book.occupants(of: $0.address).isEmpty }
+        let reserved = book.reservedAddresses.entries(in: pool).filter { $0.address.family == family }
+        let held = reserved.count { $0.obstacle.forcesReassignment && !book.assignees(of: $0.address).isEmpty }
         guard book.usedCounts[index][family] == held else { return [] }
-        let used = conflictDetection.used.filter {
-            $0.address.family == family && pool.contains($0.address) && book.obstacles[$0.address] == nil
+        let used = conflictDetection.usedByOtherHosts.filter {
+            $0.address.family == family && pool.contains($0.address) && book.reservedAddresses[$0.address] == nil
         }
         // Only the ends are checked for .0 and .255: a range with one in its middle has enough other reasons.
         let ends = pool.ranges.filter { $0.family == family }.flatMap { [$0.first, $0.last] }
         var reasons: [AllocationFailure] = reserved.map { .barred($0.address, $0.obstacle) }
         reasons += used.map { .usedElsewhere($0.address, by: $0.station) }
-        reasons += Set(ends).filter { !pool.gives($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
+        reasons += Set(ends).filter { !pool.canAssign($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
         return reasons
     }
 
     /// Throws unless the Service `key` may have `address`.
-    func check(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
-        if let hosts = pools.formerHosts(of: address) { throw .otherNetwork(address, hosts) }
+    func checkAssignable(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
+        if let hosts = pools.hostRangeIfDeprecated(for: address) { throw .otherNetwork(address, hosts) }
         let pool: Pool = try request.pool(for: address, in: pools)
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
-        if let reserved = book.obstacles[address] { throw .barred(address, reserved) }
-        if let assignee = book.occupant(of: address, besides: key, sharing: request.sharing)
-            ?? assignments.swaps.promises.occupant(of: address, besides: key, sharing: request.sharing)
+        if let reserved = book.reservedAddresses[address] { throw .barred(address, reserved) }
+        if let assignee = book.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
+            ?? assignments.swaps.reservations.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
         {
             throw .inUse(address, by: assignee)
         }
-        if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+        if let port = forwardedPorts.conflictingForward(
+            forUID: request.uid, withPorts: request.sharing.ports, at: address)
+        {
             throw .forwarded(port)
         }
         guard pool.announcementProtocol == .bgp || book.subnets.contains(address) else {
             throw .outOfReach(address.description, pool: pool.name)
         }
-        guard pool.isProbed, book.occupants(of: address).isEmpty, !conflictDetection.isFree(address) else { return }
-        if let macAddress = conflictDetection.user(of: address) { throw .usedElsewhere(address, by: macAddress) }
+        guard pool.isProbed, book.assignees(of: address).isEmpty, !conflictDetection.isFree(address) else { return }
+        if let macAddress = conflictDetection.conflictingHost(of: address) {
+            throw .usedElsewhere(address, by: macAddress)
+        }
         throw .unproven([address])
     }
 
     /// The addresses that the Service `key` had before and may have again, for the families of `request` that are not
     /// in `kept`, the addresses that it has. All are of one pool.
-    func former(
-        for request: Request, of key: ObjectKey, beside kept: [IPAddress]
+    func reusablePreviousAddresses(
+        for request: Request, of key: ObjectKey, keeping kept: [IPAddress]
     ) throws(AllocationFailure) -> [IPAddress] {
         var found: [IPAddress] = []
-        for address in book.bindings.addresses(of: key) where request.allows(address, in: pools) {
+        for address in book.history.previousAddresses(of: key) where request.allows(address, in: pools) {
             let others = kept + found
             guard let pool = pools.pool(holding: address), !pool.isLeased || address.family == .ipv6,
                 pool.isAutoAssigned || request.pool != nil,
                 others.allSatisfy({ $0.family != address.family && pool.contains($0) })
             else { continue }
             do throws(AllocationFailure) {
-                try check(address, for: request, of: key)
+                try checkAssignable(address, for: request, of: key)
                 found.append(address)
             } catch {
-                if error.isBrief { throw error }
+                if error.isTransient { throw error }
             }
         }
         return found
     }
 
     /// The result of a search for an address.
-    private enum Search {
+    private enum SearchResult {
         case found(IPAddress)
         /// This address is usable unless another host has it, which is not known yet.
         case unproven(IPAddress)
@@ -214,9 +218,9 @@ extension Allocator {
 
     /// The first address of a pool that can be shared, or else is free. Addresses that are not in the history come
     /// first, then the longest unused. A DHCP pool requests a lease instead of a free address.
-    private mutating func first(
+    private mutating func findAvailableAddress(
         inPoolAt index: Int, of family: AddressFamily, for request: Request, of key: ObjectKey
-    ) -> Search {
+    ) -> SearchResult {
         let pool = pools.pools[index]
         let place = { (address: IPAddress) -> (Int, UInt128) in
             (pool.ranges.firstIndex { $0.contains(address) } ?? .max, address.rawValue)
@@ -224,36 +228,42 @@ extension Allocator {
         var unproven: [IPAddress] = []
         var forwarded: ForwardedPort?
         let (conflictDetection, forwardedPorts) = (conflictDetection, forwardedPorts)
-        let reservations = assignments.swaps.promises
+        let reservations = assignments.swaps.reservations
         let isUsable = { (address: IPAddress) -> Bool in
-            guard reservations.rival(of: key, at: address, sharing: request.sharing) == nil else { return false }
-            if let port = forwardedPorts.exposing(request.uid, request.sharing.ports, at: address) {
+            guard reservations.conflictingService(for: key, at: address, sharing: request.sharing) == nil else {
+                return false
+            }
+            if let port = forwardedPorts.conflictingForward(
+                forUID: request.uid, withPorts: request.sharing.ports, at: address)
+            {
                 forwarded = forwarded ?? port
                 return false
             }
             guard pool.isProbed, !conflictDetection.isFree(address) else { return true }
-            if conflictDetection.user(of: address) == nil { unproven.append(address) }
+            if conflictDetection.conflictingHost(of: address) == nil { unproven.append(address) }
             return false
         }
         let shared = book.sharableAddresses(for: key, sharing: request.sharing)
-            .filter { $0.family == family && pool.contains($0) && !pool.isLeaving($0) }
-            .filter { (try? check($0, for: request, of: key)) != nil }
+            .filter { $0.family == family && pool.contains($0) && !pool.isDeprecatedAddress($0) }
+            .filter { (try? checkAssignable($0, for: request, of: key)) != nil }
             .min { place($0) < place($1) }
         if let shared { return .found(shared) }
         if pool.isLeased, family == .ipv4 {
-            switch lease(of: pool.name, for: request, of: key) {
+            switch findOrRequestDHCPLease(inPool: pool.name, for: request, of: key) {
             case .has(let address):
-                return isUsable(address) ? .found(address) : forwarded.map(Search.forwarded) ?? .unproven(address)
+                return isUsable(address) ? .found(address) : forwarded.map(SearchResult.forwarded) ?? .unproven(address)
             case .awaited: return .unleased(isUnanswered: false)
             case .refused: return .unleased(isUnanswered: true)
             }
         }
-        let free = book.firstFree(inPoolAt: index, of: family) { address in
-            isUsable(address) ? true : unproven.count < ConflictDetection.aheadLimit ? false : nil
+        let free = book.firstFreeAddress(inPoolAt: index, of: family) { address in
+            isUsable(address) ? true : unproven.count < ConflictDetection.probeAheadLimit ? false : nil
         }
         if let free { return .found(free) }
-        if let address = unproven.first, sparesRemembered { return .unproven(address) }
-        if let address = book.remembered(inPoolAt: index, of: family).first(where: isUsable) { return .found(address) }
-        return unproven.first.map(Search.unproven) ?? forwarded.map(Search.forwarded) ?? .nothing
+        if let address = unproven.first, avoidsPreviousAddresses { return .unproven(address) }
+        if let address = book.freePreviousAddresses(inPoolAt: index, of: family).first(where: isUsable) {
+            return .found(address)
+        }
+        return unproven.first.map(SearchResult.unproven) ?? forwarded.map(SearchResult.forwarded) ?? .nothing
     }
 }

@@ -6,8 +6,8 @@ import Wire
 extension Allocator {
     /// The addresses of other Services that the Service `key` can share, for the families of `request` that are not in
     /// `kept`. All are of one pool. Throws while such a Service waits for the probe of an address that it requests.
-    func shared(
-        for request: Request, of key: ObjectKey, beside kept: [IPAddress]
+    func chooseSharedAddresses(
+        for request: Request, of key: ObjectKey, keeping kept: [IPAddress]
     ) throws(AllocationFailure) -> [IPAddress] {
         guard !request.sharing.key.isEmpty else { return [] }
         var found: [IPAddress] = []
@@ -15,22 +15,23 @@ extension Allocator {
             guard request.allows(address, in: self.pools), let pool = self.pools.pool(holding: address) else {
                 return false
             }
-            return request.isOffered(pool) && others.allSatisfy { $0.family != address.family && pool.contains($0) }
+            return request.allowsAutoAssignment(from: pool)
+                && others.allSatisfy { $0.family != address.family && pool.contains($0) }
         }
-        let former = book.bindings.addresses(of: key)
+        let former = book.history.previousAddresses(of: key)
         let rank = { (address: IPAddress) in
             (
                 former.contains(address) ? 0 : 1, address.family == request.families.first ? 0 : 1,
-                self.pools.index(holding: address) ?? 0, address
+                self.pools.poolIndex(containing: address) ?? 0, address
             )
         }
         for address in book.sharableAddresses(for: key, sharing: request.sharing).sorted(by: { rank($0) < rank($1) })
         where fits(address, kept + found) {
             do throws(AllocationFailure) {
-                try check(address, for: request, of: key)
+                try checkAssignable(address, for: request, of: key)
                 found.append(address)
             } catch {
-                if error.isBrief { throw error }
+                if error.isTransient { throw error }
             }
         }
         guard request.addresses.isEmpty else { return found }
@@ -41,18 +42,18 @@ extension Allocator {
     }
 
     /// Reports why `service` does not have the address of another Service with its sharing key, if it shares with none.
-    func tellUnshared(_ service: Service, in turn: inout Turn) {
+    func reportWhyNotShared(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
-        let held = standing(of: service).holdings.current
-        guard case .success(let request) = service.wish(in: pools),
-            held.allSatisfy({ book.occupants(of: $0).allSatisfy { $0 == key } })
+        let held = assignmentState(of: service).assigned.current
+        guard case .success(let request) = service.parsedRequest(in: pools),
+            held.allSatisfy({ book.assignees(of: $0).allSatisfy { $0 == key } })
         else { return }
-        let others = book.sharedAddresses(of: request.sharing.key).filter { address in
-            !book.occupants(of: address).contains(key) && held.contains { $0.family == address.family }
+        let others = book.addresses(withSharingKey: request.sharing.key).filter { address in
+            !book.assignees(of: address).contains(key) && held.contains { $0.family == address.family }
         }
-        guard let address = others.min(), let first = book.occupants(of: address).first else { return }
-        let occupant = book.occupant(of: address, besides: key, sharing: request.sharing)
-        let isOffered = pools.pool(holding: address).map(request.isOffered) ?? false
+        guard let address = others.min(), let first = book.assignees(of: address).first else { return }
+        let occupant = book.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
+        let isOffered = pools.pool(holding: address).map(request.allowsAutoAssignment) ?? false
         let cause =
             if let conflict = occupant?.conflict.advice {
                 conflict
@@ -68,6 +69,6 @@ extension Allocator {
             + "(\(cause)): to share it, \(occupant == nil ? "" : "correct that and ")request it with the annotation "
             + "metallb.io/loadBalancerIPs"
         // Many people put one key on all their Services, and choose the addresses themselves.
-        turn.tell(service, request.addresses.isEmpty ? .warning : .normal, "NotShared", text)
+        turn.recordEvent(for: service, request.addresses.isEmpty ? .warning : .normal, "NotShared", text)
     }
 }

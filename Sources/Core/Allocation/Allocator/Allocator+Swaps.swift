@@ -10,7 +10,7 @@ extension Allocator {
     private static let resumeLimit = 64
 
     /// A Service that may take part in a swap.
-    private struct Move {
+    private struct SwapMove {
         var service: Service
         var request: Request
         /// The addresses that it has and must release.
@@ -27,69 +27,72 @@ extension Allocator {
 
     /// Plans the swaps, once all other Services are reconciled. If no Service in them can move, the fewest that make
     /// room for one release their addresses.
-    mutating func planSwaps(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func planAndStartSwaps(of cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
         guard assignments.swaps.isStale, assignments.queue.isEmpty, outbox.statusCount < Outbox.statusLimit,
-            assignments.swaps.promises.entries.keys.allSatisfy({ assignments.pending[$0] == nil })
+            assignments.swaps.reservations.entries.keys.allSatisfy({ assignments.pending[$0] == nil })
         else { return }
         assignments.swaps.isStale = false
-        let moves = plan(for: assignments.swaps.waiting, of: cluster, isResuming: false)
-        promise(moves)
+        let moves = feasibleSwapMoves(for: assignments.swaps.waiting, of: cluster, isResuming: false)
+        reserveSwapTargets(of: moves)
         // A probe takes seconds, which no Service should spend without an address.
         guard moves.allSatisfy(\.unproven.isEmpty) else { return }
-        let blocked = moves.map { move in (move: move, blockers: self.rivals(of: move)) }
+        let blocked = moves.map { move in (move: move, blockers: self.servicesBlocking(move)) }
         guard let (first, blockers) = blocked.min(by: { $0.blockers.count < $1.blockers.count }) else { return }
         for move in moves where blockers.contains(move.key) && outbox.statusCount < Outbox.statusLimit {
-            release(first.target, of: move.service, to: first.key, in: &turn)
+            releaseForSwap(first.target, of: move.service, to: first.key, in: &turn)
             let pool = move.leaving.first.flatMap(pools.pool(holding:))
-            sendStatus(of: move.service, noting: pool, through: &outbox, in: &turn)
+            sendPendingStatus(of: move.service, fallbackPool: pool, through: &outbox, in: &turn)
         }
     }
 
     /// Reserves the addresses of swaps that an earlier leader has begun, before any other Service can get them.
-    mutating func resumeSwaps(of cluster: Cluster) {
-        guard cluster.services.values.contains(where: { settings.serves($0) && $0.lacksNotedAddress }) else { return }
-        promise(plan(for: Set(cluster.services.keys), of: cluster, isResuming: true))
+    mutating func resumeInterruptedSwaps(of cluster: Cluster) {
+        guard cluster.services.values.contains(where: { settings.serves($0) && $0.isAnnotatedButLacksAddress }) else {
+            return
+        }
+        reserveSwapTargets(of: feasibleSwapMoves(for: Set(cluster.services.keys), of: cluster, isResuming: true))
     }
 
     /// Queues the Services that wait for `address`, which may be available now.
     mutating func wakeServices(waitingFor address: IPAddress) {
-        for key in assignments.swaps.promises.occupants(of: address) { assignments.queue.append(key) }
-        if let pool = pools.pool(holding: address) { assignments.waiting.freed(address, of: pool) }
+        for key in assignments.swaps.reservations.assignees(of: address) { assignments.queue.append(key) }
+        if let pool = pools.pool(holding: address) { assignments.waiting.wakeGroups(waitingFor: address, of: pool) }
     }
 
     /// The Services that have addresses of the target of `move` and cannot share them.
-    private func rivals(of move: Move, where counts: (IPAddress) -> Bool = { _ in true }) -> Set<ObjectKey> {
-        Set(move.target.filter(counts).flatMap(book.occupants)).filter { other in
+    private func servicesBlocking(_ move: SwapMove, where counts: (IPAddress) -> Bool = { _ in true }) -> Set<ObjectKey>
+    {
+        Set(move.target.filter(counts).flatMap(book.assignees)).filter { other in
             other != move.key && book.entries[other]?.sharing.isCompatible(with: move.request.sharing) == false
         }
     }
 
     /// Stages a status for `service` without `addresses`. It keeps an address of the other family.
-    private mutating func release(
+    private mutating func releaseForSwap(
         _ addresses: [IPAddress], of service: Service, to heir: ObjectKey, in turn: inout Turn
     ) {
         let key = service.metadata.key
-        let held = standing(of: service).addresses
+        let held = assignmentState(of: service).addresses
         // If the server rejects the write, other swaps go first.
-        assignments.swaps.reconsider(key)
-        write(held.filter { !addresses.contains($0) }, news: [], to: service)
+        assignments.swaps.removeWaitingService(key)
+        stageStatusWrite(held.filter { !addresses.contains($0) }, news: [], to: service)
         let released = held.filter(addresses.contains).map(\.description).joined(separator: ", ")
         let text = "\"\(key)\" releases \(released) to \"\(heir)\", so that they can swap addresses"
-        turn.record(.info, .addressFreed, text, service: key)
-        turn.tell(service, .normal, "SwappingAddresses", text)
+        turn.log(.info, .addressFreed, text, service: key)
+        turn.recordEvent(for: service, .normal, "SwappingAddresses", text)
     }
 
     /// Replaces the swap reservations by the targets of `moves`.
-    private mutating func promise(_ moves: [Move]) {
-        let old = assignments.swaps.promises
+    private mutating func reserveSwapTargets(of moves: [SwapMove]) {
+        let old = assignments.swaps.reservations
         var new = AddressBook()
         for move in moves {
             _ = new.reserve(move.target, for: move.key, sharing: move.request.sharing)
-            for address in move.unproven { conflictDetection.want(address) }
+            for address in move.unproven { conflictDetection.requestPriorityProbe(for: address) }
         }
-        assignments.swaps.promises = new
+        assignments.swaps.reservations = new
         for address in Set(old.addresses).union(new.addresses).sorted()
-        where old.occupants(of: address) != new.occupants(of: address) {
+        where old.assignees(of: address) != new.assignees(of: address) {
             wakeServices(waitingFor: address)
         }
     }
@@ -97,19 +100,21 @@ extension Allocator {
     // MARK: Planning
 
     /// Those of the Services `keys` that all get what they ask for if they move together, with their targets.
-    private func plan(for keys: Set<ObjectKey>, of cluster: Cluster, isResuming: Bool) -> [Move] {
+    private func feasibleSwapMoves(for keys: Set<ObjectKey>, of cluster: Cluster, isResuming: Bool) -> [SwapMove] {
         let swaps = assignments.swaps
-        let all = keys.sorted().compactMap { cluster.services[$0].flatMap { move(of: $0, isResuming: isResuming) } }
+        let all = keys.sorted().compactMap {
+            cluster.services[$0].flatMap { swapMove(for: $0, isResuming: isResuming) }
+        }
         let resumed = all.filter { $0.hasReleased && !swaps.includes($0.key) }
         let surplus = Set(resumed.dropFirst(Self.resumeLimit).map(\.key))
         // Services that accept any address of a pool choose last. Existing reservations are kept.
-        let rank = { (move: Move) in
+        let rank = { (move: SwapMove) in
             (move.request.addresses.isEmpty ? 1 : 0, swaps.includes(move.key) ? 0 : 1, move.key)
         }
         var moves = all.filter { !surplus.contains($0.key) }.sorted { rank($0) < rank($1) }
         for _ in 0..<Self.roundLimit where !moves.isEmpty {
-            let needed = needed(among: moves)
-            let rest = needed.count < moves.count ? needed : satisfied(among: moves)
+            let needed = movesNeededForSwap(among: moves)
+            let rest = needed.count < moves.count ? needed : movesThatSucceedTogether(among: moves)
             if rest.count == moves.count { return rest }
             moves = rest
         }
@@ -117,20 +122,21 @@ extension Allocator {
     }
 
     /// The move of `service`; nil if it has what it requests, or has no address and is not in the middle of a swap.
-    private func move(of service: Service, isResuming: Bool) -> Move? {
-        let state = standing(of: service)
+    private func swapMove(for service: Service, isResuming: Bool) -> SwapMove? {
+        let state = assignmentState(of: service)
         guard settings.serves(service), !service.isBeingDeleted, state != .foreign,
-            case .success(let request) = service.wish(in: pools),
-            !request.isMet(by: state.holdings.current, in: pools)
+            case .success(let request) = service.parsedRequest(in: pools),
+            !request.isSatisfied(by: state.assigned.current, in: pools)
         else { return nil }
-        let leaving = state.holdings.current.filter { !request.allows($0, in: pools) }
-        let hasReleased = service.lacksNotedAddress && (isResuming || assignments.swaps.includes(service.metadata.key))
+        let leaving = state.assigned.current.filter { !request.allows($0, in: pools) }
+        let hasReleased =
+            service.isAnnotatedButLacksAddress && (isResuming || assignments.swaps.includes(service.metadata.key))
         guard hasReleased || !leaving.isEmpty else { return nil }
-        return Move(service: service, request: request, leaving: leaving, hasReleased: hasReleased)
+        return SwapMove(service: service, request: request, leaving: leaving, hasReleased: hasReleased)
     }
 
     /// Leaves out the Services whose addresses none of the others wants: they are in no cycle.
-    private func needed(among moves: [Move]) -> [Move] {
+    private func movesNeededForSwap(among moves: [SwapMove]) -> [SwapMove] {
         let asked = Set(moves.flatMap(\.request.addresses))
         let open = moves.map(\.request).filter { $0.addresses.count < $0.families.count }
         let kinds = Dictionary(open.map { (WaitingList.Group($0), $0) }) { first, _ in first }.values
@@ -143,41 +149,44 @@ extension Allocator {
     }
 
     /// Simulates all `moves` in a copy. Returns those that get what they request, with their targets.
-    private func satisfied(among moves: [Move]) -> [Move] {
+    private func movesThatSucceedTogether(among moves: [SwapMove]) -> [SwapMove] {
         var copy = self
         copy.assignments = Assignments()
         // A forward is removed once its Service has released the address.
         copy.forwardedPorts = ForwardedPorts()
         for move in moves {
             let kept = move.service.ingressAddresses.filter { !move.leaving.contains($0) }
-            _ = copy.book.remove(move.key)
+            _ = copy.book.removeService(move.key)
             _ = copy.book.reserve(kept, for: move.key, sharing: move.request.sharing)
         }
-        for address in copy.book.takeVacated() { copy.conflictDetection.release(address, at: .zero) }
+        for address in copy.book.drainVacatedAddresses() {
+            copy.conflictDetection.markReleasedAsFree(address, at: .zero)
+        }
         return moves.compactMap { move in
             // A DHCP address belongs to the holder of its lease, so it cannot be swapped.
-            guard let move = copy.attempt(move), rivals(of: move, where: isLeased).isEmpty else { return nil }
+            guard let move = copy.tryReserveTarget(of: move), servicesBlocking(move, where: isFromDHCPPool).isEmpty
+            else { return nil }
             return move
         }
     }
 
-    private func isLeased(_ address: IPAddress) -> Bool {
+    private func isFromDHCPPool(_ address: IPAddress) -> Bool {
         address.family == .ipv4 && pools.pool(holding: address)?.isLeased == true
     }
 
     /// Reserves the target of `move`, as if probes found no other host; nil if there is none.
-    private mutating func attempt(_ move: Move) -> Move? {
+    private mutating func tryReserveTarget(of move: SwapMove) -> SwapMove? {
         var move = move
         move.unproven = []
         for _ in 0...move.request.families.count {
             do throws(AllocationFailure) {
-                move.target = try choose(for: move.request, preferringThoseOf: move.service)
+                move.target = try chooseAddresses(for: move.request, preferringThoseOf: move.service)
                 _ = book.reserve(move.target, for: move.key, sharing: move.request.sharing)
                 return move
             } catch {
                 guard case .unproven(let addresses) = error else { return nil }
                 move.unproven += addresses
-                for address in addresses { conflictDetection.release(address, at: .zero) }
+                for address in addresses { conflictDetection.markReleasedAsFree(address, at: .zero) }
             }
         }
         return nil
@@ -186,7 +195,7 @@ extension Allocator {
 
 extension Service {
     /// Whether it has lbd's pool annotation although an address is missing, as in the middle of a swap.
-    fileprivate var lacksNotedAddress: Bool {
+    fileprivate var isAnnotatedButLacksAddress: Bool {
         annotations[Service.poolAnnotation] != nil && ingress.count < families.count
     }
 }

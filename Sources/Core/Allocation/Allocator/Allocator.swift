@@ -10,7 +10,7 @@ struct Allocator {
     /// Whether this node leads.
     var leadership: Leadership
     /// MetalLB's controller allocates instead while it runs, if the settings allow that.
-    var metalLB = MetalLB()
+    var metalLB = MetalLBPods()
     var book = AddressBook()
     var conflictDetection = ConflictDetection()
     /// The interfaces whose networks hold addresses that are probed before they are assigned.
@@ -19,13 +19,13 @@ struct Allocator {
     /// Limits the work per turn: a new leader reconciles every Service, and so does one with new pools.
     var pacer = Pacer(limit: 300)
     /// Whether a Service waits until a new address is known to be free, rather than get one that another Service had.
-    var sparesRemembered = true
+    var avoidsPreviousAddresses = true
     /// The Services of other load balancers' classes that nobody serves, and since when.
-    var forsaken: [ObjectKey: Instant] = [:]
+    var unservedSince: [ObjectKey: Instant] = [:]
     var renumbering = Renumbering()
     var dhcpLeases = DHCPLeases()
     var forwardedPorts = ForwardedPorts()
-    var bindingsLease: BindingsLease
+    var historyLease: AddressHistoryLease
     /// When a feature has asked for a list of the Services; nil once it has one.
     var listWantedAt: Instant?
     /// When the last such list that succeeded was requested.
@@ -41,7 +41,7 @@ struct Allocator {
         self.settings = settings
         self.mutations = mutations
         leadership = Leadership(settings, timing: timing, mutations: mutations)
-        bindingsLease = BindingsLease(settings)
+        historyLease = AddressHistoryLease(settings)
     }
 
     /// The active pools; empty before there are any.
@@ -51,202 +51,213 @@ struct Allocator {
     var isLeader: Bool { leadership.isLeader }
 
     /// What the status of `service` means with the current pools and networks.
-    func standing(of service: Service) -> Standing { Standing(of: service, in: pools, beside: book.obstacles) }
+    func assignmentState(of service: Service) -> AssignmentState {
+        AssignmentState(of: service, in: pools, beside: book.reservedAddresses)
+    }
 
     // MARK: Leadership
 
     /// Handles a new version of the leader's Lease or of the address history's.
-    mutating func observe(_ lease: Lease, in turn: inout Turn) {
-        if leadership.concerns(lease.metadata.key) { leadership.observe(lease, in: &turn) }
-        if bindingsLease.concerns(lease.metadata.key) { recallBindings(from: lease, at: turn.now) }
+    mutating func handleLeaseUpdate(_ lease: Lease, in turn: inout Turn) {
+        if leadership.isLeaderLease(lease.metadata.key) { leadership.handleLeaseUpdate(lease, in: &turn) }
+        if historyLease.matchesKey(lease.metadata.key) { loadAddressHistory(from: lease, at: turn.now) }
     }
 
     /// Handles the deletion of a Lease. Deleting that of the address history is how people clear the history.
-    mutating func vanished(_ lease: ObjectKey, in turn: inout Turn) {
-        if leadership.concerns(lease) { leadership.vanished(in: &turn) }
-        if bindingsLease.concerns(lease) { forgetBindings() }
+    mutating func handleLeaseDeleted(_ lease: ObjectKey, in turn: inout Turn) {
+        if leadership.isLeaderLease(lease) { leadership.handleLeaseDeleted(in: &turn) }
+        if historyLease.matchesKey(lease) { clearAddressHistory() }
     }
 
     /// Drops the work and the DHCP leases of the leader, once this node no longer leads.
-    mutating func endTerm(in turn: inout Turn) {
-        assignments.abandon()
-        forsaken = [:]
-        dhcpLeases.abandon(in: &turn)
+    mutating func clearLeaderState(in turn: inout Turn) {
+        assignments.clearLeaderState()
+        unservedSince = [:]
+        dhcpLeases.stopRenewingAll(in: &turn)
     }
 
     // MARK: Changes
 
     /// Handles a new version of `service`. `old` is the previous one; nil if the Service is new.
-    mutating func changed(_ service: Service, from old: Service?, in turn: inout Turn) {
+    mutating func handleServiceChange(_ service: Service, from old: Service?, in turn: inout Turn) {
         let key = service.metadata.key
         let isRelisted = old == service
-        count(service, insteadOf: old)
-        noteEmptied(service, from: old)
+        updateServiceCount(adding: service, removing: old)
+        trackExternallyClearedStatus(of: service, from: old)
         // A newer version resolves a write that was based on an older one: it has happened, or no longer can.
         if !isRelisted, assignments.pending[key].map({ $0.base.isOlder(than: service.metadata) }) ?? true {
-            settle(service, in: &turn)
+            finishPendingWrite(for: service, in: &turn)
         }
-        enter(service, old: old, in: &turn)
-        dhcpLeases.review(at: turn.now)
+        updateAddressBook(with: service, old: old, in: &turn)
+        dhcpLeases.scheduleUnusedLeaseCheck(at: turn.now)
         guard isLeader, !isRelisted else { return }
         assignments.queue.append(key)
         if let old, !old.ingress.isEmpty, old.annotations != service.annotations, settings.serves(service) {
-            tellUnheeded(of: service, since: old, in: &turn)
+            reportIgnoredAnnotations(of: service, since: old, in: &turn)
         }
         // A new sharing key moves no Service.
         if let old, settings.serves(service), !service.ingress.isEmpty, Sharing(old).key != Sharing(service).key,
-            case .success(let request) = service.wish(in: pools),
-            request.isMet(by: standing(of: service).holdings.current, in: pools)
+            case .success(let request) = service.parsedRequest(in: pools),
+            request.isSatisfied(by: assignmentState(of: service).assigned.current, in: pools)
         {
-            tellUnshared(service, in: &turn)
+            reportWhyNotShared(service, in: &turn)
         }
     }
 
     /// Records whether another controller has cleared the status of `service`, which had an address of lbd's.
-    private mutating func noteEmptied(_ service: Service, from old: Service?) {
+    private mutating func trackExternallyClearedStatus(of service: Service, from old: Service?) {
         let key = service.metadata.key
         guard let old, isLeader, service.ingress.isEmpty else {
             assignments.emptied.remove(key)
             return
         }
         let isOwnWrite = assignments.pending[key]?.addresses.isEmpty ?? false
-        if !isOwnWrite, old.isLoadBalancer, !standing(of: old).addresses.isEmpty { assignments.emptied.insert(key) }
+        if !isOwnWrite, old.isLoadBalancer, !assignmentState(of: old).addresses.isEmpty {
+            assignments.emptied.insert(key)
+        }
     }
 
     /// Schedules a rewrite of lbd's annotations on the Service `key`, which somebody has removed or changed.
-    mutating func noteLostOrigin(of key: ObjectKey, at now: Instant) {
-        assignments.revisit(key, at: assignments.lostOrigins.note(key, at: now))
+    mutating func scheduleAnnotationRepair(for key: ObjectKey, at now: Instant) {
+        assignments.scheduleRequeue(of: key, at: assignments.annotationRepairs.scheduleRepair(for: key, at: now))
     }
 
     /// Updates the number of Services that lbd serves when `service` replaces `old`.
-    mutating func count(_ service: Service?, insteadOf old: Service?) {
+    mutating func updateServiceCount(adding service: Service?, removing old: Service?) {
         serviceCount += (service.map(settings.serves) ?? false ? 1 : 0) - (old.map(settings.serves) ?? false ? 1 : 0)
     }
 
     /// Frees the addresses of the deleted `service`, and drops its state.
-    mutating func removed(_ service: Service, in turn: inout Turn) {
+    mutating func handleServiceDeleted(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
-        count(nil, insteadOf: service)
-        turn.mark(service.ingressAddresses)
-        noteLosses(from: service, to: nil, at: turn.now)
-        let freed = book.remove(key)
+        updateServiceCount(adding: nil, removing: service)
+        turn.markAddresses(service.ingressAddresses)
+        recordReleasedAddresses(from: service, to: nil, at: turn.now)
+        let freed = book.removeService(key)
         assignments.pending[key] = nil
-        assignments.forget(key)
-        assignments.lostOrigins.forget(key)
-        forsaken[key] = nil
-        giveUp(freed, in: &turn)
-        dhcpLeases.review(at: turn.now)
+        assignments.removeService(key)
+        assignments.annotationRepairs.forget(key)
+        unservedSince[key] = nil
+        handleFreedAddresses(freed, in: &turn)
+        dhcpLeases.scheduleUnusedLeaseCheck(at: turn.now)
         guard !freed.isEmpty, isLeader else { return }
         let text = freed.map(\.description).joined(separator: ", ")
-        turn.record(.info, .addressFreed, "\(text) is free: \"\(key)\" was deleted", service: key)
+        turn.log(.info, .addressFreed, "\(text) is free: \"\(key)\" was deleted", service: key)
     }
 
     /// Updates the address book with what `service` holds, and queues the Services that may not share an address with
     /// it.
-    mutating func enter(_ service: Service, old: Service?, in turn: inout Turn) {
+    mutating func updateAddressBook(with service: Service, old: Service?, in turn: inout Turn) {
         let key = service.metadata.key
         let addresses = service.ingressAddresses
-        turn.mark(old?.ingressAddresses ?? [])
-        turn.mark(addresses)
-        noteLosses(from: old, to: service, at: turn.now)
-        let freed = book.update(
+        turn.markAddresses(old?.ingressAddresses ?? [])
+        turn.markAddresses(addresses)
+        recordReleasedAddresses(from: old, to: service, at: turn.now)
+        let freed = book.updateService(
             key, held: addresses, sharing: Sharing(service), version: service.metadata.version,
             finalizers: service.finalizers, at: turn.now)
-        giveUp(freed, in: &turn)
+        handleFreedAddresses(freed, in: &turn)
         guard isLeader else { return }
         // The Services that wait for its addresses are tried again: their messages name its finalizers.
-        if let old, old.finalizers != service.finalizers { giveUp(addresses, in: &turn) }
-        for address in addresses where book.rival(of: key, at: address, sharing: Sharing(service)) != nil {
-            for other in book.occupants(of: address) { assignments.queue.append(other) }
+        if let old, old.finalizers != service.finalizers { handleFreedAddresses(addresses, in: &turn) }
+        for address in addresses where book.conflictingService(for: key, at: address, sharing: Sharing(service)) != nil
+        {
+            for other in book.assignees(of: address) { assignments.queue.append(other) }
         }
     }
 
     /// Retries the Services that wait for `addresses`, which other Services have released or now share differently.
-    mutating func giveUp(_ addresses: [IPAddress], in turn: inout Turn) {
-        for address in book.takeVacated() { conflictDetection.release(address, at: turn.now) }
-        if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.doubt() }
+    mutating func handleFreedAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+        for address in book.drainVacatedAddresses() { conflictDetection.markReleasedAsFree(address, at: turn.now) }
+        if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.markStale() }
         for address in addresses {
-            turn.mark(address)
+            turn.markAddress(address)
             wakeServices(waitingFor: address)
         }
     }
 
     /// Applies the pools of a new configuration, and reconciles all Services.
-    mutating func adopt(_ pools: Pools, for cluster: Cluster) {
-        use(pools)
-        if isLeader { queueAll(cluster) }
-        assignments.disputes = Disputes()
+    mutating func applyConfiguredPools(_ pools: Pools, for cluster: Cluster) {
+        setPools(pools)
+        if isLeader { enqueueAllServices(of: cluster) }
+        assignments.disputes = StatusDisputes()
     }
 
     /// Applies pools that have changed with this node's networks, and reconciles all Services.
-    mutating func follow(_ pools: Pools, for cluster: Cluster, at now: Instant) {
+    mutating func applyRenumberedPools(_ pools: Pools, for cluster: Cluster, at now: Instant) {
         renumbering.changedAt = now
-        use(pools)
-        if isLeader { queueAll(cluster) }
+        setPools(pools)
+        if isLeader { enqueueAllServices(of: cluster) }
     }
 
     /// Applies pools whose DHCP addresses have changed, and reconciles only the Services of those pools.
-    mutating func followLeases(_ new: Pools) {
+    mutating func applyDHCPPoolChanges(_ new: Pools) {
         let changed = zip(pools.pools, new.pools).filter { $0 != $1 }
-        use(new)
+        setPools(new)
         guard isLeader else { return }
         for (old, pool) in changed {
             for address in book.addresses.filter({ old.contains($0) || pool.contains($0) }).sorted() {
-                for key in book.occupants(of: address) { assignments.queue.append(key) }
+                for key in book.assignees(of: address) { assignments.queue.append(key) }
             }
-            for range in pool.ranges { assignments.waiting.freed(range.first, of: pool) }
+            for range in pool.ranges { assignments.waiting.wakeGroups(waitingFor: range.first, of: pool) }
         }
     }
 
-    private mutating func use(_ pools: Pools) {
+    private mutating func setPools(_ pools: Pools) {
         hasPools = true
-        book.adopt(pools)
-        conflictDetection.isStale = true
-        findProbedInterfaces()
+        book.setPools(pools)
+        conflictDetection.needsProbeSelection = true
+        updateProbedInterfaces()
     }
 
     /// Sets the networks of this node in which addresses are probed.
-    mutating func adopt(_ networks: [LocalNetworks.Network]) {
+    mutating func setProbedNetworks(_ networks: [LocalNetworks.Network]) {
         conflictDetection.networks = networks
-        findProbedInterfaces()
+        updateProbedInterfaces()
     }
 
     /// The result is cached, since there may be hundreds of pools and every event needs it.
-    private mutating func findProbedInterfaces() {
+    private mutating func updateProbedInterfaces() {
         let ranges = pools.pools.filter(\.isProbed).flatMap(\.allRanges)
-        let touched = conflictDetection.networks.filter { network in ranges.contains { network.prefix.touches($0) } }
+        let touched = conflictDetection.networks.filter { network in
+            ranges.contains { network.prefix.overlapsRange($0) }
+        }
         probedInterfaces = Set(touched.map(\.interfaceIndex))
     }
 
     /// Called when all Services are known again after an interruption. Another controller that writes their status may
     /// have stopped meanwhile.
-    mutating func synced(at now: Instant) { assignments.disputes.hasten(at: now) }
+    mutating func retryStatusDisputesSoon(at now: Instant) { assignments.disputes.scheduleEarlyRetry(at: now) }
 
     /// Sets the networks that the nodes are in, nil if none is known, and the addresses that no Service gets. Returns
     /// whether the latter have changed.
-    mutating func adopt(_ subnets: Subnets?, _ reserved: Obstacles, in turn: inout Turn) -> Bool {
+    mutating func setSubnetsAndReservedAddresses(
+        _ subnets: Subnets?, _ reserved: ReservedAddresses, in turn: inout Turn
+    ) -> Bool {
         if let subnets, subnets != book.subnets {
-            conflictDetection.isStale = true
+            conflictDetection.needsProbeSelection = true
             // Services without an address may be waiting for a network.
-            if book.adopt(subnets) { assignments.waiting.helpAll() }
+            if book.setNodeSubnets(subnets) { assignments.waiting.wakeAllGroups() }
         }
-        guard reserved != book.obstacles else { return false }
-        conflictDetection.isStale = true
-        let changed = reserved.differences(from: book.obstacles)
-        for address in book.adopt(reserved) { wakeServices(waitingFor: address) }
+        guard reserved != book.reservedAddresses else { return false }
+        conflictDetection.needsProbeSelection = true
+        let changed = reserved.addressesDiffering(from: book.reservedAddresses)
+        for address in book.setReservedAddresses(reserved) { wakeServices(waitingFor: address) }
         // A node or gateway has got these addresses, or has them no more.
         for address in changed {
-            let keys = book.occupants(of: address)
+            let keys = book.assignees(of: address)
             guard !keys.isEmpty else { continue }
-            turn.mark(address)
+            turn.markAddress(address)
             if isLeader { for key in keys { assignments.queue.append(key) } }
         }
         return true
     }
 
     /// Records whether another host uses `address`, and wakes its waiting Services. Returns whether that may be new.
-    mutating func note(_ finding: ConflictDetection.Finding, about address: IPAddress, at now: Instant) -> Bool {
-        guard conflictDetection.note(finding, about: address, at: now) || finding == .free else { return false }
+    mutating func recordProbeResult(_ finding: ConflictDetection.ProbeResult, for address: IPAddress, at now: Instant)
+        -> Bool
+    {
+        guard conflictDetection.recordResult(finding, for: address, at: now) || finding == .free else { return false }
         wakeServices(waitingFor: address)
         return true
     }
@@ -255,9 +266,9 @@ struct Allocator {
 
     /// Acquires or renews the leader's Lease, if this daemon `isReady`, and reports if MetalLB's controller keeps the
     /// allocation.
-    mutating func lead(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
-        leadership.act(isReady: isReady && mayLead, isYielding: isYielding, through: &outbox, in: &turn)
-        metalLB.tell(isHolder: leadership.holdsLease && settings.allocation == .auto, in: &turn)
+    mutating func runLeaderElection(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+        leadership.acquireOrRenewIfDue(isReady: isReady && mayLead, isYielding: isYielding, through: &outbox, in: &turn)
+        metalLB.logControllerChange(isHolder: leadership.holdsLease && settings.allocation == .auto, in: &turn)
     }
 
     private var mayLead: Bool {
@@ -272,12 +283,12 @@ struct Allocator {
     var isYielding: Bool { settings.allocation == .auto && metalLB.controller != nil }
 
     /// Does the work that is due: lists, address assignment on the leader, DHCP requests and the address history.
-    mutating func act(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        relist(isReachable: cluster.isLive(.service), through: &outbox, in: &turn)
-        noteSlowWrite(among: outbox, in: &turn)
-        if mayAssign, !cluster.isBetweenHistories { assign(cluster, through: &outbox, in: &turn) }
-        dhcpLeases.sendRequests(in: &turn)
-        keepBindings(through: &outbox, in: &turn)
+    mutating func runAllocation(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        requestDueLists(isReachable: cluster.isWatchLive(.service), through: &outbox, in: &turn)
+        detectAndReportSlowWrite(among: outbox, in: &turn)
+        if mayAssign, !cluster.isBetweenHistories { assignAddresses(for: cluster, through: &outbox, in: &turn) }
+        dhcpLeases.sendQueuedRequests(in: &turn)
+        ageAndSaveAddressHistory(through: &outbox, in: &turn)
     }
 
     /// Whether this node may assign addresses now. It may not while the watch on Pods is broken: MetalLB's controller
@@ -287,44 +298,44 @@ struct Allocator {
     }
 
     /// Starts the probes that are due: for the requested addresses, and on the leader for those that are assigned next.
-    mutating func probe(in turn: inout Turn) {
+    mutating func startDueConflictProbes(in turn: inout Turn) {
         guard hasPools, conflictDetection.isDue(at: turn.now) else { return }
-        let ahead = isLeader ? book.nextAddresses(limit: ConflictDetection.aheadLimit) : []
-        for probe in conflictDetection.next(ahead: ahead, at: turn.now) { turn.emit(.network(.probe(probe))) }
+        let ahead = isLeader ? book.nextFreeAddresses(limit: ConflictDetection.probeAheadLimit) : []
+        for probe in conflictDetection.startDueProbes(ahead: ahead, at: turn.now) { turn.emit(.network(.probe(probe))) }
     }
 
     /// Releases the Lease, so that the next leader begins at once, if no write of this one can still take effect.
     /// Otherwise the next leader waits until the Lease expires.
-    mutating func handOver(through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func releaseLeadershipIfSafe(through outbox: inout Outbox, in turn: inout Turn) {
         let isSettled = leadership.isSettled && !assignments.hasUnsettledWrites && outbox.statusCount == 0
         guard leadership.holdsLease, isSettled || mutations.contains(.releasesEarly) else { return }
-        leadership.release(through: &outbox, in: &turn)
+        leadership.releaseLease(through: &outbox, in: &turn)
     }
 
     /// When `runAllocation` may have something to do.
     func nextDeadlines(with outbox: Outbox) -> [Instant] {
         let review = isLeader ? renumbering.reviewDue : nil
-        let own = [relistPause, review, pacer.dueAt, slowWriteDue(among: outbox)].compactMap { $0 }
-        return own + assignments.nextDeadlines + bindingsLease.nextDeadlines(isLeader: isLeader)
+        let own = [relistPause, review, pacer.dueAt, slowWriteDeadline(in: outbox)].compactMap { $0 }
+        return own + assignments.nextDeadlines + historyLease.nextDeadlines(isLeader: isLeader)
     }
 
     // MARK: Status reports
 
     /// Why Services have no address, or not what they request. A follower simulates the leader's decisions about
     /// `services` in a temporary copy. They differ only by what the leader alone knows of other hosts.
-    func reasons(for services: [Service], at now: Instant) -> [ObjectKey: AllocationFailure] {
+    func allocationFailures(for services: [Service], at now: Instant) -> [ObjectKey: AllocationFailure] {
         guard !isLeader else { return assignments.reasons }
         guard hasPools, !isYielding, !services.isEmpty else { return [:] }
         var copy = self
         copy.assignments = Assignments()
         copy.conflictDetection = ConflictDetection()
         var turn = Turn(at: now, using: PRNG(seed: 0))
-        for service in services { copy.decide(service, in: &turn) }
+        for service in services { copy.reconcileService(service, in: &turn) }
         return copy.assignments.reasons
     }
 
     /// A message with the number of Services that wait for a free address; nil if none waits.
-    var shortage: String? {
+    var exhaustionProblem: String? {
         let full = assignments.reasons.values.filter { if case .exhausted = $0 { true } else { false } }
         return full.first.map { "\(full.count) service\(full.count == 1 ? " has" : "s have") no address: \($0)" }
     }
@@ -335,7 +346,7 @@ struct Allocator {
         if leadership.role == .yielding, let controller = metalLB.controller {
             problems.append("MetalLB's controller still assigns the addresses (pod \(controller))")
         }
-        if let shortage { problems.append(shortage) }
+        if let exhaustionProblem { problems.append(exhaustionProblem) }
         let leftAlone = assignments.disputes.leftAloneCount
         if leftAlone > 0 {
             problems.append(
@@ -348,7 +359,7 @@ struct Allocator {
 
 extension Allocator {
     /// The invariants that do not hold. Always empty after an event.
-    func violations(at now: Instant) -> [String] {
-        leadership.violations(at: now) + book.violations + assignments.violations
+    func invariantViolations(at now: Instant) -> [String] {
+        leadership.invariantViolations(at: now) + book.violations + assignments.violations
     }
 }

@@ -13,13 +13,13 @@ enum Annotation {
     /// The annotations that are read, and the one that MetalLB writes itself.
     fileprivate static let known = [addresses, pool, sharing, "ip-allocated-from-pool"]
     /// Cilium's equivalents of `allow-shared-ip`.
-    static let othersSharing = ["lbipam.cilium.io/sharing-key", "io.cilium/lb-ipam-sharing-key"]
+    static let ciliumSharingKeys = ["lbipam.cilium.io/sharing-key", "io.cilium/lb-ipam-sharing-key"]
     /// Cilium's Services share an address only within a namespace, unless one of these names others.
-    static let othersNamespaces = [
+    static let ciliumCrossNamespace = [
         "lbipam.cilium.io/sharing-cross-namespace", "io.cilium/lb-ipam-sharing-cross-namespace",
     ]
     /// The annotations of kube-vip, Cilium and PureLB that name addresses, in order of precedence.
-    static let othersAddresses = [
+    static let thirdPartyAddresses = [
         "kube-vip.io/loadbalancerIPs", "lbipam.cilium.io/ips", "io.cilium/lb-ipam-ips", "purelb.io/addresses",
     ]
 }
@@ -33,15 +33,15 @@ extension Service {
 
     /// The annotation `name` under either of MetalLB's prefixes; the newer one, `metallb.io/`, wins. nil where unset or
     /// blank.
-    func annotation(_ name: String) -> String? {
+    func metalLBAnnotation(_ name: String) -> String? {
         Annotation.prefixes.lazy.compactMap { text(ofAnnotation: $0 + name) }.first
     }
 
     /// Whether the Service requests specific addresses in one of MetalLB's ways.
-    var namesAddress: Bool { loadBalancerIP != nil || annotation(Annotation.addresses) != nil }
+    var requestsSpecificAddress: Bool { loadBalancerIP != nil || metalLBAnnotation(Annotation.addresses) != nil }
 
     /// The value of the annotation `key` without white space around it; nil where unset or blank.
-    func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmed) }
+    func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmingWhitespace) }
 
     /// The annotations that begin like MetalLB's and whose name is not known but resembles a known one, ascending.
     var misspeltAnnotations: [MisspeltAnnotation] {

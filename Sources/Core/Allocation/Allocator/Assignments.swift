@@ -20,7 +20,7 @@ struct Assignments {
         /// Empty if the status is to be emptied.
         var addresses: [IPAddress]
         /// Those of `addresses` that are reported once the status has them.
-        var news: [IPAddress]
+        var addressesToReport: [IPAddress]
         var replacesForeign: Bool
         var phase = Phase.sent
     }
@@ -31,17 +31,17 @@ struct Assignments {
     var queue = KeyQueue()
     var waiting = WaitingList()
     var pending: [ObjectKey: Pending] = [:]
-    var disputes = Disputes()
+    var disputes = StatusDisputes()
     var swaps = Swaps()
     /// Why Services have no address, or not what they ask for, by the last decision about each.
     var reasons: [ObjectKey: AllocationFailure] = [:]
     /// The Services that wait until it is known which addresses are free.
-    private(set) var awaitingProof: Set<ObjectKey> = []
+    private(set) var awaitingProbe: Set<ObjectKey> = []
     /// The requests of those of them that have a sharing key and ask for certain addresses.
     private(set) var awaitingSharers: [ObjectKey: Request] = [:]
     /// What was last reported about a Service that did not get what it asks for; the same is not reported again.
     var failures: [ObjectKey: String] = [:]
-    var lostOrigins = LostOrigins()
+    var annotationRepairs = AnnotationRepairs()
     /// The Services whose status another controller has emptied.
     var emptied: Set<ObjectKey> = []
     /// The Services to reconcile again, with the time for each.
@@ -65,7 +65,7 @@ struct Assignments {
     // MARK: The work queue
 
     /// Removes and returns the next Service to reconcile; nil if there is none or writes are paused.
-    mutating func next(at now: Instant) -> ObjectKey? {
+    mutating func popNextService(at now: Instant) -> ObjectKey? {
         if let pausedUntil, now < pausedUntil { return nil }
         pausedUntil = nil
         if let refusedUntil, refusedUntil <= now {
@@ -81,7 +81,7 @@ struct Assignments {
         }
         while true {
             if let key = queue.popFirst() { return key }
-            let helped = waiting.popHelped()
+            let helped = waiting.popServicesToRetry()
             guard !helped.isEmpty else { return nil }
             for key in helped { queue.append(key) }
         }
@@ -89,7 +89,7 @@ struct Assignments {
 
     /// Pauses status writes because the server is busy or forbids them. A write that fails during the pause was sent
     /// before it, so it counts as the same failure. It prolongs the pause only if the server names a longer time.
-    mutating func pause(for time: Duration?, in turn: inout Turn) {
+    mutating func pauseStatusWrites(for time: Duration?, in turn: inout Turn) {
         if let pausedUntil, turn.now < pausedUntil {
             self.pausedUntil = max(pausedUntil, turn.now.advanced(by: time ?? .zero))
         } else {
@@ -98,43 +98,45 @@ struct Assignments {
     }
 
     /// Tries the Service `key` again later: the server has rejected what was written to it.
-    mutating func putOff(_ key: ObjectKey, in turn: inout Turn) {
+    mutating func retryWithBackoff(_ key: ObjectKey, in turn: inout Turn) {
         refused.append(key)
         guard refusedUntil == nil else { return }
         refusedUntil = turn.now.advanced(by: turn.rng.jittered(refusedBackoff.next(), by: 0.1))
     }
 
     /// Queues the Service `key` again at `due`.
-    mutating func revisit(_ key: ObjectKey, at due: Instant) {
+    mutating func scheduleRequeue(of key: ObjectKey, at due: Instant) {
         revisits[key] = due
         revisitDue = .earlier(revisitDue, due)
     }
 
     /// Resets the backoffs after a successful write.
-    mutating func succeeded() {
+    mutating func resetWriteBackoff() {
         pauseBackoff.reset()
         if refused.isEmpty { refusedBackoff.reset() }
     }
 
     /// Clears what the Service `key` waits for and why, before it is reconciled again.
-    mutating func reconsider(_ key: ObjectKey) {
+    mutating func clearWaitingState(of key: ObjectKey) {
         waiting.remove(key)
-        swaps.reconsider(key)
-        awaitingProof.remove(key)
-        if let request = awaitingSharers.removeValue(forKey: key) { waiting.help(sharing: request.sharing.key) }
+        swaps.removeWaitingService(key)
+        awaitingProbe.remove(key)
+        if let request = awaitingSharers.removeValue(forKey: key) {
+            waiting.wakeGroups(withSharingKey: request.sharing.key)
+        }
         reasons[key] = nil
     }
 
     /// Records that the Service `key` waits until it is known which addresses are free.
-    mutating func awaitProof(_ failure: AllocationFailure, for key: ObjectKey, asking request: Request) {
-        awaitingProof.insert(key)
+    mutating func markAwaitingProbe(_ failure: AllocationFailure, for key: ObjectKey, requesting request: Request) {
+        awaitingProbe.insert(key)
         if !request.sharing.key.isEmpty, !request.addresses.isEmpty { awaitingSharers[key] = request }
         reasons[key] = failure
     }
 
     /// Drops the state of the Service `key`, which was deleted or is no longer served by lbd.
-    mutating func forget(_ key: ObjectKey) {
-        reconsider(key)
+    mutating func removeService(_ key: ObjectKey) {
+        clearWaitingState(of: key)
         queue.remove(key)
         refused.remove(key)
         disputes.remove(key)
@@ -144,11 +146,11 @@ struct Assignments {
     }
 
     /// Drops the leader's state at the end of its term, except for the unresolved writes.
-    mutating func abandon() {
+    mutating func clearLeaderState() {
         queue.removeAll()
         waiting.removeAll()
         swaps = Swaps()
-        awaitingProof = []
+        awaitingProbe = []
         awaitingSharers = [:]
         refused.removeAll()
         refusedUntil = nil
@@ -157,14 +159,14 @@ struct Assignments {
         reasons = [:]
         failures = [:]
         emptied = []
-        disputes = Disputes()
+        disputes = StatusDisputes()
         revisits = [:]
         revisitDue = nil
     }
 
     // MARK: Writes whose outcome is not known
 
-    mutating func wait(for key: ObjectKey, _ phase: Pending.Phase) {
+    mutating func setPendingWritePhase(for key: ObjectKey, to phase: Pending.Phase) {
         pending[key]?.phase = phase
         switch phase {
         case .sent: break
@@ -174,7 +176,7 @@ struct Assignments {
     }
 
     /// The Services whose writes are resolved by a list that was requested at `sentAt`, ascending.
-    func settled(byListSentAt sentAt: Instant) -> [ObjectKey] {
+    func writesResolved(byListSentAt sentAt: Instant) -> [ObjectKey] {
         pending.filter { entry in
             switch entry.value.phase {
             case .sent: false
@@ -185,11 +187,11 @@ struct Assignments {
     }
 
     /// Schedules the next list of the Services, if a pending write still needs one.
-    mutating func planList(notBefore earliest: Instant) {
+    mutating func scheduleServiceList(notBefore earliest: Instant) {
         listDue = nil
         for key in pending.keys {
             guard let phase = pending[key]?.phase else { continue }
-            wait(for: key, phase)
+            setPendingWritePhase(for: key, to: phase)
         }
         listDue = listDue.map { max($0, earliest) }
     }

@@ -32,19 +32,21 @@ struct ForwardedPorts {
     var isComplete: Bool { ports == nil || !needsList && !isListing }
 
     /// Another Service's forward that would expose the Service `uid` if it had these `ports` at `address`.
-    func exposing(_ uid: String, _ ports: [Service.Port], at address: IPAddress) -> ForwardedPort? {
+    func conflictingForward(forUID uid: String, withPorts ports: [Service.Port], at address: IPAddress)
+        -> ForwardedPort?
+    {
         let found = all.filter { $0.address == address && $0.uid != uid && ports.contains($0.port) }
-        return found.first(where: \.evicts) ?? found.first
+        return found.first(where: \.justifiesEviction) ?? found.first
     }
 
     /// Stores the feature's report. Returns the addresses whose forwards have changed, ascending.
-    mutating func adopt(_ new: [ForwardedPort]) -> [IPAddress] {
+    mutating func replaceAll(with new: [ForwardedPort]) -> [IPAddress] {
         defer { ports = new }
         return Set(Set(all).symmetricDifference(new).map(\.address)).sorted()
     }
 
     /// Records the ports that the Service `old` no longer has in its version `new`, which is nil if it was deleted.
-    mutating func noteReleases(from old: Service?, to new: Service?, at now: Instant) {
+    mutating func recordReleasedPorts(from old: Service?, to new: Service?, at now: Instant) {
         guard ports != nil, let old, old.ingress != new?.ingress || old.ports != new?.ports else { return }
         releases = releases.drop { $0.at.duration(to: now) > Self.releaseMemory }
         for address in old.ingressAddresses {
@@ -55,40 +57,40 @@ struct ForwardedPorts {
     }
 
     /// Requires a new list of the Leases, since a Service may have released an address or a port.
-    mutating func doubt() { needsList = true }
+    mutating func markStale() { needsList = true }
 
     /// Lists the Leases, if that is needed.
-    mutating func list(through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func requestLeaseListIfStale(through outbox: inout Outbox, in turn: inout Turn) {
         guard ports != nil, needsList, !isListing else { return }
         (needsList, isListing) = (false, true)
-        outbox.send(.relist(.lease), for: .forwardsList, in: &turn)
+        outbox.send(.relist(.lease), for: .forwardedPortsList, in: &turn)
     }
 
     /// Handles the end of the list of the Leases. A failed one is repeated.
-    mutating func listed(_ outcome: Outcome) {
+    mutating func handleLeaseListResult(_ outcome: Outcome) {
         isListing = false
-        if !outcome.isDone { doubt() }
+        if !outcome.isDone { markStale() }
     }
 }
 
 extension Allocator {
     /// Stores the feature's report, and queues the Services that it affects.
-    mutating func adopt(_ ports: [ForwardedPort], at now: Instant) {
-        let changed = forwardedPorts.adopt(ports)
+    mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) {
+        let changed = forwardedPorts.replaceAll(with: ports)
         guard isLeader, !changed.isEmpty else { return }
-        dhcpLeases.review(at: now)
+        dhcpLeases.scheduleUnusedLeaseCheck(at: now)
         let waiting = assignments.reasons.filter { if case .forwarded = $0.value { true } else { false } }
         for key in waiting.keys.sorted() { assignments.queue.append(key) }
         for address in changed {
             wakeServices(waitingFor: address)
-            for key in book.occupants(of: address) { assignments.queue.append(key) }
+            for key in book.assignees(of: address) { assignments.queue.append(key) }
         }
     }
 
     /// See `ClusterView.exclusiveSince`. A Service that is created again under its name counts as the same.
-    func exclusiveSince(_ service: Service) -> Instant? {
+    func portsExclusiveSince(for service: Service) -> Instant? {
         let (key, addresses) = (service.metadata.key, service.ingressAddresses)
-        let others = addresses.flatMap(book.occupants).filter { $0 != key }.compactMap { book.entries[$0] }
+        let others = addresses.flatMap(book.assignees).filter { $0 != key }.compactMap { book.entries[$0] }
         guard others.allSatisfy({ !$0.sharing.ports.contains(where: service.ports.contains) }) else { return nil }
         let last = forwardedPorts.releases.last {
             $0.service != key && addresses.contains($0.address) && service.ports.contains($0.port)
@@ -97,14 +99,14 @@ extension Allocator {
     }
 
     /// Requests the DHCP leases of forwarded addresses that no Service has. Returns whether one of them is new.
-    mutating func keepForwardedLeases() -> Bool {
+    mutating func keepDHCPLeasesOfPortForwards() -> Bool {
         let count = dhcpLeases.entries.count
-        for port in forwardedPorts.all where book.occupants(of: port.address).isEmpty {
+        for port in forwardedPorts.all where book.assignees(of: port.address).isEmpty {
             // The annotation with the lease's name stays on a Service that has moved to another pool.
             guard let holder = port.lease, dhcpLeases.entries[holder] == nil, port.address.family == .ipv4,
                 let pool = pools.pool(holding: port.address) ?? pools.pools.first(where: \.isLeased), pool.isLeased
             else { continue }
-            dhcpLeases.ask(for: port.service, as: holder, pool: pool.name, of: port.address)
+            dhcpLeases.requestLease(for: port.service, as: holder, pool: pool.name, preferring: port.address)
         }
         return dhcpLeases.entries.count > count
     }

@@ -7,19 +7,19 @@ import Wire
 struct Renumbering {
     /// How long after the last change of this node's networks a network that was never deprecated counts as gone. After
     /// a link is back, several routers take their time to advertise theirs.
-    static let patience = Duration.seconds(10)
+    static let networkLossTimeout = Duration.seconds(10)
     /// How many former addresses a Service keeps beside its own.
     static let formerLimit = 2
 
     /// When the networks that pools follow changed last.
     var changedAt: Instant?
     /// The networks of the live nodes.
-    var networks: [Presence] = []
+    var networks: [NodeAttributes] = []
     /// When to check again the addresses whose network is gone.
     var reviewDue: Instant?
 
     /// Whether to check now the addresses whose network is gone. If so, clears `reviewDue`.
-    mutating func takeReview(at now: Instant) -> Bool {
+    mutating func popDueReview(at now: Instant) -> Bool {
         guard let due = reviewDue, due <= now else { return false }
         reviewDue = nil
         return true

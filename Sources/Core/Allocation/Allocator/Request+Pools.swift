@@ -12,26 +12,28 @@ extension Request {
             }
             throw .inNoPool(address, isLeasing: address.family == .ipv4 && pools.pools.contains(where: \.isLeased))
         }
-        if let name = pool, !holder.isCalled(name) { throw .notInPool(address, name) }
+        if let name = pool, !holder.matchesName(name) { throw .notInPool(address, name) }
         return holder
     }
 
-    fileprivate func check(in pools: Pools) throws(AllocationFailure) {
+    fileprivate func validate(against pools: Pools) throws(AllocationFailure) {
         // The network of a pool that follows an interface is known only on a node.
-        for address in addresses where pools.pool(hosting: address) == nil { _ = try pool(for: address, in: pools) }
-        if let name = pool, !pools.pools.contains(where: { $0.isCalled(name) }) { throw .unknownPool(name) }
+        for address in addresses where pools.pool(withHostPartOf: address) == nil {
+            _ = try pool(for: address, in: pools)
+        }
+        if let name = pool, !pools.pools.contains(where: { $0.matchesName(name) }) { throw .unknownPool(name) }
     }
 }
 
 extension Service {
     /// For `lbd check`: why `pools` cannot give the Service what it requests, and what lbd would ignore.
-    package func objections(to pools: Pools) -> [String] {
+    package func requestProblems(with pools: Pools) -> [String] {
         var found: [String]
-        switch wish(in: pools) {
+        switch parsedRequest(in: pools) {
         case .failure(let error): found = ["\(error.cause): \(error.cure)"]
         case .success(let request):
-            found = Array(remarks(on: request))
-            do throws(AllocationFailure) { try request.check(in: pools) } catch { found.append("\(error)") }
+            found = Array(ignoredSettingWarnings(for: request))
+            do throws(AllocationFailure) { try request.validate(against: pools) } catch { found.append("\(error)") }
         }
         // Flux or Helm has yet to fill in a variable.
         return found.filter { !$0.contains { "${".contains($0) } }

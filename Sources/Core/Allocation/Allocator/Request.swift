@@ -52,12 +52,12 @@ struct Request: Hashable {
     /// The pools whose `serviceAllocation` is for other Services.
     var closedPools: Set<String> = []
     /// The pools of which that is not known yet: the Service keeps an address of theirs, and gets no new one.
-    var doubtfulPools: Set<String> = []
+    var undecidedPools: Set<String> = []
     /// The parts of the request that are ignored, and why.
-    var unheeded: [Unheeded] = []
+    var ignoredParts: [IgnoredPart] = []
 
     /// A part of a Service's request that is ignored.
-    enum Unheeded: Hashable, CustomStringConvertible {
+    enum IgnoredPart: Hashable, CustomStringConvertible {
         /// 0.0.0.0 or ::, by which kube-vip is asked for an address of a DHCP server. It is honoured if there is a DHCP
         /// pool.
         case anyAddress(String)
@@ -83,32 +83,32 @@ struct Request: Hashable {
     init(_ service: Service, in pools: Pools) throws(RequestError) {
         families = service.families
         isSecondOptional = families.count > 1 && service.ipFamilyPolicy == .preferDual
-        pool = service.annotation(Annotation.pool)
+        pool = service.metalLBAnnotation(Annotation.pool)
         sharing = Sharing(service)
         uid = service.metadata.uid
-        unheeded = service.misspeltAnnotations.map(Unheeded.misspelt)
+        ignoredParts = service.misspeltAnnotations.map(IgnoredPart.misspelt)
         for index in pools.pools.indices {
             guard let allocation = pools.pools[index].allocation else { continue }
             let name = pools.pools[index].name
-            switch allocation.admits(service) {
+            switch allocation.allowsService(service) {
             case true?: break
             case false?: closedPools.insert(name)
-            case nil: doubtfulPools.insert(name)
+            case nil: undecidedPools.insert(name)
             }
         }
-        let field = service.loadBalancerIP.flatMap(Service.trimmed)
-        let annotation = service.annotation(Annotation.addresses)
+        let field = service.loadBalancerIP.flatMap(Service.trimmingWhitespace)
+        let annotation = service.metalLBAnnotation(Annotation.addresses)
         for text in [field, annotation].compactMap({ $0 }) {
-            let named = try read(text)
+            let named = try parseAddresses(text)
             guard addresses.allSatisfy({ old in named.allSatisfy { $0.family != old.family || $0 == old } }) else {
                 throw .twoWishes(field ?? "", annotation ?? "")
             }
             addresses += named.filter { !addresses.contains($0) }
         }
-        if addresses.isEmpty { heedOthers(service, in: pools) }
+        if addresses.isEmpty { readThirdPartyAddresses(of: service, in: pools) }
         if pool == nil, addresses.isEmpty, let leasing = pools.pools.first(where: \.isLeased) {
-            let others = unheeded.filter { if case .anyAddress = $0 { false } else { true } }
-            if others.count < unheeded.count { (pool, unheeded) = (leasing.name, others) }
+            let others = ignoredParts.filter { if case .anyAddress = $0 { false } else { true } }
+            if others.count < ignoredParts.count { (pool, ignoredParts) = (leasing.name, others) }
         }
         let wanted = families.compactMap { family in addresses.first { $0.family == family } }
         if wanted.isEmpty, !addresses.isEmpty, let text = field ?? annotation { throw .wrongFamily(text, families) }
@@ -116,12 +116,12 @@ struct Request: Hashable {
     }
 
     /// The addresses in `text`, at most one of either family, with commas or white space in between.
-    private mutating func read(_ text: String) throws(RequestError) -> [IPAddress] {
+    private mutating func parseAddresses(_ text: String) throws(RequestError) -> [IPAddress] {
         var found: [IPAddress] = []
         for word in Self.words(in: text) {
             guard let address = IPAddress(word) else { throw .badAddress(word) }
             guard address.rawValue != 0 else {
-                unheeded.append(.anyAddress(word))
+                ignoredParts.append(.anyAddress(word))
                 continue
             }
             guard !found.contains(address) else { continue }
@@ -133,14 +133,14 @@ struct Request: Hashable {
 
     /// Reads the addresses that annotations of other load balancers name, for people who move from those to lbd; if
     /// there are none, those in spec.externalIPs.
-    private mutating func heedOthers(_ service: Service, in pools: Pools) {
-        for annotation in Annotation.othersAddresses {
+    private mutating func readThirdPartyAddresses(of service: Service, in pools: Pools) {
+        for annotation in Annotation.thirdPartyAddresses {
             guard let text = service.text(ofAnnotation: annotation) else { continue }
             for word in Self.words(in: text) {
                 guard let address = IPAddress(word), pools.pool(holding: address) != nil else {
                     let isAny = IPAddress(word)?.rawValue == 0
-                    let remark = isAny ? Unheeded.anyAddress(word) : .inNoPool(word, annotation: annotation)
-                    if !unheeded.contains(remark) { unheeded.append(remark) }
+                    let remark = isAny ? IgnoredPart.anyAddress(word) : .inNoPool(word, annotation: annotation)
+                    if !ignoredParts.contains(remark) { ignoredParts.append(remark) }
                     continue
                 }
                 addresses.append(address)
@@ -161,23 +161,23 @@ struct Request: Hashable {
     /// Whether `address` may be one of the Service's.
     func allows(_ address: IPAddress, in pools: Pools) -> Bool {
         guard families.contains(address.family), let holder = pools.pool(holding: address),
-            !holder.isLeaving(address), !closedPools.contains(holder.name)
+            !holder.isDeprecatedAddress(address), !closedPools.contains(holder.name)
         else { return false }
         if let asked = addresses.first(where: { $0.family == address.family }) { return address == asked }
-        return pool.map(holder.isCalled) ?? true
+        return pool.map(holder.matchesName) ?? true
     }
 
     /// Whether the Service may get a new address of `pool`.
-    func mayUse(_ pool: Pool) -> Bool { !closedPools.contains(pool.name) && !doubtfulPools.contains(pool.name) }
+    func mayUse(_ pool: Pool) -> Bool { !closedPools.contains(pool.name) && !undecidedPools.contains(pool.name) }
 
     /// Whether the Service may get an address of `pool` that it does not name.
-    func isOffered(_ pool: Pool) -> Bool {
+    func allowsAutoAssignment(from pool: Pool) -> Bool {
         mayUse(pool)
-            && (self.pool.map(pool.isCalled) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
+            && (self.pool.map(pool.matchesName) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
     }
 
     /// Whether `held`, with at most one address per family, is what the Service requests.
-    func isMet(by held: [IPAddress], in pools: Pools) -> Bool {
+    func isSatisfied(by held: [IPAddress], in pools: Pools) -> Bool {
         let isEnough = held.count == families.count || isSecondOptional && !held.isEmpty
         return isEnough && held.allSatisfy { allows($0, in: pools) }
             && Set(held.map { pools.pool(holding: $0)?.name }).count <= 1
@@ -186,20 +186,20 @@ struct Request: Hashable {
 }
 
 /// What a Service asks for, valid or not. It is compared to see whether the Service has changed it.
-typealias Wish = Result<Request, RequestError>
+typealias ParsedRequest = Result<Request, RequestError>
 
 extension Service {
     /// The most warnings about one Service: each becomes an Event.
-    private static let remarkLimit = 8
+    private static let warningLimit = 8
 
     /// Warnings about the ignored parts of the Service's `request` and of its annotations for lbd.
-    func remarks(on request: Request?) -> ArraySlice<String> {
-        let ignored = request?.unheeded.map(\.description) ?? []
-        return (ignored + Spelling.unknownAnnotations(annotations.keys)).prefix(Self.remarkLimit)
+    func ignoredSettingWarnings(for request: Request?) -> ArraySlice<String> {
+        let ignored = request?.ignoredParts.map(\.description) ?? []
+        return (ignored + Spelling.unknownAnnotationWarnings(annotations.keys)).prefix(Self.warningLimit)
     }
 
     /// What the Service requests, given these pools, or why that is not valid.
-    func wish(in pools: Pools) -> Wish {
+    func parsedRequest(in pools: Pools) -> ParsedRequest {
         do throws(RequestError) {
             return .success(try Request(self, in: pools))
         } catch {

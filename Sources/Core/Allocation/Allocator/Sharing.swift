@@ -14,7 +14,7 @@ struct Sharing: Hashable {
     var misspelt: String?
 
     init(_ service: Service) {
-        key = service.annotation(Annotation.sharing) ?? Self.othersKey(of: service) ?? ""
+        key = service.metalLBAnnotation(Annotation.sharing) ?? Self.ciliumSharingKey(of: service) ?? ""
         ports = service.ports
         backend =
             service.isTrafficLocal
@@ -23,9 +23,9 @@ struct Sharing: Hashable {
     }
 
     /// The key that Cilium's annotations give; nil if there is none.
-    private static func othersKey(of service: Service) -> String? {
-        let key = Annotation.othersSharing.lazy.compactMap { service.text(ofAnnotation: $0) }.first
-        let isOpen = Annotation.othersNamespaces.contains { service.text(ofAnnotation: $0) != nil }
+    private static func ciliumSharingKey(of service: Service) -> String? {
+        let key = Annotation.ciliumSharingKeys.lazy.compactMap { service.text(ofAnnotation: $0) }.first
+        let isOpen = Annotation.ciliumCrossNamespace.contains { service.text(ofAnnotation: $0) != nil }
         return key.map { isOpen ? $0 : "\(service.metadata.key.namespace)/\($0)" }
     }
 

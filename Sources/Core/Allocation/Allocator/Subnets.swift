@@ -13,8 +13,8 @@ struct Subnets: Hashable {
     init() {}
 
     /// The networks of the nodes with these attributes; nil if none has a network, like a node without a link.
-    init?(_ attributes: some Collection<Presence>) {
-        isEverywhere = attributes.contains { $0.hasNamedInterface || $0.isAnywhere }
+    init?(_ attributes: some Collection<NodeAttributes>) {
+        isEverywhere = attributes.contains { $0.hasNamedInterface || $0.hasUnknownNetworks }
         guard isEverywhere || !attributes.allSatisfy(\.prefixes.isEmpty) else { return nil }
         for range in Set(attributes.flatMap(\.prefixes).map(\.range)).sorted() {
             guard let last = ranges.last, last.family == range.family, range.first <= last.last,
@@ -28,7 +28,7 @@ struct Subnets: Hashable {
     }
 
     /// The parts of `range` that a node can announce, ascending.
-    func parts(of range: AddressRange) -> [AddressRange] {
+    func coveredParts(of range: AddressRange) -> [AddressRange] {
         guard !isEverywhere else { return [range] }
         return ranges.filter { $0.family == range.family && $0.overlaps(range) }.compactMap {
             AddressRange(max($0.first, range.first), min($0.last, range.last))

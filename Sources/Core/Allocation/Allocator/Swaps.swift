@@ -12,22 +12,22 @@ struct Swaps {
     /// The Services that have addresses and wait for others that are in use, and those that wait for a reservation.
     private(set) var waiting: Set<ObjectKey> = []
     /// The addresses that the Services of the current swaps will have, as reservations.
-    var promises = AddressBook()
+    var reservations = AddressBook()
     /// Whether to plan anew.
     var isStale = false
 
     /// Whether the Service `key` takes part in a swap.
-    func includes(_ key: ObjectKey) -> Bool { promises.entries[key] != nil }
+    func includes(_ key: ObjectKey) -> Bool { reservations.entries[key] != nil }
 
     /// Adds the Service `key` if it is in a swap or `isBlocked`: it has addresses, and others have those it requests.
-    mutating func noteFailure(of key: ObjectKey, isBlocked: Bool) {
+    mutating func addWaitingService(_ key: ObjectKey, isBlocked: Bool) {
         guard isBlocked || includes(key) else { return }
         waiting.insert(key)
         isStale = true
     }
 
     /// Removes the Service `key`, which is reconciled again or is gone. A swap that includes it is planned anew.
-    mutating func reconsider(_ key: ObjectKey) {
+    mutating func removeWaitingService(_ key: ObjectKey) {
         waiting.remove(key)
         if includes(key) { isStale = true }
     }

@@ -16,7 +16,7 @@ struct WaitingList {
             if request.addresses.isEmpty {
                 self = .pool(
                     request.pool ?? "", request.families, sharingKey: request.sharing.key,
-                    closed: request.closedPools.union(request.doubtfulPools).sorted())
+                    closed: request.closedPools.union(request.undecidedPools).sorted())
             } else {
                 let others = request.families.filter { family in !request.addresses.contains { $0.family == family } }
                 self = .addresses(request.addresses, beside: others)
@@ -30,12 +30,13 @@ struct WaitingList {
         }
 
         /// Whether the members may be able to use the address `freed`, of `pool`.
-        fileprivate func isHelped(by freed: IPAddress, of pool: Pool) -> Bool {
+        fileprivate func isWaiting(for freed: IPAddress, of pool: Pool) -> Bool {
             switch self {
             case .addresses(let addresses, beside: let others):
                 addresses.contains(freed) || others.contains(freed.family)
             case .pool(let name, let families, _, let closed):
-                families.contains(freed.family) && (name.isEmpty || pool.isCalled(name)) && !closed.contains(pool.name)
+                families.contains(freed.family) && (name.isEmpty || pool.matchesName(name))
+                    && !closed.contains(pool.name)
             }
         }
 
@@ -56,7 +57,7 @@ struct WaitingList {
 
     private var queues: [Group: KeyQueue] = [:]
     private var groups: [ObjectKey: Group] = [:]
-    private var helped: Set<Group> = []
+    private var groupsToRetry: Set<Group> = []
     /// The Service that was last tried alone for its group. If it got no address after all, it keeps its place.
     private var lastTried: ObjectKey?
 
@@ -80,25 +81,25 @@ struct WaitingList {
     }
 
     /// Marks for a retry the groups that may use `address`, which was released, wholly or by one of its sharers.
-    mutating func freed(_ address: IPAddress, of pool: Pool) {
-        for group in queues.keys where group.isHelped(by: address, of: pool) { helped.insert(group) }
+    mutating func wakeGroups(waitingFor address: IPAddress, of pool: Pool) {
+        for group in queues.keys where group.isWaiting(for: address, of: pool) { groupsToRetry.insert(group) }
     }
 
     /// Marks for a retry the groups with this sharing key that request no specific address.
-    mutating func help(sharing key: String) {
+    mutating func wakeGroups(withSharingKey key: String) {
         for group in queues.keys {
-            if case .pool(_, _, sharingKey: key, _) = group { helped.insert(group) }
+            if case .pool(_, _, sharingKey: key, _) = group { groupsToRetry.insert(group) }
         }
     }
 
     /// Marks all groups for a retry.
-    mutating func helpAll() { helped.formUnion(queues.keys) }
+    mutating func wakeAllGroups() { groupsToRetry.formUnion(queues.keys) }
 
     /// Removes and returns the Services to try next: of a uniform group the first, of any other all. Empty if no group
     /// is marked for a retry.
-    mutating func popHelped() -> [ObjectKey] {
-        while let group = helped.min() {
-            helped.remove(group)
+    mutating func popServicesToRetry() -> [ObjectKey] {
+        while let group = groupsToRetry.min() {
+            groupsToRetry.remove(group)
             let keys = group.isUniform ? queues[group]?.popFirst().map { [$0] } : queues[group]?.popAll()
             if queues[group]?.isEmpty == true { queues[group] = nil }
             guard let keys, !keys.isEmpty else { continue }
@@ -110,8 +111,8 @@ struct WaitingList {
     }
 
     /// Marks `group` for a retry after a member got an address, since the next one may get one too.
-    mutating func succeeded(_ group: Group) {
-        if queues[group] != nil { helped.insert(group) }
+    mutating func wakeNext(in group: Group) {
+        if queues[group] != nil { groupsToRetry.insert(group) }
     }
 
     mutating func removeAll() {

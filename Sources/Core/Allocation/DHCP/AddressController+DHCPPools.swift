@@ -12,10 +12,10 @@ extension AddressController {
 
     /// Makes the DHCP pools hold the addresses that are leased now.
     package mutating func updateDHCPPools(_ state: ObservedState, in turn: inout Turn) {
-        guard config.leasingPool != nil else { return }
+        guard config.firstDHCPPool != nil else { return }
         config.leased = leasedAddresses(inPools: dhcpPoolNames, state)
-        guard let new = config.changed(from: pools) else { return }
-        allocator.followLeases(new)
+        guard let new = config.resolvedPools(ifDifferentFrom: pools) else { return }
+        allocator.applyDHCPPoolChanges(new)
         handlePoolsChanged(in: &turn)
     }
 
@@ -39,7 +39,7 @@ extension AddressController {
             let saved = state.lastKnown.remembered.keys.filter { $0.family == .ipv4 && !isInStaticPool($0) }
             held["", default: []].formUnion(saved)
         }
-        return allocator.dhcpLeases.completing(held)
+        return allocator.dhcpLeases.leasedAddressesByPool(merging: held)
     }
 
     /// The pool that `address` of `service` was leased for, or "" if that is not known; nil if it is not leased.
@@ -49,7 +49,7 @@ extension AddressController {
             return annotated ?? (service.annotations[Service.leaseAnnotation] == nil ? nil : "")
         }
         // A pool whose range is replaced by "dhcp" asks the server for the addresses in use.
-        return pool.isLeased ? annotated ?? pool.name : config.leasingPool == nil ? annotated : nil
+        return pool.isLeased ? annotated ?? pool.name : config.firstDHCPPool == nil ? annotated : nil
     }
 
     /// The pool of `address`, if that is leased.

@@ -31,27 +31,29 @@ extension AddressController {
     private static let apiService = ObjectKey(namespace: "default", name: "kubernetes")
 
     /// Whether there is a DHCP pool, or a lease that is left from one.
-    package var usesDHCP: Bool { config.leasingPool != nil || !allocator.dhcpLeases.isEmpty }
+    package var usesDHCP: Bool { config.firstDHCPPool != nil || !allocator.dhcpLeases.isEmpty }
 
     /// Whether this node holds the lease of `address`, or of its successor.
-    package func holdsDHCPLease(of address: IPAddress) -> Bool { allocator.dhcpLeases.includes(address) }
+    package func holdsDHCPLease(of address: IPAddress) -> Bool {
+        allocator.dhcpLeases.hasCurrentOrReplacedLease(for: address)
+    }
 
     /// Handles what the DHCP client reports about a lease.
     package mutating func handleDHCPReport(_ report: DHCP.Client.Report, _ state: ObservedState, in turn: inout Turn) {
-        if allocator.noteLease(report, in: &turn) { updateDHCPPools(state, in: &turn) }
+        if allocator.handleDHCPReport(report, in: &turn) { updateDHCPPools(state, in: &turn) }
     }
 
     /// Has the leases verified if `report` shows that the gateway is back, since it may have lost them.
     package mutating func verifyLeasesIfGatewayReturned(_ report: Resolver.Report, at now: Instant) {
-        allocator.dhcpLeases.hear(report, at: now)
+        allocator.dhcpLeases.handleGatewayProbe(report, at: now)
     }
 
     /// Brings the leases up to date with the pools and the Services, and saves them.
     package mutating func syncDHCPLeases(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn) {
         let clusterID = state.cluster.services[Self.apiService]?.metadata.uid ?? ""
         allocator.dhcpLeases.clusterID = clusterID
-        guard allocator.dhcpLeases.follow(pools, and: state.cluster, in: turn) else { return }
-        if allocator.dhcpLeases.moveToPresentPools() { updateDHCPPools(state, in: &turn) }
+        guard allocator.dhcpLeases.syncWithPools(pools, and: state.cluster, in: turn) else { return }
+        if allocator.dhcpLeases.moveLeasesOfRenamedPools() { updateDHCPPools(state, in: &turn) }
         let holders = allocator.dhcpLeases.history.holders
         store.setDHCPLeases(Saved.Leases(clusterID: holders.isEmpty ? "" : clusterID, holders: holders), at: turn.now)
     }
@@ -68,82 +70,93 @@ extension AddressController {
             selectDHCPInterface(state, in: &turn)
             keepSavedLeases(of: announced, state.lastKnown, in: &turn)
             checkRouterIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
-        } else if state.lifecycle.isCurrent, allocator.isLeader || state.cluster.allowsNoLeader || isDisputed {
+        } else if state.lifecycle.isCurrent, allocator.isLeader || state.cluster.preventsLeaderElection || isDisputed {
             selectDHCPInterface(state, in: &turn)
             if !allocator.isLeader { keepLeasesOfOwnAddresses(announced, state.cluster, in: &turn) }
             checkRouterIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
-            if allocator.releaseLeases(for: state.cluster, in: &turn) { updateDHCPPools(state, in: &turn) }
+            if allocator.releaseUnusedDHCPLeases(for: state.cluster, in: &turn) { updateDHCPPools(state, in: &turn) }
         } else {
-            allocator.dhcpLeases.abandon(in: &turn)
+            allocator.dhcpLeases.stopRenewingAll(in: &turn)
         }
-        if allocator.dhcpLeases.takeAbandoned() { updateDHCPPools(state, in: &turn) }
+        if allocator.dhcpLeases.popStoppedRenewingFlag() { updateDHCPPools(state, in: &turn) }
     }
 
     private mutating func selectDHCPInterface(_ state: ObservedState, in turn: inout Turn) {
-        let place = state.networks.place(of: state.nodeAddresses, gateways: Set(state.gateways.byInterface.keys))
-        allocator.dhcpLeases.use(place, name: place.flatMap { state.networks.name(of: $0.interfaceIndex) }, in: &turn)
+        let place = state.networks.dhcpInterface(
+            nodeAddresses: state.nodeAddresses, gateways: Set(state.gateways.byInterface.keys))
+        allocator.dhcpLeases.setInterface(
+            place, name: place.flatMap { state.networks.interfaceName(of: $0.interfaceIndex) }, in: &turn)
     }
 
-    private mutating func keepSavedLeases(of announced: [IPAddress: Announcement], _ saved: Saved, in turn: inout Turn) {
+    private mutating func keepSavedLeases(of announced: [IPAddress: Announcement], _ saved: Saved, in turn: inout Turn)
+    {
         var keys: Set<ObjectKey> = []
         for (address, holder) in saved.leases.holders.sorted(by: { $0.key < $1.key }) where announced[address] != nil {
             guard let pool = dhcpPool(of: address), let key = saved.remembered[address]?.first else { continue }
             keys.insert(key)
-            allocator.dhcpLeases.ask(for: key, as: holder, pool: pool.name, of: address)
+            allocator.dhcpLeases.requestLease(for: key, as: holder, pool: pool.name, preferring: address)
         }
-        allocator.dhcpLeases.abandon(allBut: keys, in: &turn)
+        allocator.dhcpLeases.stopRenewing(allBut: keys, in: &turn)
     }
 
     /// Keeps the leases of all `announced` addresses while there can be no leader, else of the disputed ones.
     private mutating func keepLeasesOfOwnAddresses(
         _ announced: [IPAddress: Announcement], _ cluster: Cluster, in turn: inout Turn
     ) {
-        let addresses = cluster.allowsNoLeader ? Array(announced.keys) : allocator.dhcpLeases.disputes.addresses
+        let addresses = cluster.preventsLeaderElection ? Array(announced.keys) : allocator.dhcpLeases.disputes.addresses
         var keys: Set<ObjectKey> = []
         for address in addresses.sorted() where dhcpPool(of: address) != nil {
             for key in announced[address]?.services ?? [] {
                 keys.insert(key)
                 guard let service = cluster.services[key] else { continue }
                 let former = self.addresses(of: service).former
-                if !former.contains(address) { allocator.keepLease(of: address, for: service) }
+                if !former.contains(address) { allocator.keepDHCPLease(of: address, for: service) }
                 for old in former {
-                    if let pool = dhcpPool(of: old) { allocator.dhcpLeases.noteFormer(old, of: pool.name, at: turn.now) }
+                    if let pool = dhcpPool(of: old) {
+                        allocator.dhcpLeases.recordReplacedAddress(old, of: pool.name, at: turn.now)
+                    }
                 }
             }
         }
-        allocator.dhcpLeases.abandon(allBut: keys, in: &turn)
+        allocator.dhcpLeases.stopRenewing(allBut: keys, in: &turn)
     }
 
     /// Probes the gateway and verifies the withdrawn leases, to find out whether the router has lost its leases.
-    private mutating func checkRouterIfDue(_ gateways: Gateways, isWithdrawn: (IPAddress) -> Bool, in turn: inout Turn) {
-        guard !allocator.dhcpLeases.entries.isEmpty, allocator.dhcpLeases.gateway.isDue(at: turn.now) else { return }
+    private mutating func checkRouterIfDue(_ gateways: Gateways, isWithdrawn: (IPAddress) -> Bool, in turn: inout Turn)
+    {
+        guard !allocator.dhcpLeases.entries.isEmpty, allocator.dhcpLeases.gateway.popDueProbe(at: turn.now) else {
+            return
+        }
         if let index = allocator.dhcpLeases.place?.interfaceIndex, let address = gateways.byInterface[index]?.min() {
-            allocator.dhcpLeases.gateway.ask(ScopedAddress(address, on: index), in: &turn)
+            allocator.dhcpLeases.gateway.sendProbe(to: ScopedAddress(address, on: index), in: &turn)
         }
         // The owner of such an address has seen a host that this node may never see.
         for address in allocator.dhcpLeases.entries.values.compactMap(\.address).filter(isWithdrawn).sorted() {
-            allocator.dhcpLeases.dispute(address, claimedBy: nil, at: turn.now)
+            allocator.dhcpLeases.verifyDisputedLease(of: address, claimedBy: nil, at: turn.now)
         }
         for address in allocator.dhcpLeases.former.keys.filter(isWithdrawn).sorted() {
-            allocator.dhcpLeases.disputes.lookForHost(at: address, now: turn.now)
+            allocator.dhcpLeases.disputes.scheduleARPProbe(for: address, now: turn.now)
         }
     }
 
     // MARK: Other hosts
 
     /// Another `host` uses `address`. If that is leased to a Service, asks the DHCP server whose it is.
-    package mutating func verifyLease(of address: IPAddress, usedBy host: MACAddress, _ state: ObservedState, at now: Instant)
+    package mutating func verifyLease(
+        of address: IPAddress, usedBy host: MACAddress, _ state: ObservedState, at now: Instant
+    )
         -> LeaseVerdict
     {
         let services = assignees(of: address).compactMap { state.cluster.services[$0] }
         guard state.lifecycle.isCurrent, !services.isEmpty, dhcpPool(of: address) != nil else { return .ours }
         let isReplaced = services.contains { addresses(of: $0).former.contains(address) }
-        guard allocator.dhcpLeases.isLost(address) || isReplaced else {
-            allocator.dhcpLeases.dispute(address, claimedBy: host, at: now)
-            return allocator.dhcpLeases.disputes.isOpen(address) ? .pending : .ours
+        guard allocator.dhcpLeases.isRefusedOrReplaced(address) || isReplaced else {
+            allocator.dhcpLeases.verifyDisputedLease(of: address, claimedBy: host, at: now)
+            return allocator.dhcpLeases.disputes.isAwaitingServerReply(for: address) ? .pending : .ours
         }
-        allocator.dhcpLeases.disputes.end(address)
-        return .lost(mustReassign: allocator.isLeader && !allocator.dhcpLeases.isOver(address, at: now))
+        allocator.dhcpLeases.disputes.removeDispute(over: address)
+        return .lost(
+            mustReassign: allocator.isLeader && !allocator.dhcpLeases.isReplacedAddressExpired(address, at: now))
     }
 
     /// Takes a leased `address` from its Services, because it is another `host`'s.
@@ -152,21 +165,21 @@ extension AddressController {
     ) {
         guard let pool = dhcpPool(of: address) else { return }
         // Should the server offer the address again, it is probed first.
-        _ = allocator.note(.used(by: host), about: address, at: turn.now)
-        allocator.dhcpLeases.surrender(address, of: pool.name, at: turn.now)
+        _ = allocator.recordProbeResult(.used(by: host), for: address, at: turn.now)
+        allocator.dhcpLeases.yieldToOtherHost(address, of: pool.name, at: turn.now)
         updateDHCPPools(state, in: &turn)
     }
 
     /// Probes the addresses whose lease is lost, since the host that has one now may send nothing by itself.
     package mutating func probeLostLeases(_ state: ObservedState, in turn: inout Turn) {
-        for address in allocator.dhcpLeases.disputes.takeSearches(at: turn.now) where state.settings.probes {
-            if let probe = state.networks.scoped(address) { turn.emit(.network(.ask(probe))) }
+        for address in allocator.dhcpLeases.disputes.popDueARPProbes(at: turn.now) where state.settings.probes {
+            if let probe = state.networks.scopedToInterface(address) { turn.emit(.network(.ask(probe))) }
         }
     }
 
     /// Removes and returns the disputes to pass to `resolveLeaseDispute`, ascending.
     package mutating func drainEndedLeaseDisputes(at now: Instant) -> [EndedDispute] {
-        allocator.dhcpLeases.disputes.takeSettled(at: now)
+        allocator.dhcpLeases.disputes.drainResolvedDisputes(at: now)
     }
 
     /// Keeps an address unless the server has refused it: clients know it, and the other host will be refused once it
@@ -175,17 +188,17 @@ extension AddressController {
         _ dispute: EndedDispute, isWithdrawn: Bool, _ state: ObservedState, in turn: inout Turn
     ) -> LeaseRequest? {
         let address = dispute.address
-        guard !allocator.dhcpLeases.isLost(address) else { return nil }
+        guard !allocator.dhcpLeases.isRefusedOrReplaced(address) else { return nil }
         guard isWithdrawn else { return dispute.station.map(LeaseRequest.defend) }
         guard dispute.isConfirmed, allocator.isLeader, let pool = dhcpPool(of: address) else { return nil }
         guard state.settings.withdraws else {
             let text = "the DHCP server confirms the lease of \(address): it is announced again"
-            turn.record(.notice, .contested, text, address: address)
+            turn.log(.notice, .contested, text, address: address)
             return .restore
         }
         // The settings forbid to keep the address, and the router has others.
         _ = allocator.dhcpLeases.decline(address, in: &turn)
-        allocator.dhcpLeases.surrender(address, of: pool.name, at: turn.now)
+        allocator.dhcpLeases.yieldToOtherHost(address, of: pool.name, at: turn.now)
         updateDHCPPools(state, in: &turn)
         return nil
     }

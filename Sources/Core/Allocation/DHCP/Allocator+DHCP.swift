@@ -16,63 +16,63 @@ extension Allocator {
 
     /// The lease of `pool` for the Service `key`: that of its sharing key, unless it conflicts with another Service at
     /// that address; otherwise its own. A missing lease is requested.
-    mutating func lease(of pool: String, for request: Request, of key: ObjectKey) -> LeaseState {
+    mutating func findOrRequestDHCPLease(inPool pool: String, for request: Request, of key: ObjectKey) -> LeaseState {
         let shared = request.sharing.key.isEmpty ? [] : ["key:\(request.sharing.key)"]
-        for holder in shared + [dhcpLeases.ownHolder(of: key)] {
+        for holder in shared + [dhcpLeases.unsharedHolderName(for: key)] {
             guard let address = dhcpLeases.entries[holder]?.address else {
-                dhcpLeases.ask(for: key, as: holder, pool: pool)
+                dhcpLeases.requestLease(for: key, as: holder, pool: pool)
                 return dhcpLeases.entries[holder]?.isUnanswered == true ? .refused : .awaited
             }
-            if book.rival(of: key, at: address, sharing: request.sharing) == nil { return .has(address) }
+            if book.conflictingService(for: key, at: address, sharing: request.sharing) == nil { return .has(address) }
         }
         return .refused
     }
 
     /// Keeps the leases of the addresses that `service` has, also those that an earlier leader has got.
-    mutating func keepLeases(_ holdings: Holdings, of service: Service, in turn: inout Turn) {
+    mutating func maintainDHCPLeases(_ holdings: AssignedAddresses, of service: Service, in turn: inout Turn) {
         for address in holdings.current where !mutations.contains(.abandonsLeases) {
-            keepLease(of: address, for: service)
+            keepDHCPLease(of: address, for: service)
         }
         for address in holdings.former where address.family == .ipv4 {
             if let pool = pools.pool(holding: address), pool.isLeased {
-                dhcpLeases.noteFormer(address, of: pool.name, at: turn.now)
+                dhcpLeases.recordReplacedAddress(address, of: pool.name, at: turn.now)
             }
         }
         // An expired address leaves the status even if no other one can be assigned yet. A write of the successor
         // replaces this one.
-        let former = holdings.former.filter { !dhcpLeases.isOver($0, at: turn.now) }
+        let former = holdings.former.filter { !dhcpLeases.isReplacedAddressExpired($0, at: turn.now) }
         guard former.count < holdings.former.count else { return }
         assignments.pending[service.metadata.key] = Assignments.Pending(
-            base: service.metadata, addresses: holdings.current + former + holdings.gone, news: [],
+            base: service.metadata, addresses: holdings.current + former + holdings.gone, addressesToReport: [],
             replacesForeign: false)
     }
 
     /// Keeps the lease of `address`, which `service` has, if the address is from a DHCP pool.
-    mutating func keepLease(of address: IPAddress, for service: Service) {
+    mutating func keepDHCPLease(of address: IPAddress, for service: Service) {
         guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
         let key = service.metadata.key
         let holder = dhcpLeases.holder(of: address) ?? service.text(ofAnnotation: Service.leaseAnnotation)
-        dhcpLeases.ask(for: key, as: holder ?? key.description, pool: pool.name, of: address)
+        dhcpLeases.requestLease(for: key, as: holder ?? key.description, pool: pool.name, preferring: address)
     }
 
     /// Releases the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
-    mutating func releaseLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
+    mutating func releaseUnusedDHCPLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
         guard isLeader, forwardedPorts.isComplete else { return false }
-        var hasChanged = keepForwardedLeases()
+        var hasChanged = keepDHCPLeasesOfPortForwards()
         let forwarded = Set(forwardedPorts.all.compactMap { dhcpLeases.holder(of: $0.address) ?? $0.lease })
         let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
-        let hasReleased = dhcpLeases.release(keeping: forwarded, in: &turn) { key, entry in
+        let hasReleased = dhcpLeases.releaseUnusedLeases(keeping: forwarded, in: &turn) { key, entry in
             guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted else {
                 return false
             }
             let held = service.ingressAddresses.filter { $0.family == .ipv4 && pools.pool(holding: $0) != nil }
             if let address = entry.address, held.contains(address) { return true }
-            return held.allSatisfy(former.contains) && Self.mayLease(for: service, in: pools)
+            return held.allSatisfy(former.contains) && Self.acceptsDHCPAddress(service, in: pools)
         }
-        for address in former.sorted() where dhcpLeases.isOver(address, at: turn.now) {
-            let keys = book.occupants(of: address)
+        for address in former.sorted() where dhcpLeases.isReplacedAddressExpired(address, at: turn.now) {
+            let keys = book.assignees(of: address)
             if keys.isEmpty {
-                dhcpLeases.forget(address)
+                dhcpLeases.forgetReplacedAddress(address)
                 hasChanged = true
             }
             for key in keys { assignments.queue.append(key) }
@@ -81,19 +81,21 @@ extension Allocator {
     }
 
     /// Whether a leased address would be what `service` asks for.
-    private static func mayLease(for service: Service, in pools: Pools) -> Bool {
-        guard case .success(let request) = service.wish(in: pools), request.families.contains(.ipv4),
+    private static func acceptsDHCPAddress(_ service: Service, in pools: Pools) -> Bool {
+        guard case .success(let request) = service.parsedRequest(in: pools), request.families.contains(.ipv4),
             !request.addresses.contains(where: { $0.family == .ipv4 })
         else { return false }
         return pools.pools.contains { pool in
-            pool.isLeased && !request.closedPools.contains(pool.name) && pool.isCalled(request.pool ?? pool.name)
+            pool.isLeased && !request.closedPools.contains(pool.name) && pool.matchesName(request.pool ?? pool.name)
         }
     }
 
     /// Handles a report of the DHCP client, and queues its Services. Returns whether the leased addresses changed.
-    mutating func noteLease(_ report: DHCP.Client.Report, in turn: inout Turn) -> Bool {
-        let services = dhcpLeases.note(report, in: &turn)
-        if case .granted(_, let address, _, _) = report { conflictDetection.reconsider(.v4(address), at: turn.now) }
+    mutating func handleDHCPReport(_ report: DHCP.Client.Report, in turn: inout Turn) -> Bool {
+        let services = dhcpLeases.handleClientReport(report, in: &turn)
+        if case .granted(_, let address, _, _) = report {
+            conflictDetection.allowReprobeIfUsed(.v4(address), at: turn.now)
+        }
         if isLeader { for key in services.sorted() { assignments.queue.append(key) } }
         return !services.isEmpty
     }

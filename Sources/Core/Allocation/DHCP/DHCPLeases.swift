@@ -11,9 +11,9 @@ import Wire
 /// short time, to learn whose address it is.
 struct DHCPLeases {
     /// How long a lease that no Service needs is kept: charts delete Services and create them anew.
-    private static let patience = Duration.seconds(10)
+    private static let releaseDelay = Duration.seconds(10)
     /// How long an address is announced beside its successor if it is not known how long its lease lasts.
-    private static let formerTime = Duration.seconds(600)
+    private static let replacedAddressLifetime = Duration.seconds(600)
 
     /// Whose name a lease is in: `NAMESPACE/NAME` of a Service, `NAMESPACE/NAME/NAMESPACE` if the router knows another
     /// one by the name alone, or `key:KEY` for all that share an address by this key.
@@ -53,7 +53,7 @@ struct DHCPLeases {
     /// The pools that the leases were last compared with.
     private var pools: [Pool] = []
     private(set) var history = LeaseHistory()
-    private var hasAbandoned = false
+    private var hasStoppedRenewing = false
     var gateway = GatewayWatch()
     var disputes = LeaseDisputes()
 
@@ -62,12 +62,12 @@ struct DHCPLeases {
 
     var nextDeadlines: [Instant?] { [reviewDue, gateway.dueAt] + disputes.nextDeadlines }
 
-    private func identity(of holder: Holder, named name: String) -> DHCP.Identity {
+    private func clientIdentity(of holder: Holder, hostName name: String) -> DHCP.Identity {
         DHCP.Identity(digest: SHA256.digest(Array("\(clusterID)\n\(holder)".utf8)), hostName: name)
     }
 
     /// Sets the interface on which the DHCP client sends its requests, and its `name`.
-    mutating func use(_ new: DHCP.Place?, name: String?, in turn: inout Turn) {
+    mutating func setInterface(_ new: DHCP.Place?, name: String?, in turn: inout Turn) {
         interface = name
         guard new != place else { return }
         place = new
@@ -75,13 +75,15 @@ struct DHCPLeases {
     }
 
     /// Queues a request for a lease for the Service `key` in the name of `holder`, if possible of `address`.
-    mutating func ask(for key: ObjectKey, as holder: Holder, pool: String, of address: IPAddress? = nil) {
+    mutating func requestLease(
+        for key: ObjectKey, as holder: Holder, pool: String, preferring address: IPAddress? = nil
+    ) {
         if entries[holder] != nil {
             entries[holder]?.services.insert(key)
             return
         }
-        let isLong = holder == Self.longHolder(of: key)
-        var identity = identity(of: holder, named: isLong ? "\(key.name)-\(key.namespace)" : key.name)
+        let isLong = holder == Self.namespacedHolderName(for: key)
+        var identity = clientIdentity(of: holder, hostName: isLong ? "\(key.name)-\(key.namespace)" : key.name)
         identity.checksName = holder == key.description
         var entry = Entry(identity: identity, pool: pool, services: [key])
         entry.address = address
@@ -93,47 +95,50 @@ struct DHCPLeases {
     }
 
     /// Hands the new requests to the DHCP client.
-    mutating func sendRequests(in turn: inout Turn) {
+    mutating func sendQueuedRequests(in turn: inout Turn) {
         for request in requests { turn.emit(.dhcp(request)) }
         requests = []
     }
 
     /// The holder name for a lease that the Service `key` does not share. Two devices of one name would displace each
     /// other in the router's list, so the second one's name includes its namespace.
-    func ownHolder(of key: ObjectKey) -> Holder {
-        let (short, long) = (key.description, Self.longHolder(of: key))
+    func unsharedHolderName(for key: ObjectKey) -> Holder {
+        let (short, long) = (key.description, Self.namespacedHolderName(for: key))
         if entries[short] != nil { return short }
         let isTaken = takenNames.contains(key.name) || entries.values.contains { $0.identity.hostName == key.name }
         return entries[long] != nil || isTaken ? long : short
     }
 
-    private static func longHolder(of key: ObjectKey) -> Holder { "\(key)/\(key.namespace)" }
+    private static func namespacedHolderName(for key: ObjectKey) -> Holder { "\(key)/\(key.namespace)" }
 
     /// The holder of the lease of `address`; nil if it is not leased.
     func holder(of address: IPAddress) -> Holder? { entries.first { $0.value.address == address }?.key }
 
     /// Whether this node holds the lease of `address`, or of its successor.
-    func includes(_ address: IPAddress) -> Bool { former[address] != nil || holder(of: address) != nil }
+    func hasCurrentOrReplacedLease(for address: IPAddress) -> Bool {
+        former[address] != nil || holder(of: address) != nil
+    }
 
     /// Whether the server has refused `address`, or replaced it by another.
-    func isLost(_ address: IPAddress) -> Bool {
+    func isRefusedOrReplaced(_ address: IPAddress) -> Bool {
         former[address] != nil || entries.values.contains { $0.address == address && $0.isRefused }
     }
 
     /// Asks the server whether `address`, which `macAddress` claims, is still ours, unless that was done lately.
-    mutating func dispute(_ address: IPAddress, claimedBy macAddress: MACAddress?, at now: Instant) {
-        guard disputes.begin(address, claimedBy: macAddress, at: now), let holder = holder(of: address) else { return }
+    mutating func verifyDisputedLease(of address: IPAddress, claimedBy macAddress: MACAddress?, at now: Instant) {
+        guard disputes.openDispute(over: address, claimedBy: macAddress, at: now), let holder = holder(of: address)
+        else { return }
         if let entry = entries[holder] { requests.append(.verify(entry.identity)) }
     }
 
     /// Handles the result of an ARP probe. If the gateway is back, verifies all leases: it may have lost them.
-    mutating func hear(_ report: ARP.Resolver.Report, at now: Instant) {
-        guard gateway.hear(report, at: now) else { return }
+    mutating func handleGatewayProbe(_ report: ARP.Resolver.Report, at now: Instant) {
+        guard gateway.handleProbeResult(report, at: now) else { return }
         requests += entries.sorted { $0.key < $1.key }.map { .verify($0.value.identity) }
     }
 
     /// Applies a report of the DHCP client. Returns the affected Services; empty if nothing has changed.
-    mutating func note(_ report: DHCP.Client.Report, in turn: inout Turn) -> Set<ObjectKey> {
+    mutating func handleClientReport(_ report: DHCP.Client.Report, in turn: inout Turn) -> Set<ObjectKey> {
         switch report {
         case .nameTaken(let identity):
             takenNames.insert(identity.hostName)
@@ -144,7 +149,7 @@ struct DHCPLeases {
                 return []
             }
             entries[holder]?.isRefused = true
-            disputes.lookForHost(at: address, now: turn.now)
+            disputes.scheduleARPProbe(for: address, now: turn.now)
             return []
         case .unanswered(let identity):
             guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
@@ -155,7 +160,7 @@ struct DHCPLeases {
             guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
             if !isInOwnName, !isInNodesName {
                 isInNodesName = true
-                turn.record(
+                turn.log(
                     .notice, .leasedInNodesName,
                     "the DHCP server answers only requests with this node's own MAC address: a switch or access point "
                         + "drops those with another MAC address, so the router may list Services under this node"
@@ -164,11 +169,11 @@ struct DHCPLeases {
             let address = IPAddress.v4(granted)
             let isNew = entry.address != address
             if isNew, let old = entry.address {
-                former[old] = (entry.pool, entry.until ?? turn.now.advanced(by: Self.formerTime))
+                former[old] = (entry.pool, entry.until ?? turn.now.advanced(by: Self.replacedAddressLifetime))
                 reviewDue = .earlier(reviewDue, former[old]?.until)
-                disputes.lookForHost(at: old, now: turn.now)
+                disputes.scheduleARPProbe(for: old, now: turn.now)
             }
-            disputes.confirm(address, at: turn.now)
+            disputes.recordServerConfirmation(of: address, at: turn.now)
             former[address] = nil
             entry.address = address
             entry.until = until
@@ -180,16 +185,16 @@ struct DHCPLeases {
     }
 
     /// Records that a Service has `address` beside its present one, because an earlier leader moved it.
-    mutating func noteFormer(_ address: IPAddress, of pool: String, at now: Instant) {
+    mutating func recordReplacedAddress(_ address: IPAddress, of pool: String, at now: Instant) {
         guard former[address] == nil else { return }
-        let until = now.advanced(by: Self.formerTime)
+        let until = now.advanced(by: Self.replacedAddressLifetime)
         former[address] = (pool, until)
         reviewDue = .earlier(reviewDue, until)
-        disputes.lookForHost(at: address, now: now)
+        disputes.scheduleARPProbe(for: address, now: now)
     }
 
     /// Leaves `address` of `pool` to another host: its Services lose it now, whether they have another one or not.
-    mutating func surrender(_ address: IPAddress, of pool: String, at now: Instant) {
+    mutating func yieldToOtherHost(_ address: IPAddress, of pool: String, at now: Instant) {
         if let holder = holder(of: address) { entries[holder]?.address = nil }
         former[address] = (pool, now)
     }
@@ -203,17 +208,17 @@ struct DHCPLeases {
     }
 
     /// Updates the cached pools and the history, if the pools or the Services have changed. Returns whether either has.
-    mutating func follow(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
+    mutating func syncWithPools(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
         let isChanged = new.pools != pools || turn.changes.contains(.services)
         pools = new.pools
         guard isChanged else { return false }
-        history.follow(cluster, leasedFrom: new, at: turn.now)
-        review(at: turn.now)
+        history.updateFromServices(in: cluster, leasedFrom: new, at: turn.now)
+        scheduleUnusedLeaseCheck(at: turn.now)
         return true
     }
 
     /// Gives the leases of a pool that was renamed to the first leased pool. Returns whether there were any.
-    mutating func moveToPresentPools() -> Bool {
+    mutating func moveLeasesOfRenamedPools() -> Bool {
         let names = pools.filter(\.isLeased).map(\.name)
         guard let successor = names.first else { return false }
         let moved = entries.filter { !names.contains($0.value.pool) }.keys
@@ -224,21 +229,21 @@ struct DHCPLeases {
     }
 
     /// Schedules a check of whether the leases are still needed.
-    mutating func review(at now: Instant) {
+    mutating func scheduleUnusedLeaseCheck(at now: Instant) {
         guard !entries.isEmpty || history.hasEnded else { return }
-        reviewDue = .earlier(reviewDue, now.advanced(by: Self.patience))
+        reviewDue = .earlier(reviewDue, now.advanced(by: Self.releaseDelay))
     }
 
     /// Releases the leases that no Service needs, if that check is due. Returns whether there was one, or a replaced
     /// address has expired.
-    mutating func release(
+    mutating func releaseUnusedLeases(
         keeping kept: Set<Holder>, in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
     ) -> Bool {
         guard let due = reviewDue, due <= turn.now else { return false }
         takenNames = []
         // The previous leader may have stopped before it released these.
-        for (holder, address) in history.takeEnded(at: turn.now) where entries[holder] == nil {
-            let identity = identity(of: holder, named: "")
+        for (holder, address) in history.drainEndedLeases(at: turn.now) where entries[holder] == nil {
+            let identity = clientIdentity(of: holder, hostName: "")
             requests += [.lease(identity, of: address), .release(identity)]
         }
         var hasChanged = false
@@ -258,26 +263,28 @@ struct DHCPLeases {
     }
 
     /// Forgets an address that a server has replaced, once no Service has it.
-    mutating func forget(_ address: IPAddress) { former[address] = nil }
+    mutating func forgetReplacedAddress(_ address: IPAddress) { former[address] = nil }
 
     /// Whether `address`, which a server has replaced, is to be dropped now.
-    func isOver(_ address: IPAddress, at now: Instant) -> Bool { former[address].map { $0.until <= now } ?? false }
+    func isReplacedAddressExpired(_ address: IPAddress, at now: Instant) -> Bool {
+        former[address].map { $0.until <= now } ?? false
+    }
 
     /// Leaves the leases of all but these Services to other nodes.
-    mutating func abandon(allBut keys: Set<ObjectKey>, in turn: inout Turn) {
+    mutating func stopRenewing(allBut keys: Set<ObjectKey>, in turn: inout Turn) {
         for (holder, entry) in entries.filter({ $0.value.services.isDisjoint(with: keys) }).sorted(by: {
             $0.key < $1.key
         }) {
             entries[holder] = nil
             holders[entry.identity.hardwareAddress] = nil
-            hasAbandoned = true
+            hasStoppedRenewing = true
             turn.emit(.dhcp(.forget(entry.identity)))
         }
     }
 
     /// Forgets all leases without releasing them: another node renews them.
-    mutating func abandon(in turn: inout Turn) {
-        if !entries.isEmpty || !former.isEmpty { hasAbandoned = true }
+    mutating func stopRenewingAll(in turn: inout Turn) {
+        if !entries.isEmpty || !former.isEmpty { hasStoppedRenewing = true }
         former = [:]
         gateway = GatewayWatch()
         guard !entries.isEmpty else { return }
@@ -289,14 +296,14 @@ struct DHCPLeases {
     }
 
     /// Whether leases were left to other nodes since the last call. Their addresses are then read from the Services.
-    mutating func takeAbandoned() -> Bool {
-        defer { hasAbandoned = false }
-        return hasAbandoned
+    mutating func popStoppedRenewingFlag() -> Bool {
+        defer { hasStoppedRenewing = false }
+        return hasStoppedRenewing
     }
 
     /// Adds what this node knows as the leader to the addresses that the Services have, by pool. An address that a
     /// Service has stays in the pool that `held` names, which may be about to replace the one that it was leased for.
-    func completing(_ held: [String: Set<IPAddress>]) -> [String: LeasedAddresses] {
+    func leasedAddressesByPool(merging held: [String: Set<IPAddress>]) -> [String: LeasedAddresses] {
         func pools(of address: IPAddress, otherwise pool: String) -> [String] {
             let names = held.filter { $0.value.contains(address) }.keys
             return names.isEmpty ? [pool] : Array(names)

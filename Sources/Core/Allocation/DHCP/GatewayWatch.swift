@@ -12,28 +12,28 @@ struct GatewayWatch {
     /// How many probes in a row use the short interval.
     private static let repeatLimit = 100
 
-    private var question: ScopedAddress?
+    private var probedGateway: ScopedAddress?
     /// How many probes in a row had no reply.
     private var misses = 0
     private(set) var dueAt: Instant?
 
     /// Whether a probe is due. If so, schedules the next one.
-    mutating func isDue(at now: Instant) -> Bool {
+    mutating func popDueProbe(at now: Instant) -> Bool {
         guard dueAt ?? now <= now else { return false }
         dueAt = now.advanced(by: Self.period)
         return true
     }
 
     /// Sends an ARP request for the gateway.
-    mutating func ask(_ gateway: ScopedAddress, in turn: inout Turn) {
-        question = gateway
+    mutating func sendProbe(to gateway: ScopedAddress, in turn: inout Turn) {
+        probedGateway = gateway
         turn.emit(.network(.ask(gateway)))
     }
 
     /// Handles a reply or the end of a probe, also of one that was sent for another reason. Returns whether the gateway
     /// is back.
-    mutating func hear(_ report: Resolver.Report, at now: Instant) -> Bool {
-        guard report.question == question else { return false }
+    mutating func handleProbeResult(_ report: Resolver.Report, at now: Instant) -> Bool {
+        guard report.question == probedGateway else { return false }
         switch report {
         case .answered:
             defer { misses = 0 }

@@ -21,7 +21,7 @@ struct LeaseHistory {
     var hasEnded: Bool { !ended.isEmpty }
 
     /// Records the leases that the Services have now, and those that have ended.
-    mutating func follow(_ cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
+    mutating func updateFromServices(in cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
         var new: [DHCPLeases.Holder: IPv4Address] = [:]
         for service in cluster.services.values where service.isLoadBalancer {
             guard let holder = service.text(ofAnnotation: Service.leaseAnnotation) else { continue }
@@ -43,7 +43,7 @@ struct LeaseHistory {
     }
 
     /// Removes and returns the leases that have ended lately, in the order of their holders.
-    mutating func takeEnded(at now: Instant) -> [(holder: DHCPLeases.Holder, address: IPv4Address)] {
+    mutating func drainEndedLeases(at now: Instant) -> [(holder: DHCPLeases.Holder, address: IPv4Address)] {
         defer { ended = [:] }
         return ended.filter { $0.value.at.duration(to: now) < Self.lifetime }.sorted { $0.key < $1.key }
             .map { ($0.key, $0.value.address) }

@@ -73,7 +73,7 @@ struct Leadership {
     }
 
     /// Whether `key` is that of the leader's Lease.
-    func concerns(_ key: ObjectKey) -> Bool { key == self.key }
+    func isLeaderLease(_ key: ObjectKey) -> Bool { key == self.key }
 
     // MARK: The fence
 
@@ -83,7 +83,7 @@ struct Leadership {
     }
 
     /// Steps down if the deadline has passed, and drops the connections so that no earlier write is sent afterwards.
-    mutating func enforceDeadline(in turn: inout Turn) {
+    mutating func stepDownIfRenewalOverdue(in turn: inout Turn) {
         guard let deadline, deadline <= turn.now else { return }
         turn.emit(.dropConnections(reason: "the leader's Lease was not renewed in time"))
         stepDown(because: "could not renew the Lease in time", in: &turn)
@@ -91,13 +91,13 @@ struct Leadership {
 
     private mutating func stepDown(because reason: String, in turn: inout Turn) {
         role = .follower
-        plan(in: &turn)
-        turn.record(.warning, .leadershipLost, "no longer the leader: \(reason)")
+        scheduleAcquireAttempt(in: &turn)
+        turn.log(.warning, .leadershipLost, "no longer the leader: \(reason)")
     }
 
     // MARK: Watch events
 
-    mutating func observe(_ new: Lease, in turn: inout Turn) {
+    mutating func handleLeaseUpdate(_ new: Lease, in turn: inout Turn) {
         if let lease, new.metadata.isOlder(than: lease.metadata) { return }
         hasSeenLease = true
         let hasChanged = new != lease
@@ -108,23 +108,23 @@ struct Leadership {
             guard new.holderIdentity != identity else { return }
             stepDown(because: "the Lease is held by \"\(new.holderIdentity)\"", in: &turn)
         } else {
-            plan(in: &turn)
+            scheduleAcquireAttempt(in: &turn)
         }
     }
 
-    mutating func vanished(in turn: inout Turn) {
+    mutating func handleLeaseDeleted(in turn: inout Turn) {
         lease = nil
         if holdsLease { stepDown(because: "the Lease was deleted", in: &turn) }
-        plan(in: &turn)
+        scheduleAcquireAttempt(in: &turn)
     }
 
     /// Starts the election. Called when all lists are complete for the first time, so the Lease's state is known.
-    mutating func begin(in turn: inout Turn) {
-        plan(in: &turn)
+    mutating func startElection(in turn: inout Turn) {
+        scheduleAcquireAttempt(in: &turn)
     }
 
     /// Schedules the next attempt to acquire the Lease.
-    private mutating func plan(in turn: inout Turn) {
+    private mutating func scheduleAcquireAttempt(in turn: inout Turn) {
         let soon = turn.rng.jittered(.milliseconds(100), by: 1)
         switch lease?.holderIdentity {
         case nil, "", identity: nextAttempt = turn.now.advanced(by: soon)
@@ -137,7 +137,9 @@ struct Leadership {
     /// Advances the role, and acquires or renews the Lease if that is due. `isReady`: this daemon may take part.
     /// `isYielding`: another controller allocates. When that controller is gone, it counts as a former leader: its last
     /// writes take effect first, then the Services are listed.
-    mutating func act(isReady: Bool, isYielding: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func acquireOrRenewIfDue(
+        isReady: Bool, isYielding: Bool, through outbox: inout Outbox, in turn: inout Turn
+    ) {
         if isYielding, holdsLease {
             // Writes that were decided before the controller was seen, as after a freeze, must not be sent.
             if isLeader, outbox.statusCount > 0 {
@@ -152,13 +154,13 @@ struct Leadership {
         guard isReady, !isRetired, attempt == nil, let due = nextAttempt, due <= turn.now else { return }
         nextAttempt = turn.now.advanced(by: turn.rng.jittered(timing.retryPeriod, by: 0.2))
         if holdsLease {
-            renew(through: &outbox, in: &turn)
+            renewLease(through: &outbox, in: &turn)
         } else {
-            acquire(through: &outbox, in: &turn)
+            tryAcquireLease(through: &outbox, in: &turn)
         }
     }
 
-    private mutating func acquire(through outbox: inout Outbox, in turn: inout Turn) {
+    private mutating func tryAcquireLease(through outbox: inout Outbox, in turn: inout Turn) {
         guard var new = lease else {
             attempt = .acquire(settling: hasSeenLease ? timing.requestTimeout : nil)
             let fresh = Lease(
@@ -175,39 +177,39 @@ struct Leadership {
         // A Lease that was released is free at once: its holder had no write under way. If an earlier daemon on this
         // node holds it, that daemon may have one.
         let isForgetful = holder == identity && mutations.contains(.forgetsFormerWrites)
-        attempt = .acquire(settling: holder.isEmpty || isForgetful ? nil : writeLimit(in: new))
+        attempt = .acquire(settling: holder.isEmpty || isForgetful ? nil : holderWriteTimeout(in: new))
         new.holderIdentity = identity
         new.durationSeconds = durationSeconds
         new.transitions += holder == identity ? 0 : 1
         outbox.send(.updateLease(new, acquiring: holder != identity), for: .controllerLease, in: &turn)
     }
 
-    private mutating func renew(through outbox: inout Outbox, in turn: inout Turn) {
+    private mutating func renewLease(through outbox: inout Outbox, in turn: inout Turn) {
         guard var lease else { return }
         lease.durationSeconds = durationSeconds
         attempt = .renew
         outbox.send(.updateLease(lease, acquiring: false), for: .controllerLease, in: &turn)
     }
 
-    private var durationSeconds: Int { Int((timing.renewDeadline + writeLimit).components.seconds) }
+    private var durationSeconds: Int { Int((timing.renewDeadline + writeTimeout).components.seconds) }
 
     /// How long after it was sent a write of this leader may come into effect.
-    var writeLimit: Duration { hasSlowWrites ? timing.slowRequestTimeout : timing.requestTimeout }
+    var writeTimeout: Duration { hasSlowWrites ? timing.slowRequestTimeout : timing.requestTimeout }
 
     /// The write timeout of the leader that holds `lease`, as the Lease states it.
-    private func writeLimit(in lease: Lease) -> Duration {
+    private func holderWriteTimeout(in lease: Lease) -> Duration {
         let stated = Duration.seconds(lease.durationSeconds) - timing.renewDeadline
         return min(max(stated, timing.requestTimeout), timing.slowRequestTimeout)
     }
 
     /// Records that a write takes longer than `requestTimeout`: from now on the Lease states the longer timeout.
-    mutating func noteSlowWrite() {
+    mutating func recordSlowWrite() {
         hasSlowWrites = true
     }
 
     /// Releases the Lease, so that the next leader begins without a wait. Call it only when no write of this leader can
     /// still take effect.
-    mutating func release(through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func releaseLease(through outbox: inout Outbox, in turn: inout Turn) {
         guard attempt == nil, var lease, holdsLease else { return }
         attempt = .release
         isRetired = true
@@ -215,17 +217,17 @@ struct Leadership {
         lease.holderIdentity = ""
         lease.durationSeconds = 1
         outbox.send(.updateLease(lease, acquiring: false), for: .controllerLease, in: &turn)
-        turn.record(.info, .leadershipLost, "no longer the leader: handed over")
+        turn.log(.info, .leadershipLost, "no longer the leader: handed over")
     }
 
     /// Ends all attempts to acquire or renew the Lease; `releaseLease` may follow.
-    mutating func retire() {
+    mutating func stopAcquiringAndRenewing() {
         isRetired = true
     }
 
     /// Handles a quorum list of the Services that was requested at `sentAt`. Returns whether this daemon leads from now
     /// on.
-    mutating func listed(sentAt: Instant) -> Bool {
+    mutating func becomeLeaderAfterList(sentAt: Instant) -> Bool {
         guard case .listing(let since) = role, since <= sentAt else { return false }
         role = .leader
         return true
@@ -238,19 +240,19 @@ struct Leadership {
 
     // MARK: Write results
 
-    mutating func finished(_ sent: Outbox.Sent, _ outcome: Outcome, in turn: inout Turn) {
+    mutating func handleWriteResult(_ sent: Outbox.InFlightWrite, _ outcome: Outcome, in turn: inout Turn) {
         let attempt = self.attempt
         self.attempt = nil
         switch outcome {
         case .done(let metadata):
-            accept(sent.write, metadata, at: turn.now)
+            applyWriteToCachedLease(sent.write, metadata, at: turn.now)
             switch attempt {
-            case .acquire(let settling): acquired(sentAt: sent.sentAt, settling: settling, in: &turn)
+            case .acquire(let settling): handleLeaseAcquired(sentAt: sent.sentAt, settling: settling, in: &turn)
             case .renew where holdsLease: renewedAt = max(renewedAt, sent.sentAt)
             case .renew, .release, nil: break
             }
         case .notFound where holdsLease:
-            vanished(in: &turn)
+            handleLeaseDeleted(in: &turn)
         case .busy(let after?):
             nextAttempt = turn.now.advanced(by: min(after, timing.retryPeriod))
         case .forbidden, .rejected, .notFound:
@@ -262,7 +264,7 @@ struct Leadership {
     }
 
     /// Applies a successful write to the known Lease, unless the watch has already shown something newer.
-    private mutating func accept(_ write: Write?, _ metadata: ObjectMeta?, at now: Instant) {
+    private mutating func applyWriteToCachedLease(_ write: Write?, _ metadata: ObjectMeta?, at now: Instant) {
         guard var written = write?.lease, let metadata else { return }
         if let lease, metadata.isOlder(than: lease.metadata) { return }
         written.metadata = metadata
@@ -272,12 +274,12 @@ struct Leadership {
         observedAt = now
     }
 
-    private mutating func acquired(sentAt: Instant, settling: Duration?, in turn: inout Turn) {
+    private mutating func handleLeaseAcquired(sentAt: Instant, settling: Duration?, in turn: inout Turn) {
         guard let lease, lease.holderIdentity == identity, !isRetired else { return }
         renewedAt = sentAt
         hasSlowWrites = false
         role = settling.map { Role.settling(until: turn.now.advanced(by: $0)) } ?? .listing(since: turn.now)
-        turn.record(.notice, .leadershipGained, "this node is now the leader: it assigns addresses to Services")
+        turn.log(.notice, .leadershipGained, "this node is now the leader: it assigns addresses to Services")
     }
 
     /// When `acquireOrRenewIfDue` or `stepDownIfRenewalOverdue` has something to do.
@@ -290,7 +292,7 @@ struct Leadership {
 
 extension Leadership {
     /// The broken invariants by which two nodes could lead at once. Always empty after an event.
-    func violations(at now: Instant) -> [String] {
+    func invariantViolations(at now: Instant) -> [String] {
         guard holdsLease else { return [] }
         var violations: [String] = []
         if lease?.holderIdentity != identity { violations.append("leads without the Lease") }

@@ -14,7 +14,7 @@ struct AddressesInUse {
         var description: String { "\(address) of the Service \"\(service)\"" }
 
         /// Why pools without this address are refused, and how to fix that.
-        var refusal: String {
+        var refusalMessage: String {
             "\(self) would no longer be in any pool: keep it in one until the Service has another address (annotate it "
                 + "with metallb.io/address-pool or metallb.io/loadBalancerIPs), or delete the Service"
         }
@@ -30,7 +30,7 @@ struct AddressesInUse {
         pools = book.pools
         for service in services {
             let key = service.metadata.key
-            let held = Standing(of: service, in: pools, beside: book.obstacles).addresses
+            let held = AssignmentState(of: service, in: pools, beside: book.reservedAddresses).addresses
             for address in held + (book.entries[key]?.reserved ?? []) {
                 let pool = pools.pool(holding: address)
                 let isRouted = pool?.advertisements.isEmpty == false && !pools.peers.isEmpty
@@ -41,18 +41,18 @@ struct AddressesInUse {
     }
 
     /// The uses whose address is in none of the `new` pools, ascending by Service.
-    func orphans(of new: Pools) -> [Use] {
-        uses.filter { new.index(holding: $0.address) == nil }
+    func usesOutside(_ new: Pools) -> [Use] {
+        uses.filter { new.poolIndex(containing: $0.address) == nil }
             .sorted { ($0.service, $0.address) < ($1.service, $1.address) }
     }
 
     /// The first protected use outside the `new` pools whose pool is kept beside IPAddressPools.
-    func firstStaying(orphanOf new: Pools) -> Use? {
-        orphans(of: new).first { $0.isProtected && pools.pool(holding: $0.address)?.staysBesideResources == true }
+    func firstConfigMapUse(outside new: Pools) -> Use? {
+        usesOutside(new).first { $0.isProtected && pools.pool(holding: $0.address)?.isKeptBesideResources == true }
     }
 
     /// The first use that no node would announce with the `new` pools, because it would have no L2Advertisement.
-    func firstMuted(by new: Pools) -> Use? {
+    func firstLosingL2Advertisement(in new: Pools) -> Use? {
         uses.lazy.filter { use in
             use.isProtected && pools.pool(holding: use.address)?.l2Advertisements.isEmpty == false
                 && new.pool(holding: use.address)?.l2Advertisements.isEmpty == true

@@ -14,16 +14,17 @@ extension AddressBook {
     func networkProblems(of pools: Pools, subnets: Subnets?) -> [PoolNetworkProblem] {
         var problems: [PoolNetworkProblem] = []
         for pool in pools.pools {
-            for (address, reason) in obstacles.inside(pool) {
-                let other = !reason.isFinal && !occupants(of: address).isEmpty ? "other " : ""
-                let text = "the pool \"\(pool.name)\" contains \(address), which is \(reason): no \(other)Service gets it"
+            for (address, reason) in reservedAddresses.entries(in: pool) {
+                let other = !reason.forcesReassignment && !assignees(of: address).isEmpty ? "other " : ""
+                let text =
+                    "the pool \"\(pool.name)\" contains \(address), which is \(reason): no \(other)Service gets it"
                 problems.append(
                     .init(
-                        id: .addressBarred, priority: reason.isMistake ? .warning : .notice, address: address,
+                        id: .addressBarred, priority: reason.isMisconfiguration ? .warning : .notice, address: address,
                         text: text))
             }
             guard pool.announcementProtocol == .layer2, let subnets else { continue }
-            for range in pool.ranges where subnets.parts(of: range).isEmpty {
+            for range in pool.ranges where subnets.coveredParts(of: range).isEmpty {
                 let text =
                     "no node has an address in the network of \(range) (pool \"\(pool.name)\"), so no node can "
                     + "announce its addresses: check `interfaces.include` in lbd.yaml"

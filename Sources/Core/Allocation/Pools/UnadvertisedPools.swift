@@ -5,27 +5,29 @@ import Wire
 /// The active pools that no advertisement selects.
 struct UnadvertisedPools {
     /// How long that may last until it is reported: people apply one object after the other.
-    private static let grace = Duration.seconds(10)
+    private static let reportDelay = Duration.seconds(10)
 
     private var dueAt: [String: Instant] = [:]
-    private var told: Set<String> = []
+    private var reported: Set<String> = []
 
     /// Starts or cancels the report timers for the `pools` that have become active.
-    mutating func note(_ pools: Pools, at now: Instant) {
+    mutating func update(from pools: Pools, at now: Instant) {
         let names = Set(pools.pools.filter { !$0.isAnnounced }.map(\.name))
-        told.formIntersection(names)
+        reported.formIntersection(names)
         dueAt = dueAt.filter { names.contains($0.key) }
-        for name in names.subtracting(told) where dueAt[name] == nil { dueAt[name] = now.advanced(by: Self.grace) }
+        for name in names.subtracting(reported) where dueAt[name] == nil {
+            dueAt[name] = now.advanced(by: Self.reportDelay)
+        }
     }
 
     /// Reports the pools whose timer has expired, with a Kubernetes Event for each that is among these `objects`.
-    mutating func tell(on objects: [String: ObjectMeta], in turn: inout Turn) {
+    mutating func recordDueWarningEvents(on objects: [String: ObjectMeta], in turn: inout Turn) {
         for name in dueAt.filter({ $0.value <= turn.now }).keys.sorted() {
             dueAt[name] = nil
-            told.insert(name)
+            reported.insert(name)
             guard let object = objects[name] else { continue }
             let message = "No L2Advertisement or BGPAdvertisement selects this pool, so its addresses are not announced"
-            turn.tell(
+            turn.recordEvent(
                 EventRecord(
                     kind: .ipAddressPool, object: object, level: .warning, reason: "NotAdvertised", message: message))
         }
@@ -34,6 +36,6 @@ struct UnadvertisedPools {
     var nextDeadline: Instant? { dueAt.values.min() }
 
     var problems: [String] {
-        told.sorted().map { "no L2Advertisement selects the pool \"\($0)\", so its addresses are not announced" }
+        reported.sorted().map { "no L2Advertisement selects the pool \"\($0)\", so its addresses are not announced" }
     }
 }

@@ -8,7 +8,7 @@ package struct AssignmentStatus: Sendable {
     /// The Service.
     package let service: Service
     /// The addresses that lbd has given it.
-    package let assigned: Holdings
+    package let assigned: AssignedAddresses
     /// Why it has no address, or not what it asks for.
     package let problem: String?
     /// The same for a Service without any address of lbd's.
@@ -25,19 +25,19 @@ extension AddressController {
     private static let takeoverTime = Duration.seconds(60)
 
     /// A Service, what it has, and what it asks for; nil if that is not valid.
-    private typealias Case = (service: Service, standing: Standing, request: Request?)
+    private typealias Case = (service: Service, standing: AssignmentState, request: Request?)
 
     /// The status of each Service that lbd serves, ascending. `waitTime` says how long one has been without an address.
     package func assignmentStatuses(
-        waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: Nodes, at now: Instant
+        waitTime: (ObjectKey) -> Duration?, _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) -> [AssignmentStatus] {
         let cases = state.cluster.services.keys.sorted().compactMap { key -> Case? in
             guard let service = state.cluster.services[key], state.settings.serves(service) else { return nil }
-            return (service, allocator.standing(of: service), try? service.wish(in: pools).get())
+            return (service, allocator.assignmentState(of: service), try? service.parsedRequest(in: pools).get())
         }
         // Most Services have what they ask for, and there may be thousands. Only the others get a trial decision.
         let open = state.lifecycle.isCurrent || isLeader ? cases.filter { !isSatisfied($0) }.map(\.service) : []
-        let failures = allocator.reasons(for: open, at: now)
+        let failures = allocator.allocationFailures(for: open, at: now)
         let isMetalLBAnnouncing = isMetalLBAnnouncing(state, nodes)
         return cases.map { one in
             let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
@@ -55,25 +55,25 @@ extension AddressController {
                     of: one.service, failure, problem: $0, isNew: isNew, isMetalLBAnnouncing: isMetalLBAnnouncing)
             }
             return AssignmentStatus(
-                service: one.service, assigned: one.standing.holdings, problem: problem, outage: outage,
-                warning: one.service.remarks(on: one.request).first)
+                service: one.service, assigned: one.standing.assigned, problem: problem, outage: outage,
+                warning: one.service.ignoredSettingWarnings(for: one.request).first)
         }
     }
 
     /// Whether the Service has what it asks for, and has it alone.
     private func isSatisfied(_ one: Case) -> Bool {
         guard case .holds(let holdings) = one.standing, holdings.former.isEmpty, holdings.gone.isEmpty,
-            one.request?.isMet(by: holdings.current, in: allocator.pools) == true
+            one.request?.isSatisfied(by: holdings.current, in: allocator.pools) == true
         else { return false }
         return holdings.current.allSatisfy {
-            allocator.book.occupants(of: $0).count == 1 && allocator.book.obstacles[$0] == nil
+            allocator.book.assignees(of: $0).count == 1 && allocator.book.reservedAddresses[$0] == nil
         }
     }
 
     /// Says that a node or a gateway has an address of `service` too.
     private func reservedAddressProblem(of service: Service) -> String? {
         for address in service.ingressAddresses {
-            if let obstacle = allocator.book.obstacles[address], obstacle.isMistake {
+            if let obstacle = allocator.book.reservedAddresses[address], obstacle.isMisconfiguration {
                 return "\(address) is \(obstacle)"
             }
         }
@@ -85,13 +85,15 @@ extension AddressController {
         guard allocator.hasPools else { return "there are no pools yet" }
         let (service, standing) = (one.service, one.standing)
         // Another node is in the address's network, though this one is not.
-        if standing.holdings.gone.contains(where: allocator.isReached) { return nil }
+        if standing.assigned.gone.contains(where: allocator.hasLiveNodeInNetwork) { return nil }
         if standing == .vacant, service.isBeingDeleted { return "it is being deleted" }
         if let reason { return reason.description }
         if standing == .foreign {
             return "lbd did not assign its address: another controller did, or its pool was removed"
         }
-        if let request = one.request, request.isMet(by: standing.holdings.current, in: allocator.pools) { return nil }
+        if let request = one.request, request.isSatisfied(by: standing.assigned.current, in: allocator.pools) {
+            return nil
+        }
         if allocator.isYielding, let controller = allocator.metalLB.controller {
             return "MetalLB's controller (pod \(controller)) assigns the addresses, and has not assigned it one"
         }
@@ -111,7 +113,7 @@ extension AddressController {
         if !service.ingress.isEmpty {
             guard !allocator.isYielding, !isMetalLBAnnouncing else { return nil }
             if allocator.hasPools, reason == nil || reason == .foreignStatus {
-                let advice = AllocationFailure.foreignStatus.remedy(for: key)
+                let advice = AllocationFailure.foreignStatus.doctorAdvice(for: key)
                 let held = "its status has node addresses, so k3s's ServiceLB probably holds it"
                 return .init(.foreignStatus, cause: allocator.hasNodeAddress(service) ? held : cause, advice: advice)
             }
@@ -119,7 +121,7 @@ extension AddressController {
         let state: Overview.Outage.State = isNew ? .pending : .down
         switch reason {
         case let failure?:
-            let advice = failure.remedy(for: key)
+            let advice = failure.doctorAdvice(for: key)
             let outage: Overview.Outage =
                 switch failure {
                 // Only the leader knows whether its requests go unanswered, or another controller clears the status.
@@ -131,12 +133,12 @@ extension AddressController {
                         advice: "lbd doctor on the leader says which. \(advice)")
                 case .unleased(_, on: _, let isUnanswered):
                     .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
-                case _ where failure.isBrief: .init(.noAddress, state, cause: cause, advice: advice)
+                case _ where failure.isTransient: .init(.noAddress, state, cause: cause, advice: advice)
                 default: .init(.noAddress, cause: cause, advice: advice)
                 }
             return outage
         case nil where allocator.isYielding:
-            let advice = Advice("See MetalLB's Events:", key.kubectl("describe"))
+            let advice = Advice("See MetalLB's Events:", key.kubectlServiceCommand("describe"))
             return .init(.noAddress, state, cause: problem, advice: advice)
         case nil where allocator.pools.pools.isEmpty:
             let advice = Advice("Create an IPAddressPool and an L2Advertisement, or run:", "sudo lbd enroll --dhcp")
@@ -145,7 +147,8 @@ extension AddressController {
             let advice = "Check that a node with lbd reaches the API server, and has no `allocate: never` in lbd.yaml."
             return .init(.noAddress, state, cause: problem, advice: advice)
         case nil:
-            let advice = Advice("Run lbd doctor on the leader, or see the Service's Events:", key.kubectl("describe"))
+            let advice = Advice(
+                "Run lbd doctor on the leader, or see the Service's Events:", key.kubectlServiceCommand("describe"))
             return .init(.noAddress, state, cause: problem, advice: advice)
         }
     }
@@ -153,7 +156,8 @@ extension AddressController {
     // MARK: Services of other load balancers
 
     /// The Services of type LoadBalancer that lbd does not serve, ascending.
-    package func ignoredServiceOverviews(waitTime: (ObjectKey) -> Duration?, _ state: ObservedState) -> [Overview.Other] {
+    package func ignoredServiceOverviews(waitTime: (ObjectKey) -> Duration?, _ state: ObservedState) -> [Overview.Other]
+    {
         state.cluster.services.values.filter { $0.isLoadBalancer && !state.settings.serves($0) }
             .sorted { $0.metadata.key < $1.metadata.key }.map { service in
                 let key = service.metadata.key
@@ -175,7 +179,7 @@ extension AddressController {
                 "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
                 + "\(other) in lbd.yaml"
         }
-        return service.ingressAddresses.allSatisfy(allocator.pools.isOurs)
+        return service.ingressAddresses.allSatisfy(allocator.pools.isPoolAddress)
             ? "its loadBalancerClass is \(other): lbd takes it over if that load balancer does not serve it"
             : "its loadBalancerClass is \(other), and its address is in no pool: lbd takes it over once a pool "
                 + "contains the address"
@@ -190,7 +194,9 @@ extension AddressController {
             return .init(
                 .otherClass, waitTime ?? Self.takeoverTime < Self.takeoverTime ? .pending : .down,
                 cause: "\(what), and neither that load balancer nor lbd has given it an address yet",
-                advice: Advice("lbd takes it over after 30 s. If it does not, see the Events:", key.kubectl("describe"))
+                advice: Advice(
+                    "lbd takes it over after 30 s. If it does not, see the Events:",
+                    key.kubectlServiceCommand("describe"))
             )
         }
         let own = settings.loadBalancerClass.map { "with loadBalancerClass \($0)" } ?? "without a loadBalancerClass"

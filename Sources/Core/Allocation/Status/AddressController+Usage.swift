@@ -6,13 +6,13 @@ import Wire
 /// How full the pools are, and what is wrong with them. It only reads.
 extension AddressController {
     /// Whether newer pools, or a part of them, were refused.
-    package var hasRefusedPools: Bool { config.problem != nil || config.mistakes.summary != nil }
+    package var hasRefusedPools: Bool { config.problem != nil || config.configProblems.summary != nil }
 
     /// Says how many Services wait for a free address; nil if none does.
-    package var exhaustionProblem: String? { allocator.shortage }
+    package var exhaustionProblem: String? { allocator.exhaustionProblem }
 
     /// The IPAddressPools by their names; empty while there are none.
-    package var poolObjects: [String: ObjectMeta] { config.objects }
+    package var poolObjects: [String: ObjectMeta] { config.poolObjects }
 
     /// The namespace that they are in.
     package var poolObjectNamespace: String? { config.resourcesNamespace }
@@ -23,8 +23,10 @@ extension AddressController {
     }
 
     /// What is wrong with the pools and the assignments, the worst first.
-    package func problems(_ state: ObservedState, _ nodes: Nodes) -> [String] {
-        var problems = [config.problem.map { "new pools refused: \($0)" }, config.mistakes.summary].compactMap { $0 }
+    package func problems(_ state: ObservedState, _ nodes: ClusterMembership) -> [String] {
+        var problems = [config.problem.map { "new pools refused: \($0)" }, config.configProblems.summary].compactMap {
+            $0
+        }
         problems += config.unadvertised.problems
         if isMetalLBAnnouncing(state, nodes), let node = independentSpeakerNode(state, nodes) {
             problems.append(
@@ -61,8 +63,10 @@ extension AddressController {
         return book.pools.pools.enumerated().map { index, pool in
             let used = book.usedCounts[index].total
             let capacity = book.capacities[index]
-            let conflicts = allocator.conflictDetection.used.filter { pool.contains($0.address) }
-            let reservedCount = book.obstacles.inside(pool).count { book.occupants(of: $0.address).isEmpty }
+            let conflicts = allocator.conflictDetection.usedByOtherHosts.filter { pool.contains($0.address) }
+            let reservedCount = book.reservedAddresses.entries(in: pool).count {
+                book.assignees(of: $0.address).isEmpty
+            }
             return Overview.Pool(
                 name: pool.name, protocol: pool.announcementProtocol.rawValue, autoAssign: pool.isAutoAssigned,
                 addresses: (pool.isLeased ? ["dhcp"] : []) + pool.ranges.map(\.description)
@@ -77,7 +81,7 @@ extension AddressController {
     }
 
     private func reservedAddresses(in pool: Pool) -> [Overview.Reserved]? {
-        let reserved = allocator.book.obstacles.inside(pool).map { address, reason in
+        let reserved = allocator.book.reservedAddresses.entries(in: pool).map { address, reason in
             Overview.Reserved(address: address.description, reason: reason.description)
         }
         return reserved.isEmpty ? nil : reserved

@@ -6,7 +6,7 @@ import Wire
 /// goes when the last of them does. A change costs the same however many routes there are.
 struct RouteTable {
     /// What one address contributes to the routes.
-    struct Share: Hashable {
+    struct AddressRoutes: Hashable {
         /// The Services that have the address, ascending.
         var services: [ObjectKey]
         /// One for each advertisement of the pool.
@@ -21,71 +21,73 @@ struct RouteTable {
         var peers: Set<String> = []
     }
 
-    private(set) var shares: [IPAddress: Share] = [:]
+    private(set) var routesByAddress: [IPAddress: AddressRoutes] = [:]
     /// Since when each address has been announced.
-    private(set) var since: [IPAddress: Instant] = [:]
+    private(set) var announcedSince: [IPAddress: Instant] = [:]
     private var tally = ServiceTally()
     /// The number of Services that are announced.
     var serviceCount: Int { tally.count }
     private(set) var routes: [Prefix: PeerPaths] = [:]
     /// A route, and how many addresses contribute it.
-    private struct Demand: Hashable {
+    private struct CountedRoute: Hashable {
         var route: Route
         var count = 1
     }
 
     /// The distinct routes of each prefix of several addresses. Those of a single address are in `routesByAddress`.
-    private var demands: [Prefix: [Demand]] = [:]
+    private var aggregates: [Prefix: [CountedRoute]] = [:]
     /// The previous paths of the prefixes that were touched since the last `drainChanges`.
-    private var before: [Prefix: PeerPaths?] = [:]
+    private var routesBeforeChanges: [Prefix: PeerPaths?] = [:]
 
     /// Sets the routes of `address`; nil for none. Returns the old ones.
     @discardableResult
-    mutating func set(_ share: Share?, for address: IPAddress, at now: Instant) -> Share? {
-        let old = shares[address]
+    mutating func setRoutes(_ share: AddressRoutes?, for address: IPAddress, at now: Instant) -> AddressRoutes? {
+        let old = routesByAddress[address]
         guard old != share else { return old }
-        shares[address] = share
-        since[address] = share == nil ? nil : since[address] ?? now
+        routesByAddress[address] = share
+        announcedSince[address] = share == nil ? nil : announcedSince[address] ?? now
         tally.replace(old?.services ?? [], by: share?.services ?? [])
         guard old?.routes != share?.routes else { return old }
-        for route in share?.routes ?? [] { ask(for: route) }
-        for route in old?.routes ?? [] { stopAsking(for: route) }
-        for prefix in Set(((share?.routes ?? []) + (old?.routes ?? [])).map(\.prefix)) { update(prefix) }
+        for route in share?.routes ?? [] { retainAggregate(route) }
+        for route in old?.routes ?? [] { releaseAggregate(route) }
+        for prefix in Set(((share?.routes ?? []) + (old?.routes ?? [])).map(\.prefix)) { recomputePaths(for: prefix) }
         return old
     }
 
-    private mutating func ask(for route: Route) {
+    private mutating func retainAggregate(_ route: Route) {
         guard route.prefix.range.count > 1 else { return }
-        if let index = demands[route.prefix]?.firstIndex(where: { $0.route == route }) {
-            demands[route.prefix]?[index].count += 1
+        if let index = aggregates[route.prefix]?.firstIndex(where: { $0.route == route }) {
+            aggregates[route.prefix]?[index].count += 1
         } else {
-            demands[route.prefix, default: []].append(Demand(route: route))
+            aggregates[route.prefix, default: []].append(CountedRoute(route: route))
         }
     }
 
-    private mutating func stopAsking(for route: Route) {
-        guard let index = demands[route.prefix]?.firstIndex(where: { $0.route == route }) else { return }
-        demands[route.prefix]?[index].count -= 1
-        if demands[route.prefix]?[index].count == 0 { demands[route.prefix]?.remove(at: index) }
-        if demands[route.prefix]?.isEmpty == true { demands[route.prefix] = nil }
+    private mutating func releaseAggregate(_ route: Route) {
+        guard let index = aggregates[route.prefix]?.firstIndex(where: { $0.route == route }) else { return }
+        aggregates[route.prefix]?[index].count -= 1
+        if aggregates[route.prefix]?[index].count == 0 { aggregates[route.prefix]?.remove(at: index) }
+        if aggregates[route.prefix]?.isEmpty == true { aggregates[route.prefix] = nil }
     }
 
-    private mutating func update(_ prefix: Prefix) {
-        if before[prefix] == nil { before.updateValue(routes[prefix], forKey: prefix) }
-        routes[prefix] = PeerPaths(merging: asked(for: prefix))
+    private mutating func recomputePaths(for prefix: Prefix) {
+        if routesBeforeChanges[prefix] == nil { routesBeforeChanges.updateValue(routes[prefix], forKey: prefix) }
+        routes[prefix] = PeerPaths(merging: contributingRoutes(for: prefix))
     }
 
-    private func asked(for prefix: Prefix) -> [Route] {
+    private func contributingRoutes(for prefix: Prefix) -> [Route] {
         let range = prefix.range
-        guard range.count > 1 else { return shares[range.first]?.routes.filter { $0.prefix == prefix } ?? [] }
-        return demands[prefix]?.map(\.route) ?? []
+        guard range.count > 1 else { return routesByAddress[range.first]?.routes.filter { $0.prefix == prefix } ?? [] }
+        return aggregates[prefix]?.map(\.route) ?? []
     }
 
     /// The routes that differ from what they were at the last call; nil for those that are gone.
-    mutating func takeChanges() -> [Prefix: PeerPaths?] {
-        defer { before = [:] }
+    mutating func drainChanges() -> [Prefix: PeerPaths?] {
+        defer { routesBeforeChanges = [:] }
         var changes: [Prefix: PeerPaths?] = [:]
-        for (prefix, old) in before where routes[prefix] != old { changes.updateValue(routes[prefix], forKey: prefix) }
+        for (prefix, old) in routesBeforeChanges where routes[prefix] != old {
+            changes.updateValue(routes[prefix], forKey: prefix)
+        }
         return changes
     }
 }
@@ -118,13 +120,15 @@ extension RouteTable {
     /// The incrementally kept values that differ from a fresh computation. Always empty.
     var violations: [String] {
         var fresh = RouteTable()
-        for (address, share) in shares { fresh.set(share, for: address, at: .zero) }
+        for (address, share) in routesByAddress { fresh.setRoutes(share, for: address, at: .zero) }
         var violations: [String] = []
         if routes != fresh.routes { violations.append("the routes are not those that the addresses ask for") }
-        if demands.mapValues(Set.init) != fresh.demands.mapValues(Set.init) {
+        if aggregates.mapValues(Set.init) != fresh.aggregates.mapValues(Set.init) {
             violations.append("a route outlives its addresses")
         }
-        if Set(shares.keys) != Set(since.keys) { violations.append("an address is announced since an unknown time") }
+        if Set(routesByAddress.keys) != Set(announcedSince.keys) {
+            violations.append("an address is announced since an unknown time")
+        }
         return violations
     }
 }

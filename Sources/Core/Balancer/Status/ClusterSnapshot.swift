@@ -18,7 +18,7 @@ final class ClusterSnapshot: ClusterView {
     var nodeName: String { parts.state.settings.nodeName }
     var phase: DaemonPhase { parts.state.lifecycle.phase }
     var isUpToDate: Bool { parts.nodes.isViewCurrent(parts.state) }
-    var isRefused: Bool { parts.state.cluster.isRefused || isOutdated }
+    var isRefused: Bool { parts.state.cluster.areEndpointsRefused || isOutdated }
     var isOutdated: Bool { parts.nodes.freshness.isOutdated }
     var confirmedAt: Instant? { isUpToDate ? parts.nodes.lastWatchEventAt : nil }
     var servicesListedAt: Instant? { parts.allocation.servicesListedAt }
@@ -33,7 +33,9 @@ final class ClusterSnapshot: ClusterView {
         let cluster = parts.state.cluster
         return Routing(services: cluster.services, slices: cluster.slices, routes: cluster.routes)
     }
-    var routes: WebRoutes? { Kind.routes.allSatisfy(parts.state.cluster.wasTried) ? parts.state.cluster.routes : nil }
+    var routes: WebRoutes? {
+        Kind.routes.allSatisfy(parts.state.cluster.hasListedOrFailed) ? parts.state.cluster.routes : nil
+    }
     var forbiddenRoutes: [Kind] { Kind.routes.filter(parts.state.cluster.forbiddenKinds.contains) }
     var nodes: [String: [IPAddress]] { parts.state.cluster.nodes.mapValues(\.internalAddresses) }
     var nodeObjects: [String: Node] { parts.state.cluster.nodes }
@@ -45,7 +47,7 @@ final class ClusterSnapshot: ClusterView {
     var gossipPort: UInt16 { parts.nodes.reported.port }
     var hasKubeProxy: Bool { parts.nodes.reported.hasKubeProxy }
     var isKubeProxyHealthy: Bool { parts.nodes.dataPath.isHealthy == true }
-    var interfaces: [UInt32: Resolver.Station] { parts.state.networks.stations }
+    var interfaces: [UInt32: Resolver.LocalInterface] { parts.state.networks.addressesByInterface }
     var networks: [Prefix] { parts.state.networks.all.map(\.prefix) }
     var gateways: [UInt32: Set<IPAddress>] { parts.state.gateways.byInterface }
 
@@ -65,5 +67,5 @@ final class ClusterSnapshot: ClusterView {
         parts.allocation.isAssigned(address) || parts.allocation.isInAddressHistory(address)
     }
 
-    func interface(near address: IPAddress) -> UInt32? { parts.state.networks.neighbouringInterface(of: address) }
+    func interface(near address: IPAddress) -> UInt32? { parts.state.networks.interfaceInSubnet(of: address) }
 }

@@ -6,37 +6,40 @@ import Wire
 
 /// Which addresses some node announces, by layer 2 or BGP, and which Services go without.
 struct ServiceCoverage {
-    /// How many Events one review writes: as many as the `EventQueue` sends until the next.
+    /// How many Events one review writes: as many as the `KubernetesEventQueue` sends until the next.
     private static let eventLimit = 50
 
     /// See `ClusterView.announced`.
     private(set) var announced: Set<IPAddress> = []
-    private(set) var unserved = Unserved()
+    private(set) var unserved = UnservedServices()
 
     /// Records whether the Service `key`, now `service` or deleted, waits for an address.
     mutating func updateWaitingState(of key: ObjectKey, _ service: Service?, _ settings: Settings, at now: Instant) {
         let isWaiting = service.map { $0.ingress.isEmpty && (settings.serves($0) || settings.mayTakeOver($0)) }
-        unserved.note(key, isWaiting: isWaiting ?? false, at: now)
+        unserved.setWaitingForAddress(key, isWaiting: isWaiting ?? false, at: now)
     }
 
     /// Records whether `address`, which has just been reconciled, is announced, and for which Services it is not.
     /// Without `facts`, only this node's own part is known.
     mutating func updateAnnouncedState(
-        of address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, _ layer2: Layer2Speaker, _ bgp: Speaker, in turn: inout Turn
+        of address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, _ layer2: Layer2Speaker, _ bgp: BGPSpeaker, in turn: inout Turn
     ) {
-        var isServed = bgp.table.shares[address] != nil || layer2.isShared(address)
+        var isServed = bgp.table.routesByAddress[address] != nil || layer2.isShared(address)
         var unservedKeys: [ObjectKey] = []
         if let facts {
             let hasNode =
-                facts.candidates?.voters.isEmpty == false
-                || !Speaker.advertisingNodes(for: address, of: facts.readyServices, state, nodes, allocation).isEmpty
+                facts.candidates?.nodes.isEmpty == false
+                || !BGPSpeaker.advertisingNodes(for: address, of: facts.readyServices, state, nodes, allocation).isEmpty
             isServed = hasNode && !facts.isAddressOfHost
             let (all, served) = (allocation.assignees(of: address), hasNode ? facts.services : [])
             for key in all.count > served.count ? Set(all).subtracting(served).sorted() : [] {
-                if let service = state.cluster.services[key], state.settings.serves(service) { unservedKeys.append(key) }
+                if let service = state.cluster.services[key], state.settings.serves(service) {
+                    unservedKeys.append(key)
+                }
             }
         }
-        unserved.note(unservedKeys, at: address, now: turn.now)
+        unserved.setUnannouncedServices(unservedKeys, at: address, now: turn.now)
         let isAnnounced = layer2.isAnnouncing(address) || isServed && !layer2.isWithdrawn(address)
         guard isAnnounced != announced.contains(address) else { return }
         if isAnnounced { announced.insert(address) } else { announced.remove(address) }
@@ -45,13 +48,15 @@ struct ServiceCoverage {
 
     /// Removes the addresses that have been unannounced for the grace period. Returns them on the leader, which reports
     /// them.
-    mutating func drainOutagesToReport(_ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, at now: Instant) -> [Unserved.Entry]? {
+    mutating func drainOutagesToReport(
+        _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController, at now: Instant
+    ) -> [UnservedServices.Entry]? {
         guard let due = unserved.reviewDue, due <= now else { return nil }
         guard nodes.isViewCurrent(state), !state.lifecycle.isLeaving, allocation.leader != nil else {
-            unserved.postpone(at: now)
+            unserved.postponeReview(at: now)
             return nil
         }
-        let entries = unserved.takeDue(limit: allocation.holdsLeaderLease ? Self.eventLimit : .max, at: now)
+        let entries = unserved.drainDueWarnings(limit: allocation.holdsLeaderLease ? Self.eventLimit : .max, at: now)
         return allocation.holdsLeaderLease ? entries : nil
     }
 }

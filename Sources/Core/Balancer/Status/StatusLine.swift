@@ -41,7 +41,7 @@ struct StatusLine: Hashable {
     /// How many of them are up.
     var upCount = 0
 
-    private var services: String {
+    private var servicesSummary: String {
         let all = "\(serviceCount) service\(serviceCount == 1 ? "" : "s")"
         guard standbyCount > 0 else {
             return serviceCount + announcedCount == 0
@@ -56,7 +56,7 @@ struct StatusLine: Hashable {
         // Each part is shortened by itself, so that a long one does not push the others out of the line.
         var parts = problems.map { shortened($0) }
         let place = interfaces.isEmpty ? "" : " on \(interfaces.joined(separator: ", "))"
-        if hasCluster { parts.append(services + place) }
+        if hasCluster { parts.append(servicesSummary + place) }
         parts += hostAddresses.map { "\($0.address) on \($0.owner ?? "no node")" }
         if hasCluster {
             let named = pools.map { pool in

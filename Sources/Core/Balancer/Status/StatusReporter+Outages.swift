@@ -15,7 +15,7 @@ extension StatusReporter {
     }
 
     /// Records a Warning Event for each Service in `entries` that is still not announced.
-    func recordNotAnnouncedEvents(for entries: [Unserved.Entry], in turn: inout Turn) {
+    func recordNotAnnouncedEvents(for entries: [UnservedServices.Entry], in turn: inout Turn) {
         let down = downNodes
         var reported: Set<ObjectKey> = []
         for entry in entries {
@@ -25,12 +25,12 @@ extension StatusReporter {
                 reported.insert(entry.service).inserted
             else { continue }
             let text = "\(entry.address) is unreachable: \(reason). \(reason.advice(for: service))"
-            turn.tell(service, .warning, "NotAnnounced", text)
+            turn.recordEvent(for: service, .warning, "NotAnnounced", text)
         }
     }
 
     /// The outage of `service` because of `reason`. `cause` is its description, perhaps with the address.
-    func outage(of service: Service, _ reason: Hindrance, cause: String) -> Overview.Outage {
+    func outage(of service: Service, _ reason: UnservedReason, cause: String) -> Overview.Outage {
         let advice = reason.advice(for: service)
         guard case .nodesDown(let nodes) = reason else {
             return .init(reason == .noEndpoint ? .noEndpoints : .notAnnounced, cause: cause, advice: advice)
@@ -42,14 +42,14 @@ extension StatusReporter {
 
     /// Why traffic to `shown`, an address of `service`, does not reach its endpoints; nil if it does, as far as this
     /// node knows. `down` are the `downNodes`.
-    func unservedReason(of service: Service, at shown: Overview.Address, down: Set<String>) -> Hindrance? {
+    func unservedReason(of service: Service, at shown: Overview.Address, down: Set<String>) -> UnservedReason? {
         let isAnnounced = shown.owner != nil || !shown.advertisers.isEmpty
         guard state.lifecycle.isCurrent else { return isAnnounced ? nil : .unheard }
         guard let address = IPAddress(shown.address) else { return nil }
         guard !layer2.isWithdrawn(address) else { return .contested }
         let key = service.metadata.key
         let own: TrafficNodes
-        do throws(Hindrance) {
+        do throws(UnservedReason) {
             // Also if the address is announced: that may be for another Service that shares it.
             own = try state.cluster.backends(of: key).trafficNodes(for: service)
         } catch {
@@ -66,20 +66,24 @@ extension StatusReporter {
             return isAstray ? .ownerWithoutEndpoint(owner) : nil
         }
         // The sessions of other nodes are not known here.
-        return shown.advertisers == [state.nodeName] && bgp.upCount == 0 ? .noSession(state.nodeName) : nil
+        return shown.advertisers == [state.nodeName] && bgp.establishedCount == 0 ? .noSession(state.nodeName) : nil
     }
 
     /// Why no node announces `address` of the Service `key`, by the rules of the election; nil if one could.
-    private func reasonForNoCandidate(of key: ObjectKey, at address: IPAddress, servedBy own: TrafficNodes) -> Hindrance? {
+    private func reasonForNoCandidate(of key: ObjectKey, at address: IPAddress, servedBy own: TrafficNodes)
+        -> UnservedReason?
+    {
         if let pool = allocation.pools.pool(holding: address), !pool.isAnnounced {
             return .noAdvertisement(pool: pool.name)
         }
-        guard allocation.bgpPool(of: address) != nil else { return layer2.candidates(for: address, state, nodes, allocation)?.hindrance }
+        guard allocation.bgpPool(of: address) != nil else {
+            return layer2.candidates(for: address, state, nodes, allocation)?.unservedReason
+        }
         let services = allocation.readyServices(at: address, state)
-        do throws(Hindrance) {
-            _ = try Speaker.electSpeakers(
+        do throws(UnservedReason) {
+            _ = try BGPSpeaker.electSpeakers(
                 for: address, of: services.map(\.key) + [key],
-                among: TrafficNodes.shared(by: services.map(\.nodes)) ?? own, state, nodes, allocation)
+                among: TrafficNodes.forSharedAddress(of: services.map(\.nodes)) ?? own, state, nodes, allocation)
             return nil
         } catch {
             return error

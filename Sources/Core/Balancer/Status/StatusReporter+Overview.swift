@@ -8,7 +8,7 @@ import Wire
 extension StatusReporter {
     /// `waitingSince` has the Services without an address, and `loads` the number of clients of each share node.
     func overview(
-        _ api: API, waitingSince: [ObjectKey: Instant], loads: [IPAddress: [MACAddress: Int]], at now: Instant
+        _ api: APIClient, waitingSince: [ObjectKey: Instant], loads: [IPAddress: [MACAddress: Int]], at now: Instant
     ) -> Overview {
         let waitTime = { (key: ObjectKey) in waitingSince[key]?.duration(to: now) }
         let down = downNodes
@@ -21,7 +21,8 @@ extension StatusReporter {
         return Overview(
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,
             others: allocation.ignoredServiceOverviews(waitTime: waitTime, state), pools: allocation.poolOverviews,
-            members: nodes.overview(of: state.cluster), gossip: nodes.gossipOverview(at: now), problems: problems(api),
+            members: nodes.memberOverview(of: state.cluster), gossip: nodes.gossipOverview(at: now),
+            problems: problems(api),
             isCurrent: nodes.isViewCurrent(state))
     }
 
@@ -43,10 +44,11 @@ extension StatusReporter {
     }
 
     func addressOverview(_ address: IPAddress, loads: [MACAddress: Int] = [:], at now: Instant) -> Overview.Address {
-        let since = layer2.announcementStart(of: address) ?? bgp.table.since[address]
+        let since = layer2.announcementStart(of: address) ?? bgp.table.announcedSince[address]
         return Overview.Address(
             address: address.description, owner: owner(of: address), advertisers: advertisingNodes(for: address),
-            interfaces: (layer2.announcements[address]?.interfaces ?? []).compactMap(state.networks.name).sorted(),
+            interfaces: (layer2.announcements[address]?.interfaces ?? []).compactMap(state.networks.interfaceName)
+                .sorted(),
             announcedSeconds: since.map { Int($0.duration(to: now).components.seconds) },
             carriers: layer2.shareNodeOverviews(of: address, loads: loads, nodes))
     }
@@ -61,7 +63,7 @@ extension StatusReporter {
             return Overview.Service(
                 namespace: key.namespace, name: key.name,
                 addresses: addresses.sorted().map { addressOverview($0, at: now) }, readyEndpoints: 0,
-                problem: isWithdrawn ? Hindrance.contested.description : nil)
+                problem: isWithdrawn ? UnservedReason.contested.description : nil)
         }
     }
 
@@ -70,8 +72,8 @@ extension StatusReporter {
             var checks = nodes.peerAttributes.compactMap { name, attributes in
                 attributes.hostAddresses[address].map { Overview.Check(node: name, result: $0.rawValue) }
             }
-            if let own = state.hostAddresses.verdicts[address] {
-                let reason = state.hostAddresses.result(at: address)?.reason
+            if let own = state.hostAddresses.checkVerdicts[address] {
+                let reason = state.hostAddresses.checkResult(for: address)?.reason
                 checks.append(Overview.Check(node: state.nodeName, result: own.rawValue, reason: reason))
             }
             return Overview.HostAddress(
@@ -98,7 +100,7 @@ extension StatusReporter {
     /// The outage of a Service whose owner may not pass its traffic on, and keeps the address for lack of another.
     private func forwardingOutage(at addresses: [Overview.Address]) -> Overview.Outage? {
         for case let owner? in addresses.lazy.map(\.owner) {
-            guard let defect = nodes.live.byName[owner]?.defect, !defect.sparesOwnPods else { continue }
+            guard let defect = nodes.live.byName[owner]?.defect, !defect.canServeOwnPods else { continue }
             return .init(
                 .notAnnounced, .suspected, cause: "node \"\(owner)\" announces its address, but \(defect)",
                 advice: "Run this on that node:", command: "sudo lbd doctor")
@@ -124,7 +126,8 @@ extension StatusReporter {
         if let owner = shown.owner, let defect = nodes.live.byName[owner]?.defect {
             problem = "\"\(owner)\" keeps the address, since no eligible node is better off: \(defect)"
         } else if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
-            layer2.candidates(for: address, state, nodes, allocation)?.voters.contains(where: { $0.name == owner }) == true
+            layer2.candidates(for: address, state, nodes, allocation)?.nodes.contains(where: { $0.name == owner })
+                == true
         {
             problem =
                 "kube-proxy is unhealthy on \"\(owner)\", which keeps the address, since no eligible node is better "

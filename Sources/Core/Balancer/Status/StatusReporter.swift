@@ -8,24 +8,24 @@ import Wire
 /// has copies of them, so it can change nothing.
 struct StatusReporter {
     let state: ObservedState
-    let nodes: Nodes
+    let nodes: ClusterMembership
     let allocation: AddressController
     let layer2: Layer2Speaker
-    let bgp: Speaker
+    let bgp: BGPSpeaker
 
     /// The line that `systemctl status` shows.
-    func statusLine(_ api: API, unservedCount: Int) -> StatusLine {
+    func statusLine(_ api: APIClient, unservedCount: Int) -> StatusLine {
         var line = StatusLine()
         line.problems = problems(api)
-        line.announcedCount = layer2.serviceCount + (bgp.upCount > 0 ? bgp.table.serviceCount : 0)
+        line.announcedCount = layer2.serviceCount + (bgp.establishedCount > 0 ? bgp.table.serviceCount : 0)
         line.peeringCount = bgp.peerings.count
-        line.upCount = bgp.upCount
+        line.upCount = bgp.establishedCount
         line.serviceCount =
             state.lifecycle.isOffline ? Set(state.lastKnown.remembered.values.joined()).count : allocation.serviceCount
         if state.lifecycle.isCurrent, layer2.serviceCount + bgp.table.serviceCount == 0 {
             line.standbyCount = max(0, line.serviceCount - unservedCount)
         }
-        line.interfaces = layer2.interfaces.compactMap(state.networks.label).sorted()
+        line.interfaces = layer2.interfaces.compactMap(state.networks.interfaceLabel).sorted()
         for (index, pool) in allocation.pools.pools.prefix(StatusLine.poolLimit).enumerated() {
             let (used, capacity) = allocation.usage(ofPoolAt: index)
             line.pools.append(StatusLine.PoolUse(name: pool.name, used: used, total: pool.isLeased ? nil : capacity))
@@ -40,16 +40,20 @@ struct StatusReporter {
     }
 
     /// What is wrong, the worst first.
-    func problems(_ api: API) -> [String] {
+    func problems(_ api: APIClient) -> [String] {
         var problems: [String] = []
         if state.lifecycle.isLeaving { problems.append("stopping") }
-        if state.settings.hasCluster, let problem = api.silence(isWaiting: !state.cluster.isComplete) { problems.append(problem) }
+        if state.settings.hasCluster,
+            let problem = api.connectionProblem(isWaiting: !state.cluster.hasListedNeededKinds)
+        {
+            problems.append(problem)
+        }
         if state.lifecycle.isOffline { problems.append("serving the last known state: \(state.offlineCause)") }
         if state.networks.isKnown, let problem = state.networks.problem { problems.append(problem) }
         problems += nodes.problems(state) + layer2.problems(state, nodes)
         guard state.settings.hasCluster else { return problems }
-        problems += api.refused + bgp.problems + allocation.problems(state, nodes)
-        if nodes.isUnknown { problems.append("no Node is named \"\(state.nodeName)\": set `node` in lbd.yaml") }
+        problems += api.refusalMessages + bgp.problems + allocation.problems(state, nodes)
+        if nodes.lacksNodeObject { problems.append("no Node is named \"\(state.nodeName)\": set `node` in lbd.yaml") }
         return problems
     }
 
@@ -58,22 +62,26 @@ struct StatusReporter {
 
     /// The nodes that advertise `address` by BGP, ascending.
     func advertisingNodes(for address: IPAddress) -> [String] {
-        Speaker.advertisingNodes(for: address, of: allocation.readyServices(at: address, state), state, nodes, allocation)
+        BGPSpeaker.advertisingNodes(
+            for: address, of: allocation.readyServices(at: address, state), state, nodes, allocation)
     }
 
     /// The ServiceL2Statuses and ServiceBGPStatuses that the Service `key` should have.
     func wantedResourceStatuses(of key: ObjectKey) -> [ServiceAnnouncement] {
-        guard let namespace = allocation.poolObjectNamespace, let service = state.cluster.services[key], state.settings.serves(service)
+        guard let namespace = allocation.poolObjectNamespace, let service = state.cluster.services[key],
+            state.settings.serves(service)
         else { return [] }
         var interfaces: [String: Set<String>] = [:]
         var peers: [String: Set<String>] = [:]
         for address in allocation.addresses(of: service).addresses {
             // MetalLB's speakers write about themselves.
-            if let owner = owner(of: address), !nodes.live.isSpeaker(owner) {
-                interfaces[owner, default: []].formUnion(layer2.selectedInterfaceNames(for: address, of: key, on: owner, state, nodes, allocation))
+            if let owner = owner(of: address), !nodes.live.isMetalLBSpeaker(owner) {
+                interfaces[owner, default: []].formUnion(
+                    layer2.selectedInterfaceNames(for: address, of: key, on: owner, state, nodes, allocation))
             }
             for node in advertisingNodes(for: address) {
-                peers[node, default: []].formUnion(Speaker.peerNames(for: address, of: key, on: node, state.cluster, allocation))
+                peers[node, default: []].formUnion(
+                    BGPSpeaker.peerNames(for: address, of: key, on: node, state.cluster, allocation))
             }
         }
         return interfaces.sorted { $0.key < $1.key }.map {

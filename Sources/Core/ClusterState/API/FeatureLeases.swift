@@ -7,7 +7,7 @@ package struct FeatureLeases: Sendable {
     package private(set) var byName: [String: Lease] = [:]
 
     /// Stores the Lease at `key`, if it is a feature's. `new` is nil if it was deleted.
-    mutating func observe(_ new: Lease?, at key: ObjectKey, in turn: inout Turn) {
+    mutating func updateCachedLease(_ new: Lease?, at key: ObjectKey, in turn: inout Turn) {
         guard key.namespace == namespace, key.name.hasPrefix("lbd-"), !key.name.hasPrefix(Lease.nodePrefix),
             key.name != Lease.leaderName, key.name != Lease.historyName, new != byName[key.name]
         else { return }
@@ -16,7 +16,7 @@ package struct FeatureLeases: Sendable {
     }
 
     /// The write that puts `text` into the Lease `name`.
-    func write(_ text: String, to name: String) -> Write {
+    func makeWriteRequest(storing text: String, in name: String) -> Write {
         let key = ObjectKey(namespace: namespace, name: name)
         var new = byName[name] ?? Lease(metadata: ObjectMeta(key: key), durationSeconds: 1)
         new.addresses = text

@@ -4,11 +4,11 @@ import Wire
 /// The Secret with the gossip's key. The leader creates it if it is missing, as MetalLB's controller does.
 struct GossipSecret {
     /// How long to wait after the Secret was deleted: somebody may be about to put another in its place.
-    private static let grace = Duration.seconds(10)
+    private static let recreateDelay = Duration.seconds(10)
     private static let retryPeriod = Duration.seconds(10)
 
     private let key: ObjectKey?
-    private var isThere = false
+    private var exists = false
     private var isWriting = false
     /// When to create the Secret; nil while it exists, or is not known to be missing.
     private var dueAt: Instant?
@@ -18,23 +18,23 @@ struct GossipSecret {
         self.key = key
     }
 
-    mutating func appeared() {
-        isThere = true
+    mutating func markPresent() {
+        exists = true
         dueAt = nil
     }
 
-    mutating func vanished(at now: Instant) {
-        isThere = false
-        dueAt = now.advanced(by: Self.grace)
+    mutating func handleDeletion(at now: Instant) {
+        exists = false
+        dueAt = now.advanced(by: Self.recreateDelay)
     }
 
     /// Call this once the list has shown whether the Secret exists.
-    mutating func synced(at now: Instant) {
-        if !isThere, dueAt == nil { dueAt = now }
+    mutating func scheduleCreationIfMissing(at now: Instant) {
+        if !exists, dueAt == nil { dueAt = now }
     }
 
     /// Creates the Secret if that is due. Call it only on the node that holds the leader's Lease.
-    mutating func create(through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func createIfDue(through outbox: inout Outbox, in turn: inout Turn) {
         guard let key, let dueAt, dueAt <= turn.now, !isWriting else { return }
         isWriting = true
         self.dueAt = turn.now.advanced(by: Self.retryPeriod)
@@ -42,9 +42,9 @@ struct GossipSecret {
     }
 
     /// Schedules a retry, whatever the outcome, unless the watch has shown the Secret.
-    mutating func finished(_ outcome: Outcome, at now: Instant) {
+    mutating func handleWriteResult(_ outcome: Outcome, at now: Instant) {
         isWriting = false
-        if !isThere { dueAt = now.advanced(by: Self.retryPeriod) }
+        if !exists { dueAt = now.advanced(by: Self.retryPeriod) }
     }
 
     var nextDeadline: Instant? { isWriting ? nil : dueAt }

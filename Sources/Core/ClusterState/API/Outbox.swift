@@ -2,23 +2,23 @@ import KubeWatch
 import Wire
 
 /// Why a request was sent, which decides the part of the Balancer that gets its outcome.
-package enum Errand: Hashable, Sendable {
+package enum RequestPurpose: Hashable, Sendable {
     /// The Lease `lbd-controller`.
     case controllerLease
     /// This node's own Lease.
     case nodeLease
     /// A quorum list of the Services.
-    case relist
+    case serviceList
     /// A quorum list of the Leases.
     case leaseList
     /// A quorum list of the `ForwardedPorts`.
-    case forwardsList
+    case forwardedPortsList
     /// The status of a Service.
     case status(ObjectKey)
     /// The Lease `lbd-bindings`.
-    case bindings
+    case addressHistory
     /// One of the `FeatureLeases`.
-    case feature
+    case featureLease
     /// The Secret of the gossip.
     case secret
     /// A Kubernetes Event.
@@ -41,15 +41,15 @@ package struct Outbox: Sendable {
     private static let eventLimitBesideStatuses = 1
 
     /// A write that has been sent and has no outcome yet.
-    package struct Sent: Sendable {
-        package internal(set) var errand: Errand
+    package struct InFlightWrite: Sendable {
+        package internal(set) var purpose: RequestPurpose
         /// Nil for a Secret, whose content this part of the daemon never sees.
         package internal(set) var write: Write?
         package internal(set) var sentAt: Instant
     }
 
     private var lastID: UInt64 = 0
-    private var underWay: [WriteID: Sent] = [:]
+    private var inFlight: [WriteID: InFlightWrite] = [:]
     package private(set) var statusCount = 0
     private var eventCount = 0
     package private(set) var isRelisting = false
@@ -60,46 +60,47 @@ package struct Outbox: Sendable {
     }
 
     /// The write of a Service's status that has been in flight for longest.
-    package var oldestStatus: (key: ObjectKey, sentAt: Instant)? {
+    package var oldestStatusWrite: (key: ObjectKey, sentAt: Instant)? {
         guard statusCount > 0 else { return nil }
         var oldest: (id: WriteID, key: ObjectKey, sentAt: Instant)?
-        for (id, sent) in underWay {
-            guard case .status(let key) = sent.errand, oldest.map({ id < $0.id }) ?? true else { continue }
+        for (id, sent) in inFlight {
+            guard case .status(let key) = sent.purpose, oldest.map({ id < $0.id }) ?? true else { continue }
             oldest = (id, key, sent.sentAt)
         }
         return oldest.map { ($0.key, $0.sentAt) }
     }
 
-    package mutating func send(_ write: Write, for purpose: Errand, in turn: inout Turn) {
-        turn.emit(.write(begin(purpose, write, at: turn.now), write))
+    package mutating func send(_ write: Write, for purpose: RequestPurpose, in turn: inout Turn) {
+        turn.emit(.write(addInFlightWrite(purpose, write, at: turn.now), write))
     }
 
     /// Asks for the Secret `key` to be created.
     mutating func createSecret(_ key: ObjectKey, in turn: inout Turn) {
-        turn.emit(.createSecret(begin(.secret, nil, at: turn.now), key))
+        turn.emit(.createSecret(addInFlightWrite(.secret, nil, at: turn.now), key))
     }
 
-    private mutating func begin(_ purpose: Errand, _ write: Write?, at now: Instant) -> WriteID {
+    private mutating func addInFlightWrite(_ purpose: RequestPurpose, _ write: Write?, at now: Instant) -> WriteID {
         lastID += 1
         let id = WriteID(lastID)
-        underWay[id] = Sent(errand: purpose, write: write, sentAt: now)
-        count(purpose, by: 1)
+        inFlight[id] = InFlightWrite(purpose: purpose, write: write, sentAt: now)
+        adjustInFlightCount(for: purpose, by: 1)
         return id
     }
 
     /// Removes and returns the write `id`, which has ended; nil if it was not in flight.
-    mutating func finish(_ id: WriteID) -> Sent? {
-        guard let sent = underWay.removeValue(forKey: id) else { return nil }
-        count(sent.errand, by: -1)
+    mutating func removeInFlightWrite(_ id: WriteID) -> InFlightWrite? {
+        guard let sent = inFlight.removeValue(forKey: id) else { return nil }
+        adjustInFlightCount(for: sent.purpose, by: -1)
         return sent
     }
 
-    private mutating func count(_ purpose: Errand, by step: Int) {
+    private mutating func adjustInFlightCount(for purpose: RequestPurpose, by step: Int) {
         switch purpose {
         case .status: statusCount += step
         case .event: eventCount += step
-        case .relist: isRelisting = step > 0
-        case .controllerLease, .nodeLease, .leaseList, .forwardsList, .bindings, .feature, .secret, .firstList,
+        case .serviceList: isRelisting = step > 0
+        case .controllerLease, .nodeLease, .leaseList, .forwardedPortsList, .addressHistory, .featureLease, .secret,
+            .firstList,
             .resourceStatus:
             break
         }
@@ -109,11 +110,11 @@ package struct Outbox: Sendable {
 extension Outbox {
     /// The incremental counters that differ from a fresh count. Always empty.
     package var violations: [String] {
-        let statuses = underWay.values.count { if case .status = $0.errand { true } else { false } }
+        let statuses = inFlight.values.count { if case .status = $0.purpose { true } else { false } }
         var violations: [String] = []
         if statuses != statusCount { violations.append("\(statusCount) statuses count as under way, not \(statuses)") }
         if statuses > Self.statusLimit { violations.append("\(statuses) statuses are under way") }
-        if underWay.values.count(where: { $0.errand == .event }) != eventCount {
+        if inFlight.values.count(where: { $0.purpose == .event }) != eventCount {
             violations.append("\(eventCount) Events count as under way")
         }
         return violations

@@ -33,7 +33,7 @@ public enum Directive: Hashable, Sendable {
     /// Hand this to the DHCP client.
     case dhcp(DHCP.Client.Event)
     /// Hand this to BGP.
-    case speak(Speaking)
+    case speak(BGPDirective)
     /// Put the text of this source, which is now active, into `pools.yaml`.
     case mirror(PoolsSource)
     /// Write a line to the journal.

@@ -26,7 +26,7 @@ public struct Peering: Hashable, Sendable {
 }
 
 /// The Balancer's commands for the BGP sessions.
-public enum Speaking: Hashable, Sendable {
+public enum BGPDirective: Hashable, Sendable {
     /// Have a session with each of these peers and with no others. Peers that are dropped are notified.
     case with([Peering])
     /// Announce these routes and no others. Before this, nothing is announced.

@@ -7,10 +7,10 @@ public import Wire
 public struct RestartHandover: Hashable, Sendable {
     /// How long the handover is valid. Other nodes that receive no heartbeats leave the addresses alone for longer,
     /// until this node's Lease has expired.
-    package static let limit = Duration.seconds(10)
+    package static let validity = Duration.seconds(10)
 
     /// How long the heartbeats ask the other nodes to wait for the next daemon.
-    package static let gap = Duration.seconds(5)
+    package static let restartWaitTime = Duration.seconds(5)
 
     /// The addresses that the daemon announced, ascending.
     public var claims: [ScopedAddress]

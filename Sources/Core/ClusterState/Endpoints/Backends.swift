@@ -15,7 +15,7 @@ package struct Backends: Hashable, Sendable {
     static let placeholder = "192.192.192.192"
 
     /// The nodes that may forward traffic for `service`; or why none may.
-    package func trafficNodes(for service: Service) throws(Hindrance) -> TrafficNodes {
+    package func trafficNodes(for service: Service) throws(UnservedReason) -> TrafficNodes {
         guard isServing || service.hasProxyInKernel else { throw .noEndpoint }
         guard service.isTrafficLocal else { return .everywhere }
         guard nodes.isEmpty else { return .only(nodes) }

@@ -23,7 +23,7 @@ package enum TrafficNodes: Hashable, Sendable {
 
     /// The nodes that may forward traffic for an address that several Services share, `services` being those of each:
     /// those that suit all of them; if there are none, those that suit any. nil if there are no Services.
-    package static func shared(by services: [TrafficNodes]) -> TrafficNodes? {
+    package static func forSharedAddress(of services: [TrafficNodes]) -> TrafficNodes? {
         guard var common = services.first else { return nil }
         for one in services.dropFirst() { common = common.intersection(one) }
         guard case .only(let nodes) = common, nodes.isEmpty else { return common }

@@ -6,40 +6,49 @@ import Membership
 import Wire
 
 /// A host that has claimed an address, once it is known whether it is a node of this cluster.
-package typealias AddressConflict = NodeStations.Verdict
+package typealias AddressConflict = NodeMACAddresses.Identification
 
-/// Other hosts at the addresses that this node announces, or is about to (RFC 5227): see `Conflicts`.
+/// Other hosts at the addresses that this node announces, or is about to (RFC 5227): see `AddressConflicts`.
 extension Layer2Speaker {
     /// Watches for hosts that claim pool addresses, only on interfaces where it matters to this node: the kernel takes
     /// its time to close a packet socket, and a restart waits for that.
-    package mutating func updateWatchedInterfaces(_ state: ObservedState, _ allocation: AddressController, in turn: inout Turn) {
+    package mutating func updateWatchedInterfaces(
+        _ state: ObservedState, _ allocation: AddressController, in turn: inout Turn
+    ) {
         let own = state.settings.probes || !announcer.shares.isEmpty ? Set(announcer.countByInterface.keys) : []
-        conflicts.watch(on: own.union(allocation.probedInterfaces), in: &turn)
+        conflicts.watchForClaims(on: own.union(allocation.probedInterfaces), in: &turn)
     }
 
     /// Whether it matters to this node that `host` claims `address`. If a Service has it, that concerns only its owner,
     /// and the node that holds its DHCP lease.
-    package func isRelevantClaim(to address: IPAddress, by host: MACAddress, _ state: ObservedState, _ allocation: AddressController) -> Bool {
+    package func isRelevantClaim(
+        to address: IPAddress, by host: MACAddress, _ state: ObservedState, _ allocation: AddressController
+    ) -> Bool {
         isAnnouncing(address)
             || allocation.isLeader && !state.hostAddresses.includes(address) && !allocation.isAssigned(address)
-            || conflicts.stations.node(at: host) == nil && allocation.holdsDHCPLease(of: address)
+            || conflicts.nodeMACAddresses.nodeAddress(of: host) == nil && allocation.holdsDHCPLease(of: address)
     }
 
     /// Repeats the probes that are due, and forgets old conflicts.
-    package mutating func handleConflictTimers(_ networks: LocalNetworks, in turn: inout Turn) { conflicts.act(on: networks, in: &turn) }
+    package mutating func handleConflictTimers(_ networks: LocalNetworks, in turn: inout Turn) {
+        conflicts.handleExpiredTimers(on: networks, in: &turn)
+    }
 
     // MARK: Before an address is taken
 
     /// Whether this node may take one of `hostAddresses`: another node had it until now, or a probe has shown that no
     /// other host uses it. Otherwise the first candidate probes it.
     mutating func probeHostAddressUnlessFree(
-        _ address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: Nodes, in turn: inout Turn
+        _ address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: ClusterMembership,
+        in turn: inout Turn
     ) -> Bool {
-        guard state.settings.probes, ownership.registers[address]?.owner ?? Register.nobody == Register.nobody,
-            !conflicts.isFree(address, at: turn.now), let probe = state.networks.scoped(address)
+        guard state.settings.probes, ownership.records[address]?.owner ?? OwnerRecord.noOwner == OwnerRecord.noOwner,
+            !conflicts.isFree(address, at: turn.now), let probe = state.networks.scopedToInterface(address)
         else { return true }
-        let mayTake = ownership.synchronization.hosts.isOver && !nodes.isolation.takesNothingOver
-        if mayTake, candidates.order(for: address).first == nodeName { conflicts.send(probe, in: &turn) }
+        let mayTake = ownership.sync.hostAddressHold.isOver && !nodes.isolation.isTakeoverBlocked
+        if mayTake, candidates.rankedNodes(for: address).first == nodeName {
+            conflicts.sendProbeIfDue(probe, in: &turn)
+        }
         return false
     }
 
@@ -49,8 +58,8 @@ extension Layer2Speaker {
         let isFree = conflicts.isFree(address, at: now) || allocation.isProbedFree(address)
         conflicts.forget(address)
         if !isFree, allocation.isUsedByOtherHost(address) {
-            ownership.withdraw(address)
-            conflicts.note(address, isWithdrawn: true, at: now)
+            ownership.markConflicted(address)
+            conflicts.updateReprobeTimer(for: address, isWithdrawn: true, at: now)
         }
         return isFree
     }
@@ -58,19 +67,19 @@ extension Layer2Speaker {
     /// Restores a withdrawn address that is free again, and records the result for one of `hostAddresses` that waits
     /// for it. Returns whether it was such an address, which concerns nobody else.
     package mutating func handleProbeResult(
-        _ result: ConflictDetection.Finding, for address: IPAddress, _ state: ObservedState, in turn: inout Turn
+        _ result: ConflictDetection.ProbeResult, for address: IPAddress, _ state: ObservedState, in turn: inout Turn
     ) -> Bool {
-        if result == .free, ownership.isWithdrawn(address) {
+        if result == .free, ownership.isConflicted(address) {
             let text = "\(address) is no longer used by another host: it is announced again"
-            turn.record(.notice, .contested, text, address: address)
+            turn.log(.notice, .contested, text, address: address)
             restoreWithdrawnAddress(address, in: &turn)
         }
         guard state.hostAddresses.includes(address), !isAnnouncing(address) else { return false }
-        let before = conflicts.user(of: address)
-        conflicts.probeEnded(for: address, with: result, at: turn.now)
-        turn.mark(address)
-        if conflicts.user(of: address) != before, let text = conflictProblem(atHostAddress: address) {
-            turn.record(.warning, .addressUsedElsewhere, text, address: address)
+        let before = conflicts.conflictingHost(of: address)
+        conflicts.recordProbeResult(for: address, result, at: turn.now)
+        turn.markAddress(address)
+        if conflicts.conflictingHost(of: address) != before, let text = conflictProblem(atHostAddress: address) {
+            turn.log(.warning, .addressUsedElsewhere, text, address: address)
         }
         return true
     }
@@ -80,77 +89,91 @@ extension Layer2Speaker {
     /// Finds out whether a host that has claimed an address is a node of this cluster, by probing the nodes' own
     /// addresses. Returns the conflicts whose hosts are identified by now.
     package mutating func identifyHost(
-        _ suspect: NodeStations.Suspect, _ state: ObservedState, _ nodes: Nodes, in turn: inout Turn
+        _ suspect: NodeMACAddresses.Suspect, _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> [AddressConflict] {
         let addresses = otherNodesAddresses(state, nodes)
-        let (probes, identified) = conflicts.stations.identify(suspect, asking: addresses, at: turn.now)
+        let (probes, identified) = conflicts.nodeMACAddresses.startIdentifying(
+            suspect, resolving: addresses, at: turn.now)
         for probe in probes { turn.emit(.network(.ask(probe))) }
         return identified
     }
 
     /// Records the result of such a probe. Returns the conflicts whose hosts are identified by now.
     package mutating func recordNodeMACAddress(_ report: Resolver.Report, at now: Instant) -> [AddressConflict] {
-        conflicts.stations.hear(report, at: now)
+        conflicts.nodeMACAddresses.handleResolverReport(report, at: now)
     }
 
     /// The other nodes' own addresses, as far as this node is in their networks.
-    func otherNodesAddresses(_ state: ObservedState, _ nodes: Nodes) -> [ScopedAddress] {
+    func otherNodesAddresses(_ state: ObservedState, _ nodes: ClusterMembership) -> [ScopedAddress] {
         // Without a cluster the gossip alone knows the other nodes.
-        let attributes = Array(nodes.allAttributes(state).filter { $0.key != nodeName }.values) + nodes.lastPeerAttributes.values
+        let attributes =
+            Array(nodes.allAttributes(state).filter { $0.key != nodeName }.values) + nodes.lastPeerAttributes.values
         let listed = state.cluster.nodes.filter { $0.key != nodeName }.values.flatMap(\.internalAddresses)
-        return Set(attributes.flatMap(\.prefixes).map(\.address) + listed).sorted().compactMap(state.networks.scoped)
+        return Set(attributes.flatMap(\.prefixes).map(\.address) + listed).sorted().compactMap(
+            state.networks.scopedToInterface)
     }
 
     /// Stores the vendor of a MAC address, for messages.
-    package mutating func setVendor(_ name: String, of host: MACAddress) { conflicts.stations.note(vendor: name, of: host) }
+    package mutating func setVendor(_ name: String, of host: MACAddress) {
+        conflicts.nodeMACAddresses.setVendor(name, of: host)
+    }
 
     /// A MAC address with its vendor, if that is known.
-    package func descriptionWithVendor(of host: MACAddress) -> String { conflicts.stations.describe(host) }
+    package func descriptionWithVendor(of host: MACAddress) -> String {
+        conflicts.nodeMACAddresses.descriptionWithVendor(of: host)
+    }
 
     // MARK: While an address is announced
 
     /// Another `host` claims an address of this node, which keeps it since clients use it (RFC 5227 section 2.4 (c)).
     /// If the settings say so, it withdraws the address once defending it was in vain (section 2.4 (b)).
-    package mutating func defendAddress(_ address: IPAddress, against host: MACAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn) {
+    package mutating func defendAddress(
+        _ address: IPAddress, against host: MACAddress, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, in turn: inout Turn
+    ) {
         guard let announcement = announcer.current[address] else { return }
-        let (subject, other) = ("\(address)\(Move.whose(announcement.services))", descriptionWithVendor(of: host))
-        if conflicts.contest(address, by: host, at: turn.now) {
+        let (subject, other) = (
+            "\(address)\(Move.ofServicesText(announcement.services))", descriptionWithVendor(of: host)
+        )
+        if conflicts.recordConflict(on: address, with: host, at: turn.now) {
             let text = "\(subject) is also used by another host, \(other): give one of them another address"
             reportConflict(text, at: address, of: announcement.services, state.cluster, in: &turn)
         }
         // A share has its own defence, as long as it lasts.
         guard !isShared(address), !conflicts.defend(address, on: announcement.interfaces, in: &turn),
-            state.settings.withdraws, candidates(for: address, state, nodes, allocation)?.haveRegisters == true
+            state.settings.withdraws, candidates(for: address, state, nodes, allocation)?.usesOwnerRecords == true
         else { return }
         let text = "no node announces \(subject) until another host, \(other), releases it"
         reportConflict(text, at: address, of: announcement.services, state.cluster, in: &turn)
-        ownership.withdraw(address)
+        ownership.markConflicted(address)
         conflicts.forget(address)
-        turn.mark(address)
+        turn.markAddress(address)
     }
 
     /// Withdraws an address that the DHCP server has given to another `host`. The other nodes learn of that at once,
     /// even without the API server. It is reported too if the leader `isReassigning` the address.
     package mutating func withdrawLostLease(
-        of address: IPAddress, usedBy host: MACAddress, isReassigning: Bool, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn
+        of address: IPAddress, usedBy host: MACAddress, isReassigning: Bool, _ state: ObservedState,
+        _ nodes: ClusterMembership, _ allocation: AddressController, in turn: inout Turn
     ) {
-        let mustWithdraw = !isWithdrawn(address) && candidates(for: address, state, nodes, allocation)?.haveRegisters == true
+        let mustWithdraw =
+            !isWithdrawn(address) && candidates(for: address, state, nodes, allocation)?.usesOwnerRecords == true
         guard mustWithdraw || isReassigning else { return }
         let keys = allocation.assignees(of: address)
-        let subject = "\(address)\(Move.whose(keys.filter { state.cluster.services[$0] != nil }.sorted()))"
+        let subject = "\(address)\(Move.ofServicesText(keys.filter { state.cluster.services[$0] != nil }.sorted()))"
         reportConflict(
             "the DHCP server no longer leases \(subject) to the cluster, and another host uses it, "
                 + "\(descriptionWithVendor(of: host)): no node announces it any more",
             at: address, of: announcer.current[address]?.services ?? keys, state.cluster, in: &turn)
-        if mustWithdraw { ownership.withdraw(address) }
+        if mustWithdraw { ownership.markConflicted(address) }
         conflicts.forget(address)
-        turn.mark(address)
+        turn.markAddress(address)
     }
 
     /// Lets `address` be announced again.
     package mutating func restoreWithdrawnAddress(_ address: IPAddress, in turn: inout Turn) {
-        ownership.restore(address)
-        turn.mark(address)
+        ownership.reclaimAfterConflict(address)
+        turn.markAddress(address)
     }
 
     // MARK: Messages
@@ -158,26 +181,27 @@ extension Layer2Speaker {
     private func reportConflict(
         _ text: String, at address: IPAddress, of keys: [ObjectKey], _ cluster: Cluster, in turn: inout Turn
     ) {
-        turn.record(.warning, .contested, text, service: keys.first, address: address)
+        turn.log(.warning, .contested, text, service: keys.first, address: address)
         turn.recordWarningEvents(for: keys, in: cluster, "AddressConflict", text)
     }
 
     /// Logs once that, as another node has seen, `host` replies for an address of this node too.
     package func logSecondAnnouncer(
-        _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: Nodes, faults: inout ReportedFaults,
+        _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership,
+        faults: inout ReportedFaults,
         in turn: inout Turn
     ) {
         // One program on a node announces many addresses.
-        let subject = conflicts.stations.node(at: host) == nil ? "\(address) \(host)" : "\(host)"
+        let subject = conflicts.nodeMACAddresses.nodeAddress(of: host) == nil ? "\(address) \(host)" : "\(host)"
         guard isAnnouncing(address), faults.insert(.conflict(subject), at: turn.now) else { return }
         let text = secondAnnouncerProblem(host, at: address, state, nodes)
-        turn.record(.warning, .contested, text, address: address, node: nodeName)
+        turn.log(.warning, .contested, text, address: address, node: nodeName)
     }
 
     private func secondAnnouncerProblem(
-        _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: Nodes
+        _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership
     ) -> String {
-        let name = conflicts.stations.node(at: host).flatMap { own in
+        let name = conflicts.nodeMACAddresses.nodeAddress(of: host).flatMap { own in
             nodes.allAttributes(state).first { $0.value.prefixes.contains { $0.address == own } }?.key
         }
         guard let name else {
@@ -194,13 +218,15 @@ extension Layer2Speaker {
         at address: IPAddress, of keys: [ObjectKey], _ state: ObservedState, _ allocation: AddressController,
         faults: inout ReportedFaults, in turn: inout Turn
     ) {
-        guard case .leftover(let leftover, on: nodeName) = allocation.reservation(of: address), !keys.isEmpty else { return }
+        guard case .leftover(let leftover, on: nodeName) = allocation.reservation(of: address), !keys.isEmpty else {
+            return
+        }
         let names = keys.map { "\"\($0)\"" }.joined(separator: ", ")
         let text =
             "\(address) of \(names) is configured as an extra address on node \"\(nodeName)\", so no other "
-            + "node can announce it: remove it there with `\(leftover.removal)`"
+            + "node can announce it: remove it there with `\(leftover.removalCommand)`"
         guard faults.insert(.leftover(address, text), at: turn.now) else { return }
-        turn.record(
+        turn.log(
             .warning, .addressBarred, text, service: keys.first, address: address, node: nodeName,
             interface: leftover.interface)
         turn.recordWarningEvents(for: keys, in: state.cluster, "AddressConflict", text)
@@ -208,26 +234,28 @@ extension Layer2Speaker {
 
     /// Says that no node takes one of `hostAddresses` because another host uses it; nil if that is not so.
     private func conflictProblem(atHostAddress address: IPAddress) -> String? {
-        guard ownership.registers[address] == nil, let host = conflicts.user(of: address) else { return nil }
+        guard ownership.records[address] == nil, let host = conflicts.conflictingHost(of: address) else { return nil }
         return
             "\(address) from hostAddresses is used by another host, \(descriptionWithVendor(of: host)): "
             + "no node announces it until that host releases it"
     }
 
     /// What keeps this node's addresses from being reached, for the status.
-    package func problems(_ state: ObservedState, _ nodes: Nodes) -> [String] {
+    package func problems(_ state: ObservedState, _ nodes: ClusterMembership) -> [String] {
         var problems: [String] = []
         for address in state.hostAddresses.all {
-            if state.networks.interfaces(for: address).isEmpty, state.networks.isKnown {
+            if state.networks.announcingInterfaces(for: address).isEmpty, state.networks.isKnown {
                 problems.append("no interface of this node is in the network of \(address) from hostAddresses")
             } else if let problem = conflictProblem(atHostAddress: address) {
                 problems.append(problem)
             }
         }
-        if let address = ownership.reputation.unheard {
+        if let address = ownership.replyCheckResults.firstHeldOffAddress {
             problems.append("this node's ARP or NDP replies for \(address) did not reach other nodes: see the journal")
         }
-        if let (address, host) = conflicts.contested { problems.append(secondAnnouncerProblem(host, at: address, state, nodes)) }
+        if let (address, host) = conflicts.firstConflict {
+            problems.append(secondAnnouncerProblem(host, at: address, state, nodes))
+        }
         return problems
     }
 }

@@ -4,75 +4,87 @@ import ClusterState
 import Membership
 import Wire
 
-/// Whether nodes that the gossip does not reach still announce addresses: see `SilentNodes`.
+/// Whether nodes that the gossip does not reach still announce addresses: see `OwnerProbes`.
 extension Layer2Speaker {
     /// No other node is reachable: starts probing the first address of each that owned some.
-    package mutating func probeUnreachableOwners(_ state: ObservedState, _ nodes: Nodes, at now: Instant) {
+    package mutating func probeUnreachableOwners(_ state: ObservedState, _ nodes: ClusterMembership, at now: Instant) {
         var first: [String: IPAddress] = [:]
-        for (address, record) in ownership.registers.entries where record.owner != nodeName {
+        for (address, record) in ownership.records.entries where record.owner != nodeName {
             guard first[record.owner].map({ address < $0 }) ?? true else { continue }
-            if state.networks.neighbouringInterface(of: address) != nil { first[record.owner] = address }
+            if state.networks.interfaceInSubnet(of: address) != nil { first[record.owner] = address }
         }
         // If several daemons become unreachable at once on hosts that are up, this node's firewall is the likely cause.
         let isAwaited = nodes.reachablePeerCount > 1
-        for (name, address) in first.sorted(by: { $0.key < $1.key }) where Register.isNode(name) {
-            guard let probe = state.networks.scoped(address) else { continue }
+        for (name, address) in first.sorted(by: { $0.key < $1.key }) where OwnerRecord.isNodeName(name) {
+            guard let probe = state.networks.scopedToInterface(address) else { continue }
             let isOnInterface = state.settings.bearsAddresses || state.hostAddresses.includes(address)
-            ownerProbes.begin(name, probe, isAwaited: isAwaited, isBorne: isOnInterface, at: now)
+            ownerProbes.startProbingUnreachableOwner(
+                name, probe, isAwaited: isAwaited, isOnInterface: isOnInterface, at: now)
         }
     }
 
     /// Another node is reachable again, so the gossip will tell what has become of those owners.
-    package mutating func windDownOwnerProbes(_ nodes: Nodes, at now: Instant) {
-        ownerProbes.hearSomebody(among: nodes.hosts.states, at: now)
+    package mutating func windDownOwnerProbes(_ nodes: ClusterMembership, at now: Instant) {
+        ownerProbes.windDownAfterPeerContact(hosts: nodes.hosts.states, at: now)
     }
 
     /// Another node, whose own address is `node`, also announces our `address`: starts probing it. While it replies, we
     /// yield: at once if it comes first in the hash order, otherwise after 8 s.
     package mutating func probeConflictingNode(
         _ node: IPAddress, announcing address: IPAddress, hasMetalLBSpeakers: @autoclosure () -> Bool,
-        _ state: ObservedState, _ nodes: Nodes, at now: Instant
+        _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) {
-        guard let probe = state.networks.scoped(address),
+        guard let probe = state.networks.scopedToInterface(address),
             let name = nodes.allAttributes(state).merging(nodes.lastPeerAttributes, uniquingKeysWith: { $1 })
                 .first(where: { $0.value.prefixes.contains { $0.address == node } })?.key
         else { return }
         // A MetalLB speaker announces for a moment after it has left the group, and after its pod is gone.
         let isEndingSpeaker = !nodes.isKnownToGossip(name) && (nodes.hasLeftGroup(name) || hasMetalLBSpeakers())
-        ownerProbes.begin(
-            rival: name, probe, mayLetGo: nodes.isReadyToAnnounce(name) || isEndingSpeaker,
+        ownerProbes.startProbingConflictingNode(
+            name, probe, mayRelease: nodes.isReadyToAnnounce(name) || isEndingSpeaker,
             deadFor: nodes.timeSinceDeath(of: name, at: now),
-            isBorne: state.settings.bearsAddresses || state.hostAddresses.includes(address), at: now)
+            isOnInterface: state.settings.bearsAddresses || state.hostAddresses.includes(address), at: now)
     }
 
     /// Whether this node leaves `address` to another node that announces it too.
-    func yieldsToConflictingNode(_ address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, at now: Instant) -> Bool {
-        guard !ownerProbes.isEmpty, !ownership.isLost(address) else { return false }
-        return ownerProbes.leaves(
-            address, orderedBy: { candidates(for: address, state, nodes, allocation)?.subject ?? address }, by: nodeName, at: now)
+    func yieldsToConflictingNode(
+        _ address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
+        at now: Instant
+    ) -> Bool {
+        guard !ownerProbes.isEmpty, !ownership.isOwnedByOther(address) else { return false }
+        return ownerProbes.shouldYieldAddress(
+            address, orderedBy: { candidates(for: address, state, nodes, allocation)?.orderingAddress ?? address },
+            ownName: nodeName, at: now)
     }
 
     /// Sends the probes that are due. Returns the nodes that still reply, if that may have changed.
     package mutating func sendDueOwnerProbes(in turn: inout Turn) -> Set<String>? {
-        let replying = ownerProbes.forgetIfDue(at: turn.now) ? ownerProbes.answering : nil
-        for probe in ownerProbes.takeDue(at: turn.now, isLost: { ownership.isLost($0) }) { turn.emit(.network(.ask(probe))) }
+        let replying = ownerProbes.dropUnreachableOwnersIfDue(at: turn.now) ? ownerProbes.replyingNodes : nil
+        for probe in ownerProbes.drainDueProbes(at: turn.now, isLost: { ownership.isOwnedByOther($0) }) {
+            turn.emit(.network(.ask(probe)))
+        }
         return replying
     }
 
     /// Whether an unreachable owner's host is up, and the first probe of its address has not ended yet.
-    package func isAwaitingOwnerProbe(_ nodes: Nodes) -> Bool { ownerProbes.isAwaited(among: nodes.hosts.states) }
+    package func isAwaitingOwnerProbe(_ nodes: ClusterMembership) -> Bool {
+        ownerProbes.isAwaitingFirstResult(among: nodes.hosts.states)
+    }
 
     /// Records the result of a probe. Returns the nodes that still reply, if that has changed.
     package mutating func recordOwnerProbe(_ report: Resolver.Report, in turn: inout Turn) -> Set<String>? {
         guard !ownerProbes.isEmpty else { return nil }
-        turn.mark(report.question.address)
-        return ownerProbes.hear(report, at: turn.now) ? ownerProbes.answering : nil
+        turn.markAddress(report.question.address)
+        return ownerProbes.recordProbeResult(report, at: turn.now) ? ownerProbes.replyingNodes : nil
     }
 
     /// Defends the address in `probe` if a conflicting node still replies for it and this node does not yield. That
     /// node may not know of the conflict.
-    package mutating func defendAgainstConflictingNode(at probe: ScopedAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn) {
-        guard ownerProbes.hasRival(at: probe), isAnnouncing(probe.address),
+    package mutating func defendAgainstConflictingNode(
+        at probe: ScopedAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
+        in turn: inout Turn
+    ) {
+        guard ownerProbes.hasConflictingAnnouncer(at: probe), isAnnouncing(probe.address),
             !yieldsToConflictingNode(probe.address, state, nodes, allocation, at: turn.now)
         else { return }
         conflicts.defend(probe.address, on: [probe.interfaceIndex], in: &turn)

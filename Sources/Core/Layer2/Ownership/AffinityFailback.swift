@@ -10,13 +10,13 @@ struct AffinityFailback {
     /// The longest outage: the grace time, and a moment until the owner is reachable again.
     private static let outageLimit = HostState.graceTime + .milliseconds(500)
     /// How long the owner has to be back without another outage.
-    private static let settleTime = Duration.seconds(5)
+    private static let stableTime = Duration.seconds(5)
     /// How often an offer is sent, how long each counts, and how many are sent.
     private static let (period, offerCount) = (Duration.seconds(1), 4)
     /// How long the owner's link may flap. After that, the clients' new pods matter more than their old ones.
     private static let flappingLimit = Duration.seconds(60)
     /// How long after an offer a failover is final, so that no address bounces with a bad link.
-    private static let pause = Duration.seconds(900)
+    private static let offerCooldown = Duration.seconds(900)
 
     private struct Failover {
         var owner: String
@@ -26,7 +26,7 @@ struct AffinityFailback {
         var since: Instant
         var sentCount = 0
 
-        var offerAt: Instant? { isOwnerBack ? since.advanced(by: settleTime + period * sentCount) : nil }
+        var offerAt: Instant? { isOwnerBack ? since.advanced(by: stableTime + period * sentCount) : nil }
     }
 
     private struct Offer {
@@ -45,16 +45,17 @@ struct AffinityFailback {
     var nextDeadline: Instant? { failovers.values.lazy.compactMap(\.offerAt).min() }
 
     /// Records that this node has taken `address` from an unreachable `owner`, unless it was offered recently.
-    mutating func note(_ address: IPAddress, takenFrom owner: String, at now: Instant) {
-        if let offer = offers[address], offer.at.duration(to: now) < Self.pause { return }
+    mutating func recordFailover(of address: IPAddress, from owner: String, at now: Instant) {
+        if let offer = offers[address], offer.at.duration(to: now) < Self.offerCooldown { return }
         failovers[address] = Failover(owner: owner, at: now, since: now)
     }
 
     /// Forgets the failover of `address`, which this node no longer owns.
-    mutating func forget(_ address: IPAddress) { failovers[address] = nil }
+    mutating func forgetFailover(of address: IPAddress) { failovers[address] = nil }
 
     /// Tracks which previous owners are `participants` again. Returns the addresses to offer now, and to whom.
-    mutating func takeOffers(to participants: Set<String>, at now: Instant) -> [(address: IPAddress, node: String)] {
+    mutating func drainDueOffers(to participants: Set<String>, at now: Instant) -> [(address: IPAddress, node: String)]
+    {
         var due: [(address: IPAddress, node: String)] = []
         for (address, var failover) in failovers {
             let isTooLong = !failover.isOwnerBack && failover.since.duration(to: now) > Self.outageLimit
@@ -73,7 +74,7 @@ struct AffinityFailback {
     }
 
     /// Records that the owner of `address` offers it to `node`.
-    mutating func hearOffer(of address: IPAddress, to node: String, at now: Instant) {
+    mutating func recordOffer(of address: IPAddress, to node: String, at now: Instant) {
         offers[address] = Offer(node: node, at: now)
     }
 
@@ -83,7 +84,7 @@ struct AffinityFailback {
     }
 
     /// Accepts the current offer of `address` to `node`. Returns true only once for each offer.
-    mutating func accept(_ address: IPAddress, by node: String, at now: Instant) -> Bool {
+    mutating func acceptOffer(of address: IPAddress, by node: String, at now: Instant) -> Bool {
         guard isOffered(address, to: node, at: now), offers[address]?.isAccepted == false else { return false }
         offers[address]?.isAccepted = true
         return true

@@ -5,21 +5,21 @@ import Wire
 /// resets if that owner is unreachable.
 struct Handovers {
     /// How long a necessary move waits for the connections. The owner keeps announcing meanwhile.
-    static let patience = Duration.milliseconds(500)
+    static let fetchTimeout = Duration.milliseconds(500)
     /// How long a failover waits for the rules that protect the connections. They usually take a few milliseconds.
-    static let holdPatience = Duration.milliseconds(150)
+    static let holdTimeout = Duration.milliseconds(150)
     /// The most addresses that wait for those rules. Each batch rewrites them all, so more would delay the failover.
     static let holdLimit = 1_000
     /// How long the owner has to be without a ready endpoint before the address follows the pod. A rollout or a
     /// restart of the pod passes through such states.
-    static let settleTime = Duration.seconds(10)
+    static let podStableTime = Duration.seconds(10)
 
     /// A request that is yet to be made.
-    struct Wish {
+    struct FetchRequest {
         enum Kind { case necessary, optional, unplanned }
 
         var addresses: [IPAddress]
-        var donor: String
+        var source: String
         var kind: Kind
     }
 
@@ -36,85 +36,85 @@ struct Handovers {
     /// Whether this node can give and take connections.
     var isSupported = false
     /// Whether another node is still fetching connections from this one.
-    var isDonating = false
+    var isSendingConnections = false
     private var states: [IPAddress: State] = [:]
-    private var wishes: [Wish] = []
+    private var pendingRequests: [FetchRequest] = []
 
     /// Requests the connections of `address`, which this node has to take. Returns until when to wait; nil once over.
-    mutating func fetch(_ address: IPAddress, from source: String, at now: Instant) -> Instant? {
+    mutating func startConnectionFetch(for address: IPAddress, from source: String, at now: Instant) -> Instant? {
         if case .fetching(let until) = states[address] { return now < until ? until : nil }
-        let until = now.advanced(by: Self.patience)
+        let until = now.advanced(by: Self.fetchTimeout)
         states[address] = .fetching(until: until)
-        wish(address, from: source, .necessary)
+        enqueueFetchRequest(for: address, from: source, .necessary)
         return until
     }
 
     /// The same for an `owner` that is unreachable: this waits until unknown connections are safe from resets.
-    mutating func hold(_ address: IPAddress, from owner: String, at now: Instant) -> Instant? {
+    mutating func startResetProtection(for address: IPAddress, from owner: String, at now: Instant) -> Instant? {
         if case .holding(let until) = states[address] {
             // If something else has delayed the failover, the grace time begins again. The wait does not: behind a long
             // backlog, the address would be late every time.
-            if until.advanced(by: Self.patience) <= now {
+            if until.advanced(by: Self.fetchTimeout) <= now {
                 states[address] = .holding(until: now)
-                wish(address, from: owner, .unplanned)
+                enqueueFetchRequest(for: address, from: owner, .unplanned)
             }
             return now < until ? until : nil
         }
         guard states.count < Self.holdLimit else { return nil }
-        let until = now.advanced(by: Self.holdPatience)
+        let until = now.advanced(by: Self.holdTimeout)
         states[address] = .holding(until: until)
-        wish(address, from: owner, .unplanned)
+        enqueueFetchRequest(for: address, from: owner, .unplanned)
         return until
     }
 
     /// Ends the wait for `address`: its connections are safe from resets.
-    mutating func finishHolding(_ address: IPAddress, at now: Instant) {
+    mutating func markResetProtectionReady(for address: IPAddress, at now: Instant) {
         if case .holding(let until) = states[address] { states[address] = .holding(until: min(until, now)) }
     }
 
-    private mutating func wish(_ address: IPAddress, from source: String, _ kind: Wish.Kind) {
-        if let index = wishes.firstIndex(where: { $0.donor == source && $0.kind == kind }) {
-            wishes[index].addresses.append(address)
+    private mutating func enqueueFetchRequest(for address: IPAddress, from source: String, _ kind: FetchRequest.Kind) {
+        if let index = pendingRequests.firstIndex(where: { $0.source == source && $0.kind == kind }) {
+            pendingRequests[index].addresses.append(address)
         } else {
-            wishes.append(Wish(addresses: [address], donor: source, kind: kind))
+            pendingRequests.append(FetchRequest(addresses: [address], source: source, kind: kind))
         }
     }
 
     /// Requests the connections of `address` once this node has been its better owner for `podStableTime`. Returns when
     /// to call this again.
-    mutating func attract(_ address: IPAddress, from source: String, at now: Instant) -> Instant {
+    mutating func scheduleOptionalFetch(for address: IPAddress, from source: String, at now: Instant) -> Instant {
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
-            fetchAll(address, from: source)
+            enqueueOptionalFetch(for: address, from: source)
         }
-        let until = now.advanced(by: Self.settleTime)
+        let until = now.advanced(by: Self.podStableTime)
         states[address] = .settling(until: until)
         return until
     }
 
     /// Requests the connections of `address`, which stays where it is unless all of them can move.
-    mutating func fetchAll(_ address: IPAddress, from source: String) {
-        wishes.append(Wish(addresses: [address], donor: source, kind: .optional))
+    mutating func enqueueOptionalFetch(for address: IPAddress, from source: String) {
+        pendingRequests.append(FetchRequest(addresses: [address], source: source, kind: .optional))
     }
 
     /// Records that the connections of `address` have arrived. They now depend on this node, so it has to take over.
-    mutating func finish(_ address: IPAddress) { states[address] = .fetched }
+    mutating func markConnectionsFetched(for address: IPAddress) { states[address] = .fetched }
 
     /// Whether the connections of `address` have arrived since the last call.
-    mutating func takeFetched(_ address: IPAddress) -> Bool {
+    mutating func popFetchedFlag(for address: IPAddress) -> Bool {
         guard case .fetched = states[address] else { return false }
         states[address] = nil
         return true
     }
 
     /// Forgets `address`: this node does not want it any more, or it has another owner.
-    mutating func forget(_ address: IPAddress) {
+    mutating func forgetHandover(of address: IPAddress) {
         if !states.isEmpty { states[address] = nil }
     }
 
     /// Removes and returns the requests to make now.
-    mutating func takeWishes() -> [Wish] {
-        defer { wishes = [] }
-        return wishes.map { Wish(addresses: $0.addresses.sorted(), donor: $0.donor, kind: $0.kind) }
+    mutating func drainFetchRequests() -> [FetchRequest] {
+        defer { pendingRequests = [] }
+        return pendingRequests.map { FetchRequest(addresses: $0.addresses.sorted(), source: $0.source, kind: $0.kind) }
     }
 }

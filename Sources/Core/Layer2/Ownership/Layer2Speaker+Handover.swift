@@ -9,43 +9,49 @@ import Wire
 /// How an address moves without breaking connections: see `Handovers`.
 extension Layer2Speaker {
     /// Whether another node is still fetching connections from this one.
-    package var isSendingConnections: Bool { ownership.handovers.isDonating }
+    package var isSendingConnections: Bool { ownership.handovers.isSendingConnections }
 
     /// Whether another node is about to take an address that this one still announces, and will report it.
-    package func awaitsSuccessor(_ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> Bool {
+    package func awaitsSuccessor(_ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController)
+        -> Bool
+    {
         announcer.current.keys.contains { address in
-            candidates(for: address, state, nodes, allocation)?.voters.contains { $0.knowsRegisters && !$0.isStalled && $0.name != nodeName } ?? false
+            candidates(for: address, state, nodes, allocation)?.nodes.contains {
+                $0.exchangesRecords && !$0.isStalled && $0.name != nodeName
+            } ?? false
         }
     }
 
     /// The owner of `address`, if this node can fetch the open connections from it, now or when it is back.
-    func connectionSource(for address: IPAddress, _ nodes: Nodes, _ allocation: AddressController) -> Ownership.Donor? {
+    func connectionSource(for address: IPAddress, _ nodes: ClusterMembership, _ allocation: AddressController)
+        -> Ownership.ConnectionSource?
+    {
         guard ownership.handovers.isSupported, let owner = recordedOwner(of: address), owner != nodeName,
-            Register.isNode(owner),
+            OwnerRecord.isNodeName(owner),
             // Their clients are spread over several nodes.
             !isShared(address), allocation.bgpPool(of: address) == nil
         else { return nil }
-        if nodes.canHandOver(owner) { return .present(owner) }
-        let isWell = nodes.isReadyToAnnounce(owner) && nodes.live.byName[owner]?.isNowhere == false
-        return isWell || nodes.hasLeftGroup(owner) ? nil : .absent(owner)
+        if nodes.canHandOverConnections(owner) { return .reachable(owner) }
+        let isWell = nodes.isReadyToAnnounce(owner) && nodes.live.byName[owner]?.hasNoNetwork == false
+        return isWell || nodes.hasLeftGroup(owner) ? nil : .unreachable(owner)
     }
 
     /// Requests the open connections of the addresses that this node is about to take.
-    package mutating func requestConnections(_ nodes: Nodes, in turn: inout Turn) {
-        let requests = ownership.handovers.takeWishes()
+    package mutating func requestConnections(_ nodes: ClusterMembership, in turn: inout Turn) {
+        let requests = ownership.handovers.drainFetchRequests()
         guard !requests.isEmpty else { return }
-        let participants = nodes.participants
+        let participants = nodes.handoverParticipants
         // An earlier owner may have connections too, or a node that is away may have their pods.
         let away = nodes.hosts.states.filter { $0.value.isDaemonMissing && !nodes.hasLeftGroup($0.key) }.keys
         for request in requests {
             let absent =
                 request.kind == .unplanned
-                ? nodes.newParticipants(at: turn.now).union(away).union([request.donor])
-                : Set(away).subtracting(participants).subtracting([request.donor])
+                ? nodes.recentHandoverParticipants(at: turn.now).union(away).union([request.source])
+                : Set(away).subtracting(participants).subtracting([request.source])
             turn.emit(
                 .fetchConnections(
                     HandoverRequest(
-                        addresses: request.addresses, donor: request.donor, isOptional: request.kind == .optional,
+                        addresses: request.addresses, donor: request.source, isOptional: request.kind == .optional,
                         participants: participants, absent: absent)))
         }
     }
@@ -57,15 +63,15 @@ extension Layer2Speaker {
             ownership.handovers.isSupported = true
             return true
         case .fetched(let addresses, from: let source):
-            for address in addresses where ownership.registers[address]?.owner == source {
-                ownership.handovers.finish(address)
-                turn.mark(address)
+            for address in addresses where ownership.records[address]?.owner == source {
+                ownership.handovers.markConnectionsFetched(for: address)
+                turn.markAddress(address)
             }
         case .held(let addresses):
-            for address in addresses { ownership.handovers.finishHolding(address, at: turn.now) }
-            turn.mark(addresses)
+            for address in addresses { ownership.handovers.markResetProtectionReady(for: address, at: turn.now) }
+            turn.markAddresses(addresses)
         case .donating(let isSending):
-            ownership.handovers.isDonating = isSending
+            ownership.handovers.isSendingConnections = isSending
         }
         return false
     }
@@ -73,31 +79,36 @@ extension Layer2Speaker {
     // MARK: Session affinity
 
     /// Offers addresses with session affinity back to their previous owners: see `AffinityFailback`.
-    package mutating func offerAffinityFailbacks(_ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn) {
-        for address in ownership.affinityFailback.addresses where ownership.isLost(address) {
-            ownership.affinityFailback.forget(address)
+    package mutating func offerAffinityFailbacks(
+        _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController, in turn: inout Turn
+    ) {
+        for address in ownership.affinityFailback.addresses where ownership.isOwnedByOther(address) {
+            ownership.affinityFailback.forgetFailover(of: address)
         }
         // The participants are unknown while this node resyncs.
-        guard !ownership.affinityFailback.addresses.isEmpty, !ownership.isAbsent else { return }
-        for (address, node) in ownership.affinityFailback.takeOffers(to: nodes.reported.participants, at: turn.now)
-        where candidates(for: address, state, nodes, allocation)?.include(node) == true {
-            ownership.affinityFailback.hearOffer(of: address, to: node, at: turn.now)
-            ownership.exchange.post(.offer(address, to: node), to: .group, in: &turn)
+        guard !ownership.affinityFailback.addresses.isEmpty, !ownership.isResyncing else { return }
+        for (address, node) in ownership.affinityFailback.drainDueOffers(to: nodes.reported.participants, at: turn.now)
+        where candidates(for: address, state, nodes, allocation)?.contains(node) == true {
+            ownership.affinityFailback.recordOffer(of: address, to: node, at: turn.now)
+            ownership.exchange.sendMessage(.offer(address, to: node), to: .group, in: &turn)
         }
     }
 
     /// Records that `sender` offers `address` back to `node`.
-    package mutating func recordFailbackOffer(of address: IPAddress, from sender: String, to node: String, in turn: inout Turn) {
+    package mutating func recordFailbackOffer(
+        of address: IPAddress, from sender: String, to node: String, in turn: inout Turn
+    ) {
         guard recordedOwner(of: address) == sender else { return }
-        ownership.affinityFailback.hearOffer(of: address, to: node, at: turn.now)
-        turn.mark(address)
+        ownership.affinityFailback.recordOffer(of: address, to: node, at: turn.now)
+        turn.markAddress(address)
     }
 
     // MARK: Stalled owners
 
     /// Replies to ARP or NDP for `address` in place of its owner, while that is stalled and one of the `candidates`.
     mutating func updateProxyARP(
-        for address: IPAddress, among candidates: Candidates?, _ state: ObservedState, _ nodes: Nodes, in turn: inout Turn
+        for address: IPAddress, among candidates: Candidates?, _ state: ObservedState, _ nodes: ClusterMembership,
+        in turn: inout Turn
     ) {
         guard !nodes.hosts.stalledOwners.isEmpty || !announcer.proxies.isEmpty else { return }
         let new = candidates.flatMap { proxyForStalledOwner(of: address, among: $0, state, nodes) }
@@ -108,14 +119,14 @@ extension Layer2Speaker {
 
     /// The first node by name in the address's network does it.
     private func proxyForStalledOwner(
-        of address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: Nodes
+        of address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: ClusterMembership
     ) -> Proxy? {
-        guard let owner = ownership.registers[address]?.owner, candidates.include(owner),
-            !state.hostAddresses.includes(address), let index = state.networks.neighbouringInterface(of: address),
+        guard let owner = ownership.records[address]?.owner, candidates.contains(owner),
+            !state.hostAddresses.includes(address), let index = state.networks.interfaceInSubnet(of: address),
             let macAddress = nodes.hosts.stalledOwners[owner]?[index],
             !nodes.live.byName.contains(where: { name, attributes in
                 name < nodeName && name != owner && nodes.hosts.states[name]?.daemon == .alive
-                    && attributes.reaches(address)
+                    && attributes.hasSubnet(containing: address)
             })
         else { return nil }
         let others = Array(nodes.live.byName.values) + nodes.lastPeerAttributes.values

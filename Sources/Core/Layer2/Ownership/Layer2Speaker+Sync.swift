@@ -6,14 +6,14 @@ import Wire
 
 /// The owner records in a message or in the gossip's state.
 package struct ReceivedOwnerRecords: Sendable {
-    fileprivate let entries: Registers.Entries
+    fileprivate let entries: OwnerRecords.Entries
     /// The node that has sent them; nil for the gossip.
     package let sender: String?
 
     /// Decodes them; nil if the bytes are not valid.
     package init?(_ bytes: ArraySlice<UInt8>, from sender: String?) {
         var reader = ByteReader(bytes)
-        guard let entries = try? Registers.read(from: &reader) else { return nil }
+        guard let entries = try? OwnerRecords.decode(from: &reader) else { return nil }
         (self.entries, self.sender) = (entries, sender)
     }
 
@@ -30,57 +30,68 @@ extension Layer2Speaker {
 
     /// The records in the gossip state of another member; nil if they are the same as this node's.
     package func newRecords(inGossipState state: [UInt8]) -> ReceivedOwnerRecords? {
-        ownership.exchange.news(inState: state).flatMap { ReceivedOwnerRecords($0, from: nil) }
+        ownership.exchange.recordBytesIfDifferent(inGossipState: state).flatMap { ReceivedOwnerRecords($0, from: nil) }
     }
 
     /// Merges `records` into this node's, and marks the addresses whose owner changes.
-    package mutating func mergeOwnerRecords(_ records: ReceivedOwnerRecords, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, in turn: inout Turn) {
-        ownership.registers.makeRoom { allocation.isAssigned($0) || state.hostAddresses.includes($0) }
+    package mutating func mergeOwnerRecords(
+        _ records: ReceivedOwnerRecords, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, in turn: inout Turn
+    ) {
+        ownership.records.evictUnusedIfFull { allocation.isAssigned($0) || state.hostAddresses.includes($0) }
         for (address, record) in claimsToReject(among: records.entries, state, nodes, allocation) {
-            guard ownership.reject(record, at: address, now: turn.now) else { continue }
-            turn.record(
+            guard ownership.rejectClaim(record, to: address, now: turn.now) else { continue }
+            turn.log(
                 .notice, .addressTaken,
                 "keeping \(address): node \"\(record.owner)\" has claimed it while it was cut off from this one",
                 address: address, node: nodeName)
         }
-        let isContested = ownership.receive(
-            records.entries, from: records.sender, isAnswering: { announcer.current[$0] != nil }, in: &turn)
+        let isContested = ownership.handleReceivedRecords(
+            records.entries, from: records.sender, isAnnouncing: { announcer.current[$0] != nil }, in: &turn)
         // The clients must learn the right node. After a partition that is not decided yet.
-        if isContested, !records.entries.contains(where: { nodes.hosts.mayBeRejected(by: $0.register.owner) }) {
+        if isContested, !records.entries.contains(where: { nodes.hosts.mayHaveClaimsRejected(by: $0.register.owner) }) {
             turn.emit(.network(.announceAll))
         }
     }
 
     /// The claims from a partition in which this node went on serving the clients. They are read at once: a read
     /// between two changes may copy the whole speaker, and thousands of those would delay the heartbeats.
-    private func claimsToReject(among entries: Registers.Entries, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) -> Registers.Entries {
-        guard !ownership.isAbsent, !ownership.handovers.isDonating, !state.lifecycle.isLeaving else { return [] }
+    private func claimsToReject(
+        among entries: OwnerRecords.Entries, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController
+    ) -> OwnerRecords.Entries {
+        guard !ownership.isResyncing, !ownership.handovers.isSendingConnections, !state.lifecycle.isLeaving else {
+            return []
+        }
         return entries.filter { address, record in
             nodes.hosts.rejectsClaims(of: record.owner) && ownership.wouldLose(address, to: record)
-                && isAnnouncing(address) && candidates(for: address, state, nodes, allocation)?.include(nodeName) == true
+                && isAnnouncing(address)
+                && candidates(for: address, state, nodes, allocation)?.contains(nodeName) == true
         }
     }
 
     /// The heartbeats of the node `name` show that it has other records: requests them.
-    package mutating func requestDifferingRecords(from name: String, _ nodes: Nodes, in turn: inout Turn) {
-        if nodes.hosts.states[name]?.reachability == .unreachable { ownership.concede(to: name, in: &turn) }
-        ownership.exchange.ask(name, question: ownership.synchronization.question, in: &turn)
+    package mutating func requestDifferingRecords(from name: String, _ nodes: ClusterMembership, in turn: inout Turn) {
+        if nodes.hosts.states[name]?.reachability == .unreachable { ownership.yieldRejectedClaims(to: name, in: &turn) }
+        ownership.exchange.requestRecords(from: name, requestID: ownership.sync.requestID, in: &turn)
     }
 
     /// The node `name` has replied. It is not asked again at once, unless its records turn out to be news.
     package mutating func startRequestCooldown(for name: String, at now: Instant) {
-        ownership.exchange.note(answerOf: name, isNews: false, at: now)
+        ownership.exchange.updateRequestCooldown(for: name, replyHadNews: false, at: now)
     }
 
     /// Records a reply to the sync request `id`. Returns false if that is an old one, whose reply may lack takeovers.
     package mutating func acceptSyncReply(to id: UInt32) -> Bool {
-        guard id == ownership.synchronization.question else { return false }
-        ownership.synchronization.hearAnswer()
+        guard id == ownership.sync.requestID else { return false }
+        ownership.sync.recordSyncReply()
         return true
     }
 
     /// The API server has delivered something new, so this node's view counts against new owners again.
-    package mutating func confirmClusterView(in turn: inout Turn) { turn.mark(Array(ownership.unconfirmed.confirm())) }
+    package mutating func confirmClusterView(in turn: inout Turn) {
+        turn.markAddresses(Array(ownership.unconfirmed.confirmAllAndDrainDisputed()))
+    }
 
     /// Whether an address waits for that.
     package var awaitsViewConfirmation: Bool { !ownership.unconfirmed.disputed.isEmpty }
@@ -89,47 +100,51 @@ extension Layer2Speaker {
 
     /// Sends the node `name` all owner records.
     package mutating func replyToSyncRequest(_ id: UInt32, from name: String, in turn: inout Turn) {
-        ownership.exchange.answer(id, of: name, with: ownership.registers, in: &turn)
+        ownership.exchange.replyToSyncRequest(id, from: name, with: ownership.records, in: &turn)
     }
 
     /// Repeats the notices of released addresses, and continues long replies.
     package mutating func sendDueRecordMessages(in turn: inout Turn) {
-        ownership.exchange.tellConcessions(in: &turn)
-        ownership.exchange.sendAnswers(in: &turn)
+        ownership.exchange.sendDueReleaseNotices(in: &turn)
+        ownership.exchange.sendDueSyncReplies(in: &turn)
     }
 
     /// Sends the other nodes this node's new claims, and updates the digests in its heartbeats.
-    package mutating func publishOwnerRecords(in turn: inout Turn) { ownership.tell(answeringFor: announcer.servedCount, in: &turn) }
+    package mutating func publishOwnerRecords(in turn: inout Turn) {
+        ownership.publishClaimsAndDigests(announcedCount: announcer.servedCount, in: &turn)
+    }
 
     // MARK: The start
 
     /// Asks for the owner records. Until they come, this node takes no Service's address that it did not have.
-    package mutating func beginStartupHold(at now: Instant) { ownership.begin(at: now) }
+    package mutating func beginStartupHold(at now: Instant) { ownership.startSyncAndFailbackTimer(at: now) }
 
     /// The same for `hostAddresses`.
-    package mutating func beginHostAddressHold(at now: Instant) { ownership.synchronization.beginHosts(at: now) }
+    package mutating func beginHostAddressHold(at now: Instant) { ownership.sync.beginHostAddressStartupHold(at: now) }
 
     /// Lets this node take the addresses of Services once it knows their owners, or that it is alone.
     package mutating func endStartupHoldIfReady(_ live: LiveNodes, in turn: inout Turn) {
-        let isAlone = !live.hasWitnesses(besides: nodeName)
-        if ownership.synchronization.introduceServices(isAlone: isAlone, hasUnmet: live.hasUnmet, at: turn.now) {
-            turn.markAll()
+        let isAlone = !live.hasLiveLbdNodes(besides: nodeName)
+        if ownership.sync.endServiceHoldIfReady(
+            isAlone: isAlone, hasUnjoinedDaemons: live.hasUnjoinedDaemons, at: turn.now)
+        {
+            turn.markAllAddresses()
         }
     }
 
     /// The same for `hostAddresses`. Returns whether the hold has ended just now.
-    package mutating func endHostAddressHoldIfReady(_ nodes: Nodes, at now: Instant) -> Bool {
-        guard ownership.synchronization.introduceHosts(isAlone: !nodes.hasReachablePeers, at: now) else { return false }
-        ownership.prepareFailback(at: now)
+    package mutating func endHostAddressHoldIfReady(_ nodes: ClusterMembership, at now: Instant) -> Bool {
+        guard ownership.sync.endHostAddressHoldIfReady(isAlone: !nodes.hasReachablePeers, at: now) else { return false }
+        ownership.startFailbackTimer(at: now)
         return true
     }
 
     /// Reacts to the nodes that have joined since `before`.
     package mutating func handleLiveNodesChanged(from before: LiveNodes, to live: LiveNodes, in turn: inout Turn) {
         // A node that was cut off may have announced this node's addresses on its side.
-        if live.hasCompany(besides: before) { announceAllAgain(in: &turn) }
-        if live.hasRegistrars(besides: nodeName), !before.hasRegistrars(besides: nodeName) {
-            ownership.synchronization.meetOthers(at: turn.now)
+        if live.hasNewNodes(since: before) { announceAllAgain(in: &turn) }
+        if live.hasRecordPeers(besides: nodeName), !before.hasRecordPeers(besides: nodeName) {
+            ownership.sync.expediteRequestForNewPeers(at: turn.now)
         }
         endStartupHoldIfReady(live, in: &turn)
     }
@@ -137,58 +152,62 @@ extension Layer2Speaker {
     // MARK: A resync
 
     /// Whether this node announces nothing until it has learnt what became of its addresses.
-    package var isResyncing: Bool { ownership.isAbsent }
+    package var isResyncing: Bool { ownership.isResyncing }
 
     /// Whether other nodes may have taken this node's addresses while its daemon did not run for `pause`.
-    package func mayHaveLostAddresses(during pause: Duration, _ state: ObservedState, _ nodes: Nodes) -> Bool {
+    package func mayHaveLostAddresses(during pause: Duration, _ state: ObservedState, _ nodes: ClusterMembership)
+        -> Bool
+    {
         guard pause > Self.pauseLimit else { return false }
         // A daemon announces inherited addresses before it knows which nodes exchange records.
-        return ownership.synchronization.services.isOver ? hasPeerThatMayTakeOver(state, nodes) : nodes.hasPeers
+        return ownership.sync.serviceHold.isOver ? hasPeerThatMayTakeOver(state, nodes) : nodes.hasPeers
     }
 
-    private func hasPeerThatMayTakeOver(_ state: ObservedState, _ nodes: Nodes) -> Bool {
-        nodes.hasRegistrars || !state.hostAddresses.isEmpty && !nodes.peerAttributes.isEmpty
+    private func hasPeerThatMayTakeOver(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
+        nodes.hasRecordPeers || !state.hostAddresses.isEmpty && !nodes.peerAttributes.isEmpty
     }
 
     /// Stops replying to ARP and NDP, and asks all nodes for their owner records.
     package mutating func beginResync(in turn: inout Turn) {
-        if !ownership.isAbsent { turn.emit(.network(.answer(false))) }
-        ownership.synchronization.beAbsent(at: turn.now)
-        ownership.askGroup(in: &turn)
+        if !ownership.isResyncing { turn.emit(.network(.answer(false))) }
+        ownership.sync.beginResync(at: turn.now)
+        ownership.requestRecordsFromAllPeers(in: &turn)
     }
 
     /// Gives the other side of a partition the time to reject this node's claims and send its own. Otherwise clients
     /// would be led here for a moment, and their connections reset.
     package mutating func extendResyncAfterPartition(at now: Instant) {
-        ownership.synchronization.quietUntil = now.advanced(by: Hosts.heartbeatTime)
+        ownership.sync.quietUntil = now.advanced(by: HostMonitor.heartbeatTime)
     }
 
     /// Whether a resync is running that a reply ends now.
-    package func mayEndResync(at now: Instant) -> Bool { ownership.synchronization.mayEndAbsence(at: now) }
+    package func mayEndResync(at now: Instant) -> Bool { ownership.sync.mayEndResync(at: now) }
 
     /// Marks the addresses whose time has come. Returns whether the resync or a startup hold has to be checked.
     package mutating func handleOwnershipTimers(in turn: inout Turn) -> Bool {
-        turn.mark(ownership.takeDue(at: turn.now))
-        return ownership.synchronization.isDue(at: turn.now)
+        turn.markAddresses(ownership.drainAddressesToReevaluate(at: turn.now))
+        return ownership.sync.popTimerIfDue(at: turn.now)
     }
 
     /// Prolongs a resync that is overdue, if a reply may still come. Returns true if it has to end instead.
-    package mutating func prolongOrExpireResync(_ state: ObservedState, _ nodes: Nodes, at now: Instant) -> Bool {
-        guard let until = ownership.synchronization.absentUntil, until <= now else { return false }
+    package mutating func prolongOrExpireResync(_ state: ObservedState, _ nodes: ClusterMembership, at now: Instant)
+        -> Bool
+    {
+        guard let until = ownership.sync.resyncDeadline, until <= now else { return false }
         // A switch, or this node's own kernel, may carry nothing for a while after the cable is back.
         let hasPeer = nodes.hasReachablePeers && hasPeerThatMayTakeOver(state, nodes) && !nodes.isolation.isAlone
-        return !(nodes.isolation.isInDoubt || hasPeer) || !ownership.synchronization.prolongAbsence(at: now)
+        return !(nodes.isolation.isChecking || hasPeer) || !ownership.sync.extendResyncIfAllowed(at: now)
     }
 
     /// Asks all nodes for their owner records again, if a resync or a startup hold still waits for them.
     package mutating func repeatSyncRequestIfNeeded(in turn: inout Turn) {
-        if ownership.synchronization.isToAsk(at: turn.now) { ownership.askGroup(in: &turn) }
+        if ownership.sync.scheduleRequestRetryIfNeeded(at: turn.now) { ownership.requestRecordsFromAllPeers(in: &turn) }
     }
 
     /// Ends the resync. Returns the addresses that other nodes have taken meanwhile, ascending.
     package mutating func endResync() -> [IPAddress] {
-        ownership.synchronization.endAbsence()
-        return announcer.current.keys.filter(ownership.isLost).sorted()
+        ownership.sync.endResync()
+        return announcer.current.keys.filter(ownership.isOwnedByOther).sorted()
     }
 
     /// Replies to ARP and NDP again, and announces all addresses.

@@ -14,50 +14,66 @@ extension Layer2Speaker {
     package func shareProblem(at address: IPAddress) -> String? { announcer.shares.refusals[address]?.description }
 
     /// Stores the `lbd.io/share` annotation of the Service `key`; nil for none. Returns whether it has changed.
-    package mutating func updateShareAnnotation(_ value: String?, of key: ObjectKey) -> Bool { announcer.shares.note(value, of: key) }
+    package mutating func updateShareAnnotation(_ value: String?, of key: ObjectKey) -> Bool {
+        announcer.shares.updateAnnotation(value, of: key)
+    }
 
     /// Records whether the kernel itself replies to ARP for the addresses of Services, which rules shares out.
     package mutating func setKernelRepliesToARP(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
 
     /// Another `host` has announced `address`, which takes all clients from their share nodes.
     package mutating func recordClaimAgainstShare(of address: IPAddress, by host: MACAddress, in turn: inout Turn) {
-        if isAnnouncing(address) { announcer.shares.noteClaim(to: address, by: host, isAnswering: false, in: &turn) }
+        if isAnnouncing(address) {
+            announcer.shares.recordConflictingClaim(to: address, by: host, isAnswering: false, in: &turn)
+        }
     }
 
     /// Returns the share that `address` is to have now, and records why if it cannot have one.
-    mutating func decideShare(of address: IPAddress, isAnnouncing: Bool, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController, at now: Instant) -> Share? {
+    mutating func decideShare(
+        of address: IPAddress, isAnnouncing: Bool, _ state: ObservedState, _ nodes: ClusterMembership,
+        _ allocation: AddressController, at now: Instant
+    ) -> Share? {
         guard !announcer.shares.isEmpty else { return nil }
         let old = announcer.shares.current[address]
-        guard state.lifecycle.takesPart, !state.lifecycle.isLeaving else { return old }
+        guard state.lifecycle.isParticipating, !state.lifecycle.isLeaving else { return old }
         // A node that has just begun, or may be isolated, does not know all live nodes.
         let isUnsure =
-            !ownership.synchronization.services.isOver || ownership.isAbsent || nodes.isolation.takesNothingOver
+            !ownership.sync.serviceHold.isOver || ownership.isResyncing || nodes.isolation.isTakeoverBlocked
         guard old == nil || !isUnsure else { return old }
         do throws(ShareRefusal) {
             let share = try wantedShare(of: address, state, nodes, allocation)
-            announcer.shares.note(nil, at: address, now: now)
+            announcer.shares.setRefusal(nil, for: address, now: now)
             return share
         } catch {
-            announcer.shares.note(error, at: address, now: now)
+            announcer.shares.setRefusal(error, for: address, now: now)
             // An owner that is handing the address over must not call all clients to itself.
-            return isAnnouncing && candidates(for: address, state, nodes, allocation)?.include(nodeName) == false ? old : nil
+            return isAnnouncing && candidates(for: address, state, nodes, allocation)?.contains(nodeName) == false
+                ? old : nil
         }
     }
 
     /// The share that `address` is to have; nil if none is asked for, or this node is in another network.
-    private func wantedShare(of address: IPAddress, _ state: ObservedState, _ nodes: Nodes, _ allocation: AddressController) throws(ShareRefusal) -> Share? {
+    private func wantedShare(
+        of address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
+    ) throws(ShareRefusal) -> Share? {
         let (shares, keys) = (announcer.shares, allocation.readyServices(at: address, state).map(\.key))
-        let isRequested = if state.lifecycle.isCurrent { try shares.isWished(by: keys) } else { shares.current[address] != nil }
-        guard isRequested, !ownership.isWithdrawn(address) else { return nil }
-        guard !state.hostAddresses.includes(address), nodesAllowedByReservation(of: address, nodes, allocation) == .everywhere else { throw .borne }
-        let place = state.networks.scoped(address)
+        let isRequested =
+            if state.lifecycle.isCurrent { try shares.isRequested(by: keys) } else { shares.current[address] != nil }
+        guard isRequested, !ownership.isConflicted(address) else { return nil }
+        guard !state.hostAddresses.includes(address),
+            nodesAllowedByReservation(of: address, nodes, allocation) == .everywhere
+        else { throw .onInterface }
+        let place = state.networks.scopedToInterface(address)
         guard let candidates = candidates(for: address, state, nodes, allocation),
             ownInterfaces(for: address, of: keys, state, nodes, allocation).allSatisfy({ $0 == place?.interfaceIndex })
         else { throw .notOnLink }
         guard let place else { return nil }
-        var share = try shares.share(of: place, among: candidates, nodes.live, knowsPods: state.lifecycle.isCurrent)
+        var share = try shares.computeShare(
+            of: place, among: candidates, nodes.live, knowsPods: state.lifecycle.isCurrent)
         // Each kube-proxy has its own affinities, so a client that moves would come to another pod.
-        if !state.lifecycle.isCurrent || keys.contains(where: { state.cluster.services[$0]?.proxying.hasAffinity == true }) {
+        if !state.lifecycle.isCurrent
+            || keys.contains(where: { state.cluster.services[$0]?.proxying.hasAffinity == true })
+        {
             share.isRebalanced = false
         }
         return share
@@ -70,43 +86,45 @@ extension Layer2Speaker {
         return offer != announcer.shares.offer
     }
 
-    private func makeShareOffer(_ state: ObservedState, _ allocation: AddressController) -> Offer {
+    private func makeShareOffer(_ state: ObservedState, _ allocation: AddressController) -> ShareOffer {
         // After a restart the shares are known before the pools.
         let ranges = allocation.poolRanges + announcer.shares.current.keys.compactMap { AddressRange($0, $0) }
-        var offer = Offer()
-        for network in state.networks.all where offer.stations.count < Offer.stationLimit {
-            guard ranges.contains(where: network.prefix.touches),
-                state.networks.neighbouringInterface(of: network.prefix.address) == network.interfaceIndex,
-                !offer.stations.keys.contains(where: { $0.range == network.prefix.range })
+        var offer = ShareOffer()
+        for network in state.networks.all where offer.macAddresses.count < ShareOffer.macAddressLimit {
+            guard ranges.contains(where: network.prefix.overlapsRange),
+                state.networks.interfaceInSubnet(of: network.prefix.address) == network.interfaceIndex,
+                !offer.macAddresses.keys.contains(where: { $0.range == network.prefix.range })
             else { continue }
-            offer.stations[network.prefix] = state.networks.hardwareAddress(of: network.interfaceIndex)
+            offer.macAddresses[network.prefix] = state.networks.hardwareAddress(of: network.interfaceIndex)
         }
-        if state.networks.isWireless(for: ranges) { offer.flaw = .wifi }
-        if announcer.shares.isKernelAnswering { offer.flaw = .ipvs }
-        if state.settings.bearsAddresses { offer.flaw = .placement }
+        if state.networks.isWirelessOnly(for: ranges) { offer.problem = .wifi }
+        if announcer.shares.isKernelAnswering { offer.problem = .ipvs }
+        if state.settings.bearsAddresses { offer.problem = .placement }
         return offer
     }
 
     /// Defends the shares, and reports those that have been refused for a while.
     package mutating func handleShareTimers(_ cluster: Cluster, in turn: inout Turn) {
         guard announcer.shares.offer != nil else { return }
-        for address in announcer.shares.act(in: &turn) {
+        for address in announcer.shares.handleExpiredTimers(in: &turn) {
             guard let refusal = announcer.shares.refusals[address], let keys = announcer.current[address]?.services
             else { continue }
-            let text = "\(address)\(Move.whose(keys)): \(refusal)"
-            turn.record(.warning, .shareRefused, text, service: keys.first, address: address)
+            let text = "\(address)\(Move.ofServicesText(keys)): \(refusal)"
+            turn.log(.warning, .shareRefused, text, service: keys.first, address: address)
             turn.recordWarningEvents(for: keys, in: cluster, "ShareRefused", text)
         }
     }
 
     /// The share nodes of `address` with their `loads`, ascending by name; nil if it has no share.
-    package func shareNodeOverviews(of address: IPAddress, loads: [MACAddress: Int], _ nodes: Nodes) -> [Overview.Carrier]? {
+    package func shareNodeOverviews(of address: IPAddress, loads: [MACAddress: Int], _ nodes: ClusterMembership)
+        -> [Overview.ShareNode]?
+    {
         guard let share = announcer.shares.current[address] else { return nil }
         return nodes.live.byName.sorted { $0.key < $1.key }.compactMap { name, attributes in
-            guard let mac = attributes.offer?.station(for: address), share.carriers.contains(mac) else {
+            guard let mac = attributes.shareOffer?.macAddress(inSubnetOf: address), share.carriers.contains(mac) else {
                 return nil
             }
-            return Overview.Carrier(node: name, clients: loads[mac] ?? 0)
+            return Overview.ShareNode(node: name, clients: loads[mac] ?? 0)
         }
     }
 }

@@ -62,7 +62,7 @@ package protocol ClusterView: AnyObject, Sendable {
     /// Whether this node's kube-proxy has passed its last health check. Part of `kubeProxy`.
     var isKubeProxyHealthy: Bool { get }
     /// The interfaces that lbd uses, by index. Part of `networks`.
-    var interfaces: [UInt32: Resolver.Station] { get }
+    var interfaces: [UInt32: Resolver.LocalInterface] { get }
     /// This node's addresses on the interfaces that lbd uses, with their prefix lengths.
     var networks: [Prefix] { get }
     /// The default gateways of those interfaces, by interface index.
@@ -101,7 +101,7 @@ package enum DaemonPhase {
     /// The lists have been complete. This lasts while the API server is unreachable.
     case current
     /// Another host has this node's name, so this one takes no part.
-    case aside
+    case duplicateName
     /// The daemon is stopping or restarting.
     case leaving
 }

@@ -23,7 +23,7 @@ public struct ForwardedPort: Hashable, Sendable {
     package var cure = ""
 
     /// Whether it justifies taking the address from a Service that has it already.
-    package var evicts: Bool { isStuck && isGranted }
+    package var justifiesEviction: Bool { isStuck && isGranted }
 
     /// A forward that is neither stuck nor granted.
     package init(service: ObjectKey, uid: String, address: IPAddress, port: Service.Port) {

@@ -13,7 +13,7 @@ package struct LocalNetworks: Hashable, Sendable {
         package var interfaceIndex: UInt32
     }
 
-    fileprivate struct Port: Hashable {
+    fileprivate struct UsableInterface: Hashable {
         var index: UInt32
         var name: String
         var isNamed: Bool
@@ -28,7 +28,7 @@ package struct LocalNetworks: Hashable, Sendable {
         var networks: Set<AddressRange> { Set(prefixes.filter { !$0.isLinkLocalIPv6 }.map(\.range)) }
 
         /// Whether any address can be announced on it.
-        var isPlaced: Bool { isNamed || prefixes.contains { !$0.isLinkLocalIPv6 } }
+        var canAnnounce: Bool { isNamed || prefixes.contains { !$0.isLinkLocalIPv6 } }
 
         /// Whether it is in no network of this family.
         func isUnnumbered(_ family: AddressFamily) -> Bool {
@@ -39,15 +39,15 @@ package struct LocalNetworks: Hashable, Sendable {
     /// Whether the kernel's first list of interfaces has arrived.
     package private(set) var isKnown = false
     /// The usable interfaces, ascending by index.
-    private var ports: [Port] = []
+    private var usableInterfaces: [UsableInterface] = []
     /// All addresses of this host, on any interface, except those of loopback interfaces and IPv6's link-local ones.
     package private(set) var addresses: Set<IPAddress> = []
     /// The IPv4 networks of interfaces that are not usable here, by their names.
     private var otherNetworks: [String: [Prefix]] = [:]
     /// What is published to the other nodes about the interfaces. Stored, because every event reads it.
-    package private(set) var presence = Presence(prefixes: [], hasNamedInterface: false)
+    package private(set) var nodeAttributes = NodeAttributes(prefixes: [], hasNamedInterface: false)
     /// The MAC addresses of the first interfaces that announce in a network. Wi-Fi beside a cable does not.
-    package private(set) var announcingAddresses: [MACAddress] = []
+    package private(set) var announcingMACAddresses: [MACAddress] = []
 
     /// No interface is known yet.
     package init() {}
@@ -58,8 +58,8 @@ package struct LocalNetworks: Hashable, Sendable {
         addresses = Set(
             links.filter { !$0.interface.isLoopback }.flatMap(\.interface.addresses).filter { !$0.isLinkLocalIPv6 }
                 .map(\.address))
-        ports = links.filter(\.isUsable).map { link in
-            Port(
+        usableInterfaces = links.filter(\.isUsable).map { link in
+            UsableInterface(
                 index: link.interface.index, name: link.interface.name, isNamed: link.isNamed,
                 isWireless: link.isWireless, hardwareAddress: link.interface.macAddress,
                 prefixes: link.interface.addresses,
@@ -70,46 +70,48 @@ package struct LocalNetworks: Hashable, Sendable {
             let prefixes = link.interface.addresses.filter { $0.address.family == .ipv4 }
             if !prefixes.isEmpty { otherNetworks[link.interface.name] = prefixes }
         }
-        presence = Presence(of: ports)
-        let announcing = Set(presence.prefixes.compactMap { neighbouringInterface(of: $0.address) }).sorted()
-        announcingAddresses = announcing.prefix(Offer.stationLimit).compactMap(hardwareAddress)
+        nodeAttributes = NodeAttributes(of: usableInterfaces)
+        let announcing = Set(nodeAttributes.prefixes.compactMap { interfaceInSubnet(of: $0.address) }).sorted()
+        announcingMACAddresses = announcing.prefix(ShareOffer.macAddressLimit).compactMap(hardwareAddress)
     }
 
     /// The interfaces on which to announce `address`, ascending. That is the one in the subnet of `address`; of several
     /// only one, since clients would take two for two hosts. If there is none, it is those that the settings name. If
     /// some of these have no network of their own, it is only them: they can be named for nothing else.
-    package func interfaces(for address: IPAddress) -> [UInt32] {
-        if let index = neighbouringInterface(of: address) { return [index] }
-        let named = ports.filter(\.isNamed)
+    package func announcingInterfaces(for address: IPAddress) -> [UInt32] {
+        if let index = interfaceInSubnet(of: address) { return [index] }
+        let named = usableInterfaces.filter(\.isNamed)
         let unnumbered = named.filter { $0.isUnnumbered(address.family) }
         return (unnumbered.isEmpty ? named : unnumbered).map(\.index)
     }
 
     /// The same if an L2Advertisement chooses interfaces by these `names`; nil for none. If none of them is in the
     /// subnet of `address`, it is all of them: they were chosen for it.
-    package func interfaces(for address: IPAddress, among names: Set<String>?) -> [UInt32] {
-        guard let names else { return interfaces(for: address) }
+    package func announcingInterfaces(for address: IPAddress, among names: Set<String>?) -> [UInt32] {
+        guard let names else { return announcingInterfaces(for: address) }
         var chosen = self
-        chosen.ports = ports.filter { names.contains($0.name) }
-        return chosen.neighbouringInterface(of: address).map { [$0] } ?? chosen.interfaces
+        chosen.usableInterfaces = usableInterfaces.filter { names.contains($0.name) }
+        return chosen.interfaceInSubnet(of: address).map { [$0] } ?? chosen.interfaces
     }
 
     /// Whether `address` may be announced on the interface `index`, chosen or not.
-    package func canAnswer(for address: IPAddress, on index: UInt32) -> Bool {
-        interfaces(for: address).contains(index)
-            || ports.contains { port in port.index == index && port.prefixes.contains { $0.contains(address) } }
+    package func canAnnounce(_ address: IPAddress, on index: UInt32) -> Bool {
+        announcingInterfaces(for: address).contains(index)
+            || usableInterfaces.contains { port in
+                port.index == index && port.prefixes.contains { $0.contains(address) }
+            }
     }
 
     /// Those of `names` that are usable interfaces of this node. A name with a comma cannot be published.
-    package func names(among names: Set<String>) -> Set<String> {
-        names.isEmpty ? [] : names.intersection(ports.map(\.name).filter { !$0.contains(",") })
+    package func usableInterfaceNames(among names: Set<String>) -> Set<String> {
+        names.isEmpty ? [] : names.intersection(usableInterfaces.map(\.name).filter { !$0.contains(",") })
     }
 
     /// The interface in the subnet of `address`: the one with the longest prefix, by which the kernel reaches it too.
     /// Docker's network may contain the home's. Of several it is the first wired one, or else the first.
-    package func neighbouringInterface(of address: IPAddress) -> UInt32? {
-        var best: (port: Port, length: Int)?
-        for port in ports {
+    package func interfaceInSubnet(of address: IPAddress) -> UInt32? {
+        var best: (port: UsableInterface, length: Int)?
+        for port in usableInterfaces {
             for prefix in port.prefixes where prefix.contains(address) {
                 if let best {
                     let isBetter = best.port.isWireless && !port.isWireless
@@ -122,21 +124,21 @@ package struct LocalNetworks: Hashable, Sendable {
     }
 
     /// `address` scoped to the interface in its subnet; nil if there is none.
-    package func scoped(_ address: IPAddress) -> ScopedAddress? {
-        neighbouringInterface(of: address).map { ScopedAddress(address, on: $0) }
+    package func scopedToInterface(_ address: IPAddress) -> ScopedAddress? {
+        interfaceInSubnet(of: address).map { ScopedAddress(address, on: $0) }
     }
 
     /// Whether the interface `name` is in the subnet of `address`.
-    package func isNear(_ address: IPAddress, by name: String) -> Bool {
-        let prefixes = ports.first { $0.name == name }?.prefixes ?? otherNetworks[name] ?? []
+    package func isInSubnet(_ address: IPAddress, ofInterface name: String) -> Bool {
+        let prefixes = usableInterfaces.first { $0.name == name }?.prefixes ?? otherNetworks[name] ?? []
         return prefixes.contains { $0.contains(address) }
     }
 
     /// The interface for DHCP requests: the one that has one of `addresses`, the node's own in Kubernetes, or else the
     /// first with an IPv4 address. One with a gateway, of those with the indices `gateways`, comes before all others:
     /// the nodes may have a network of their own, without a DHCP server.
-    package func place(of addresses: [IPAddress], gateways: Set<UInt32> = []) -> DHCP.Place? {
-        let numbered = ports.filter { port in port.prefixes.contains { $0.address.family == .ipv4 } }
+    package func dhcpInterface(nodeAddresses addresses: [IPAddress], gateways: Set<UInt32> = []) -> DHCP.Place? {
+        let numbered = usableInterfaces.filter { port in port.prefixes.contains { $0.address.family == .ipv4 } }
         let routed = numbered.filter { gateways.contains($0.index) }
         let candidates = routed.isEmpty ? numbered : routed
         let port =
@@ -150,80 +152,84 @@ package struct LocalNetworks: Hashable, Sendable {
 
     /// All networks that this node is in, those of the first interface first.
     package var all: [Network] {
-        ports.flatMap { port in
+        usableInterfaces.flatMap { port in
             port.prefixes.map { Network(prefix: $0, interfaceIndex: port.index) }
         }
     }
 
     /// The networks that pools may follow, those of the first interface first.
-    package var globalPrefixes: [GlobalPrefix] { ports.flatMap(\.globalPrefixes) }
+    package var globalPrefixes: [GlobalPrefix] { usableInterfaces.flatMap(\.globalPrefixes) }
 
     /// The Ethernet addresses of all interfaces.
-    package var hardwareAddresses: [MACAddress] { ports.compactMap(\.hardwareAddress) }
+    package var hardwareAddresses: [MACAddress] { usableInterfaces.compactMap(\.hardwareAddress) }
 
     /// The Ethernet address of the interface `index`, while it is usable.
-    package func hardwareAddress(of index: UInt32) -> MACAddress? { ports.first { $0.index == index }?.hardwareAddress }
+    package func hardwareAddress(of index: UInt32) -> MACAddress? {
+        usableInterfaces.first { $0.index == index }?.hardwareAddress
+    }
 
     /// The MAC address and the IP addresses of each usable interface, by index.
-    package var stations: [UInt32: Resolver.Station] {
-        let pairs = ports.compactMap { port in
-            port.hardwareAddress.map { (port.index, Resolver.Station($0, addresses: port.prefixes)) }
+    package var addressesByInterface: [UInt32: Resolver.LocalInterface] {
+        let pairs = usableInterfaces.compactMap { port in
+            port.hardwareAddress.map { (port.index, Resolver.LocalInterface($0, addresses: port.prefixes)) }
         }
         return Dictionary(pairs) { $1 }
     }
 
     /// All interfaces, ascending.
-    package var interfaces: [UInt32] { ports.map(\.index) }
+    package var interfaces: [UInt32] { usableInterfaces.map(\.index) }
 
     /// The name of the interface `index`, while it is usable.
-    package func name(of index: UInt32) -> String? {
-        ports.first { $0.index == index }?.name
+    package func interfaceName(of index: UInt32) -> String? {
+        usableInterfaces.first { $0.index == index }?.name
     }
 
     /// The interface `index` as messages name it, while it is usable: its name, and whether it is wireless.
-    package func label(of index: UInt32) -> String? {
-        ports.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (Wi-Fi)" : $0.name }
+    package func interfaceLabel(of index: UInt32) -> String? {
+        usableInterfaces.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (Wi-Fi)" : $0.name }
     }
 
     /// Whether only wireless interfaces connect this node to the networks of `ranges`, those of the pools. The
     /// interfaces of containers, tunnels and virtual machines do not count, whatever their names.
-    package func isWireless(for ranges: [AddressRange]) -> Bool {
-        guard ports.contains(where: \.isWireless) else { return false }
-        let near = ports.filter { port in port.prefixes.contains { prefix in ranges.contains { prefix.touches($0) } } }
-        let named = ports.filter(\.isNamed)
-        return (near.isEmpty ? named.isEmpty ? ports : named : near).allSatisfy(\.isWireless)
+    package func isWirelessOnly(for ranges: [AddressRange]) -> Bool {
+        guard usableInterfaces.contains(where: \.isWireless) else { return false }
+        let near = usableInterfaces.filter { port in
+            port.prefixes.contains { prefix in ranges.contains { prefix.overlapsRange($0) } }
+        }
+        let named = usableInterfaces.filter(\.isNamed)
+        return (near.isEmpty ? named.isEmpty ? usableInterfaces : named : near).allSatisfy(\.isWireless)
     }
 
     /// Whether `other` can announce wherever this one can: by the same interface, or another in the same network.
     package func isCovered(by other: LocalNetworks) -> Bool {
-        let networks = Set(other.ports.flatMap(\.networks))
-        let hasNamed = other.ports.contains(where: \.isNamed)
-        return ports.filter(\.isPlaced).allSatisfy { port in
-            other.ports.contains { $0.index == port.index && $0.isPlaced }
+        let networks = Set(other.usableInterfaces.flatMap(\.networks))
+        let hasNamed = other.usableInterfaces.contains(where: \.isNamed)
+        return usableInterfaces.filter(\.canAnnounce).allSatisfy { port in
+            other.usableInterfaces.contains { $0.index == port.index && $0.canAnnounce }
                 || port.networks.isSubset(of: networks) && (!port.isNamed || hasNamed)
         }
     }
 
     /// Why this node can announce no address, and what to do about it; nil if it can.
     package var problem: String? {
-        if ports.isEmpty { return "no usable interface: plug in a cable, or check `interfaces` in lbd.yaml" }
-        guard presence.prefixes.isEmpty, !presence.hasNamedInterface else { return nil }
-        let names = ports.map(\.name).sorted().joined(separator: ", ")
+        if usableInterfaces.isEmpty { return "no usable interface: plug in a cable, or check `interfaces` in lbd.yaml" }
+        guard nodeAttributes.prefixes.isEmpty, !nodeAttributes.hasNamedInterface else { return nil }
+        let names = usableInterfaces.map(\.name).sorted().joined(separator: ", ")
         return "no address on \(names): check the router's DHCP server"
     }
 }
 
-extension Presence {
+extension NodeAttributes {
     /// The attributes to publish for these interfaces. Link-local IPv6 addresses are left out: no pool holds such
     /// addresses.
-    fileprivate init(of ports: [LocalNetworks.Port]) {
+    fileprivate init(of ports: [LocalNetworks.UsableInterface]) {
         let prefixes = Set(ports.flatMap(\.prefixes)).filter { !$0.isLinkLocalIPv6 }
         self.init(prefixes: prefixes.sorted(), hasNamedInterface: ports.contains(where: \.isNamed))
         hasUnnumberedInterface = ports.contains { $0.isNamed && $0.isUnnumbered(.ipv4) }
         let leftovers = Set(leftovers.map(\.prefix))
         for port in ports {
             for prefix in port.prefixes where leftovers.contains(prefix) || port.secondaries.contains(prefix) {
-                interfaces[prefix] = port.name
+                leftoverInterfaces[prefix] = port.name
             }
         }
     }

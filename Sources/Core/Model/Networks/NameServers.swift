@@ -27,9 +27,9 @@ package struct NameServers: Hashable, Sendable {
     }
 
     /// The Service behind each server; empty unless all are among `services`.
-    package func providers(among services: some Collection<Service>) -> [ObjectKey] {
+    package func backingServices(among services: some Collection<Service>) -> [ObjectKey] {
         let found = addresses.compactMap { address in
-            services.first { $0.ports.contains(Service.Port(.udp, 53)) && $0.has(address) }?.metadata.key
+            services.first { $0.ports.contains(Service.Port(.udp, 53)) && $0.hasAddress(address) }?.metadata.key
         }
         return found.count == addresses.count ? Set(found).sorted() : []
     }
@@ -37,7 +37,7 @@ package struct NameServers: Hashable, Sendable {
 
 extension Service {
     /// Whether a node reaches it at `address`.
-    package func has(_ address: IPAddress) -> Bool {
+    package func hasAddress(_ address: IPAddress) -> Bool {
         ingressAddresses.contains(address) || proxying.secondClusterIP == address
             || (externalIPs + [clusterIP]).contains { IPAddress($0) == address }
     }

@@ -17,7 +17,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     case other = "other"
 
     /// Whether the node may still deliver to its own pods.
-    package var sparesOwnPods: Bool { self == .staleView || self == .kubelet || self == .noRoute }
+    package var canServeOwnPods: Bool { self == .staleView || self == .kubelet || self == .noRoute }
 
     /// The reason, as messages give it after the node's name.
     public var description: String {

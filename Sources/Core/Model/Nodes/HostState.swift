@@ -1,4 +1,4 @@
-/// The verdict about another node's host. `Liveness.Hosts` decides it, and everything else only reads it.
+/// The verdict about another node's host. `Liveness.HostMonitor` decides it, and everything else only reads it.
 package struct HostState: Hashable, Sendable {
     /// The state of its daemon.
     package enum Daemon: Sendable {

@@ -32,5 +32,5 @@ public struct Advertisement: Hashable, Sendable {
     }
 
     /// Whether `peer` is one of the routers to announce to.
-    package func isFor(_ peer: Peer) -> Bool { peers.isEmpty || peer.resourceName.map(peers.contains) ?? false }
+    package func appliesToPeer(_ peer: Peer) -> Bool { peers.isEmpty || peer.resourceName.map(peers.contains) ?? false }
 }

@@ -13,7 +13,7 @@ package struct GlobalPrefix: Hashable, Sendable {
     /// The global networks of an interface, ascending. The prefix of a single host names no network. Unique local
     /// addresses (RFC 4193) are left out, since no provider changes them.
     package static func all(of interface: Interface) -> [GlobalPrefix] {
-        merged(
+        mergedByNetwork(
             interface.addresses.compactMap { prefix in
                 guard case .v6(let address) = prefix.address, address.high >> 61 == 1, prefix.length <= 64,
                     let network = Prefix(prefix.range.first, length: 64)
@@ -24,7 +24,7 @@ package struct GlobalPrefix: Hashable, Sendable {
     }
 
     /// One for each network, ascending.
-    package static func merged(_ prefixes: [GlobalPrefix]) -> [GlobalPrefix] {
+    package static func mergedByNetwork(_ prefixes: [GlobalPrefix]) -> [GlobalPrefix] {
         Dictionary(prefixes.map { ($0.network, $0) }) { old, new in
             var both = old
             both.state.isDeprecated = old.state.isDeprecated && new.state.isDeprecated

@@ -24,7 +24,7 @@ public struct HostRange: Hashable, Sendable, CustomStringConvertible {
     public var count: UInt128 { UInt128(last - first) + 1 }
 
     /// Whether `name` matches its `interface` pattern.
-    package func follows(_ name: String) -> Bool {
+    package func matchesInterface(_ name: String) -> Bool {
         interface.hasSuffix("*") ? name.hasPrefix(interface.dropLast()) : name == interface
     }
 
@@ -36,16 +36,16 @@ public struct HostRange: Hashable, Sendable, CustomStringConvertible {
 
     /// The addresses in `network`, of 64 bits.
     package func range(in network: Prefix) -> AddressRange? {
-        AddressRange(Self.address(first, in: network), Self.address(last, in: network))
+        AddressRange(Self.address(hostPart: first, in: network), Self.address(hostPart: last, in: network))
     }
 
     /// The address with the host part of `address` in the network that new ones are in.
-    package func successor(of address: IPAddress) -> IPAddress? {
+    package func renumberedAddress(for address: IPAddress) -> IPAddress? {
         guard contains(address) else { return nil }
-        return network.map { Self.address(UInt64(truncatingIfNeeded: address.rawValue), in: $0) }
+        return network.map { Self.address(hostPart: UInt64(truncatingIfNeeded: address.rawValue), in: $0) }
     }
 
-    private static func address(_ host: UInt64, in network: Prefix) -> IPAddress {
+    private static func address(hostPart host: UInt64, in network: Prefix) -> IPAddress {
         IPAddress(.ipv6, rawValue: network.range.first.rawValue | UInt128(host))
     }
 

@@ -35,13 +35,13 @@ public struct L2Advertisement: Hashable, Sendable {
     }
 
     /// Whether it lets a node with these labels and attributes announce.
-    package func admits(_ labels: [String: String]?, _ node: Presence) -> Bool {
-        nodeSelectors.choose(labels)
-            && (interfaces.isEmpty || node.isAnywhere || !node.chosenInterfaces.isDisjoint(with: interfaces))
+    package func allowsNode(_ labels: [String: String]?, _ node: NodeAttributes) -> Bool {
+        nodeSelectors.selects(labels)
+            && (interfaces.isEmpty || node.hasUnknownNetworks || !node.chosenInterfaces.isDisjoint(with: interfaces))
     }
 
     /// By how much a node with these labels comes before others.
-    package func weight(of labels: [String: String]?) -> Int {
+    package func preferenceWeight(forLabels labels: [String: String]?) -> Int {
         preferences.reduce(0) { $0 + ($1.selector.matches(labels ?? [:]) ? $1.weight : 0) }
     }
 }

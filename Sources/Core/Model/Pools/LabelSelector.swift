@@ -51,7 +51,7 @@ public struct LabelSelector: Hashable, Sendable {
 extension [LabelSelector] {
     /// Whether an object with these labels is selected: any of the selectors matches, or there are none. True if the
     /// labels are not known.
-    package func choose(_ labels: [String: String]?) -> Bool {
+    package func selects(_ labels: [String: String]?) -> Bool {
         guard let labels, !isEmpty else { return true }
         return contains { $0.matches(labels) }
     }

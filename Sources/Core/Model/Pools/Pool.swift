@@ -19,14 +19,14 @@ public struct Pool: Hashable, Sendable {
     public var hosts: [HostRange]
     /// The ranges that `hosts` make with other networks of the interface. A Service that has one of these addresses
     /// keeps it: its network is preferred too, or there is no better one.
-    package private(set) var kept: [AddressRange] = []
+    package private(set) var keptRanges: [AddressRange] = []
     /// The ranges that `hosts` make with deprecated networks. A Service that has one of these addresses moves to
     /// another.
-    package private(set) var leaving: [AddressRange] = []
+    package private(set) var deprecatedRanges: [AddressRange] = []
     /// `dhcp` among `addresses`: a DHCP server gives the IPv4 addresses. `ranges` has those that Services have.
     public var isLeased: Bool
     /// Whether it is a ConfigMap's pool that IPAddressPools do not replace: see `Pools.keptBesideResources`.
-    package var staysBesideResources = false
+    package var isKeptBesideResources = false
     /// `auto-assign`: whether a Service that does not ask for this pool may get an address of it.
     public var isAutoAssigned: Bool
     /// `avoid-buggy-ips`: leave out IPv4 addresses that end in .0 or .255.
@@ -64,27 +64,30 @@ public struct Pool: Hashable, Sendable {
     /// Whether a Service may have `address`, for now at least: it lies in one of the ranges and is not left out as
     /// buggy.
     public func contains(_ address: IPAddress) -> Bool {
-        gives(address) || kept.contains { $0.contains(address) } || isLeaving(address)
+        canAssign(address) || keptRanges.contains { $0.contains(address) } || isDeprecatedAddress(address)
     }
 
     /// Whether `address` may be newly assigned to a Service.
-    package func gives(_ address: IPAddress) -> Bool {
+    package func canAssign(_ address: IPAddress) -> Bool {
         ranges.contains { $0.contains(address) } && !(avoidsBuggyIPs && Self.isBuggy(address))
     }
 
     /// Whether `address` is in one of the `deprecatedRanges`, so that its Service must move.
-    package func isLeaving(_ address: IPAddress) -> Bool { leaving.contains { $0.contains(address) } }
+    package func isDeprecatedAddress(_ address: IPAddress) -> Bool {
+        deprecatedRanges.contains { $0.contains(address) }
+    }
 
     /// All ranges that Services have addresses of.
-    package var allRanges: [AddressRange] { ranges + kept + leaving }
+    package var allRanges: [AddressRange] { ranges + keptRanges + deprecatedRanges }
 
     /// The pool with its `hosts` turned into ranges in this node's networks. A network is ignored if its range would
     /// overlap `others`, the ranges that the configuration spells out, ascending.
-    package func resolved(by prefixes: [GlobalPrefix], besides others: [AddressRange]) -> Pool {
+    package func resolvingHostRanges(with prefixes: [GlobalPrefix], avoiding others: [AddressRange]) -> Pool {
         var pool = self
         for index in hosts.indices {
             let host = hosts[index]
-            let usable = GlobalPrefix.merged(prefixes.filter { host.follows($0.interface) }).filter { prefix in
+            let usable = GlobalPrefix.mergedByNetwork(prefixes.filter { host.matchesInterface($0.interface) }).filter {
+                prefix in
                 host.range(in: prefix.network).map { others.overlapping($0).isEmpty } ?? false
             }
             let preferred = usable.filter { !$0.state.isDeprecated }
@@ -96,9 +99,9 @@ public struct Pool: Hashable, Sendable {
                 if prefix == current {
                     pool.ranges.append(range)
                 } else if prefix.state.isDeprecated, current != nil {
-                    pool.leaving.append(range)
+                    pool.deprecatedRanges.append(range)
                 } else {
-                    pool.kept.append(range)
+                    pool.keptRanges.append(range)
                 }
             }
         }
@@ -106,16 +109,16 @@ public struct Pool: Hashable, Sendable {
     }
 
     /// Adds the addresses leased by DHCP: current ones to `ranges`, former ones to `deprecatedRanges`.
-    package mutating func lease(_ leased: LeasedAddresses) {
+    package mutating func addLeasedAddresses(_ leased: LeasedAddresses) {
         func singles(_ addresses: Set<IPAddress>) -> [AddressRange] {
             addresses.sorted().compactMap { AddressRange($0, $0) }
         }
         ranges += singles(leased.current)
-        leaving += singles(leased.former)
+        deprecatedRanges += singles(leased.former)
     }
 
     /// Whether it can have addresses of `family`.
-    package func mayHave(_ family: AddressFamily) -> Bool {
+    package func supportsFamily(_ family: AddressFamily) -> Bool {
         isLeased && family == .ipv4 || ranges.contains { $0.family == family }
     }
 

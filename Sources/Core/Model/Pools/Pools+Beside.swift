@@ -7,15 +7,15 @@ extension Pools {
     package static let leasedSuffix = "-dhcp"
 
     /// The pools that stay beside IPAddressPools.
-    package var staying: [Pool] { pools.filter(\.staysBesideResources) }
+    package var keptBesideResources: [Pool] { pools.filter(\.isKeptBesideResources) }
 
     /// These pools of a ConfigMap or file, with those marked that stay: the layer 2 pools, if one of them is leased.
-    package var markingStaying: Pools {
+    package var markingKeptPools: Pools {
         guard pools.contains(where: \.isLeased) else { return self }
         var marked = self
         marked.pools = pools.map { pool in
             var pool = pool
-            pool.staysBesideResources = pool.announcementProtocol == .layer2
+            pool.isKeptBesideResources = pool.announcementProtocol == .layer2
             return pool
         }
         return marked
@@ -23,7 +23,7 @@ extension Pools {
 
     /// These IPAddressPools, followed by the `staying` pools without the addresses that an IPAddressPool has. An
     /// IPAddressPool replaces a pool of its name, unless only that one is leased: it is renamed.
-    package func adding(_ staying: [Pool]) -> Pools {
+    package func addingConfigMapPools(_ staying: [Pool]) -> Pools {
         guard !staying.isEmpty else { return self }
         let (ranges, hosts) = (pools.flatMap(\.ranges).sorted(), pools.flatMap(\.hosts))
         let isLeased = Dictionary(pools.map { ($0.name, $0.isLeased) }) { first, _ in first }

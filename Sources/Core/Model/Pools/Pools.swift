@@ -5,15 +5,15 @@ public import Wire
 /// not overlap, names are unique, numbers are within their bounds: its reader has seen to that.
 public struct Pools: Hashable, Sendable {
     /// A range of addresses, and the pool that has it.
-    private struct Place: Hashable {
+    private struct RangeEntry: Hashable {
         var range: AddressRange
         var pool: Int
     }
 
     /// `address-pools`, in the order of the configuration.
-    public var pools: [Pool] { didSet { places = Self.places(of: pools) } }
+    public var pools: [Pool] { didSet { rangeIndex = Self.makeRangeIndex(of: pools) } }
     /// All ranges, ascending: hundreds of pools cost no more than one.
-    private var places: [Place]
+    private var rangeIndex: [RangeEntry]
     /// `peers`, in the order of the configuration.
     public var peers: [Peer]
     /// `bgp-communities`: names for communities.
@@ -22,7 +22,7 @@ public struct Pools: Hashable, Sendable {
     /// A configuration with these parts.
     public init(pools: [Pool] = [], peers: [Peer] = [], communities: [String: Community] = [:]) {
         self.pools = pools
-        places = Self.places(of: pools)
+        rangeIndex = Self.makeRangeIndex(of: pools)
         self.peers = peers
         self.communities = communities
     }
@@ -36,63 +36,65 @@ public struct Pools: Hashable, Sendable {
         return true
     }
 
-    private static func places(of pools: [Pool]) -> [Place] {
-        pools.enumerated().flatMap { index, pool in pool.allRanges.map { Place(range: $0, pool: index) } }
+    private static func makeRangeIndex(of pools: [Pool]) -> [RangeEntry] {
+        pools.enumerated().flatMap { index, pool in pool.allRanges.map { RangeEntry(range: $0, pool: index) } }
             .sorted { $0.range < $1.range }
     }
 
     /// The index of the pool that holds `address`.
-    package func index(holding address: IPAddress) -> Int? {
-        var (low, high) = (0, places.count)
+    package func poolIndex(containing address: IPAddress) -> Int? {
+        var (low, high) = (0, rangeIndex.count)
         while low < high {
             let middle = (low + high) / 2
-            if places[middle].range.first <= address { low = middle + 1 } else { high = middle }
+            if rangeIndex[middle].range.first <= address { low = middle + 1 } else { high = middle }
         }
-        guard low > 0, places[low - 1].range.contains(address) else { return nil }
-        let index = places[low - 1].pool
+        guard low > 0, rangeIndex[low - 1].range.contains(address) else { return nil }
+        let index = rangeIndex[low - 1].pool
         return pools[index].contains(address) ? index : nil
     }
 
     /// The pool that holds `address`.
-    public func pool(holding address: IPAddress) -> Pool? { index(holding: address).map { pools[$0] } }
+    public func pool(holding address: IPAddress) -> Pool? { poolIndex(containing: address).map { pools[$0] } }
 
     /// The pool that gives the host part of `address`, in whatever network.
-    package func pool(hosting address: IPAddress) -> Pool? {
+    package func pool(withHostPartOf address: IPAddress) -> Pool? {
         pools.first { pool in pool.hosts.contains { $0.contains(address) } }
     }
 
     /// Whether `address` is a pool's, in a network that is or was there.
-    package func isOurs(_ address: IPAddress) -> Bool { pool(holding: address) != nil || pool(hosting: address) != nil }
+    package func isPoolAddress(_ address: IPAddress) -> Bool {
+        pool(holding: address) != nil || pool(withHostPartOf: address) != nil
+    }
 
     /// The entry that gives the host part of `address`, if Services may not, or no longer, have addresses in the
     /// network of `address`.
-    package func formerHosts(of address: IPAddress) -> HostRange? {
-        if let pool = pool(holding: address), !pool.isLeaving(address) { return nil }
+    package func hostRangeIfDeprecated(for address: IPAddress) -> HostRange? {
+        if let pool = pool(holding: address), !pool.isDeprecatedAddress(address) { return nil }
         return pools.lazy.flatMap(\.hosts).first { $0.contains(address) }
     }
 
     /// The address that `address` is to move to, with the same host part.
-    package func successor(of address: IPAddress) -> IPAddress? {
-        pools.lazy.flatMap(\.hosts).compactMap { $0.successor(of: address) }.first
+    package func renumberedAddress(for address: IPAddress) -> IPAddress? {
+        pools.lazy.flatMap(\.hosts).compactMap { $0.renumberedAddress(for: address) }.first
     }
 
     /// The pools with their host ranges turned into ranges in this node's networks.
-    package func resolved(by prefixes: [GlobalPrefix]) -> Pools {
+    package func resolvingHostRanges(with prefixes: [GlobalPrefix]) -> Pools {
         guard pools.contains(where: { !$0.hosts.isEmpty }) else { return self }
         var resolved = self
         let written = pools.flatMap(\.ranges).sorted()
-        resolved.pools = pools.map { $0.resolved(by: prefixes, besides: written) }
+        resolved.pools = pools.map { $0.resolvingHostRanges(with: prefixes, avoiding: written) }
         return resolved
     }
 
     /// The pools with the namespace selectors of their allocations resolved. `labels` are those of all Namespaces, by
     /// name; nil while they are not known.
-    package func resolved(by labels: [String: [String: String]]?) -> Pools {
+    package func resolvingNamespaces(with labels: [String: [String: String]]?) -> Pools {
         guard let labels, pools.contains(where: { $0.allocation != nil }) else { return self }
         var resolved = self
         resolved.pools = pools.map { pool in
             var pool = pool
-            pool.allocation?.resolve(labels)
+            pool.allocation?.resolveNamespaceSelectors(labels)
             return pool
         }
         return resolved

@@ -32,14 +32,14 @@ public struct ServiceAllocation: Hashable, Sendable {
     package var order: Int { priority > 0 ? priority : .max }
 
     /// Looks the Namespaces up by their labels.
-    package mutating func resolve(_ labels: [String: [String: String]]) {
+    package mutating func resolveNamespaceSelectors(_ labels: [String: [String: String]]) {
         guard !namespaceSelectors.isEmpty else { return }
         selected = Set(labels.filter { entry in namespaceSelectors.contains { $0.matches(entry.value) } }.keys)
     }
 
     /// Whether `service` may have an address of the pool; nil while that is not known.
-    package func admits(_ service: Service) -> Bool? {
-        guard serviceSelectors.choose(service.labels) else { return false }
+    package func allowsService(_ service: Service) -> Bool? {
+        guard serviceSelectors.selects(service.labels) else { return false }
         let namespace = service.metadata.key.namespace
         if namespaces.contains(namespace) || namespaces.isEmpty && namespaceSelectors.isEmpty { return true }
         return namespaceSelectors.isEmpty ? false : selected.map { $0.contains(namespace) }

@@ -58,9 +58,9 @@ extension Overview {
             let nodes = Set(nodes)
             self.init(
                 .nodeDown,
-                cause: "\(nodes.named) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its "
+                cause: "\(nodes.nodeListText) \(nodes.count == 1 ? "is" : "are") down, and no other node can serve its "
                     + "endpoints",
-                advice: "Check the power and network of \(nodes.named), and that Kubernetes runs there.")
+                advice: "Check the power and network of \(nodes.nodeListText), and that Kubernetes runs there.")
             self.nodes = nodes.sorted()
         }
 
@@ -76,7 +76,7 @@ extension Overview {
 
 extension Set<String> {
     /// `node "a"`, or `nodes "a", "b", "c" and 2 more`.
-    package var named: String {
+    package var nodeListText: String {
         let names = sorted().prefix(3).map { "\"\($0)\"" }.joined(separator: ", ")
         return "\(count == 1 ? "node" : "nodes") \(names)\(count > 3 ? " and \(count - 3) more" : "")"
     }

@@ -83,12 +83,12 @@ public struct Overview: Hashable, Sendable {
         /// How long this node has announced it, by layer 2 or to routers, in whole seconds; nil if it does not.
         public var announcedSeconds: Int?
         /// The nodes among which its clients are shared out, ascending; nil where the owner has them all.
-        public var carriers: [Carrier]?
+        public var carriers: [ShareNode]?
 
         /// A value with these fields.
         package init(
             address: String, owner: String? = nil, advertisers: [String] = [], interfaces: [String],
-            announcedSeconds: Int? = nil, carriers: [Carrier]? = nil
+            announcedSeconds: Int? = nil, carriers: [ShareNode]? = nil
         ) {
             (self.address, self.owner, self.advertisers, self.interfaces) = (address, owner, advertisers, interfaces)
             (self.announcedSeconds, self.carriers) = (announcedSeconds, carriers)
@@ -101,7 +101,7 @@ public struct Overview: Hashable, Sendable {
     }
 
     /// A node that gets the traffic of some clients of a shared address.
-    public struct Carrier: Hashable, Sendable, Codable {
+    public struct ShareNode: Hashable, Sendable, Codable {
         /// Its name.
         public var node: String
         /// How many of the hosts that have resolved the address within a week were sent to this node.

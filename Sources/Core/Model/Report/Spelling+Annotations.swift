@@ -4,7 +4,7 @@ extension Spelling {
 
     /// A message for each of the annotation `keys` that is meant for lbd but not known, ascending. `names` are the
     /// valid ones for this kind of object, without `lbd.io/`.
-    package static func unknownAnnotations(
+    package static func unknownAnnotationWarnings(
         _ keys: some Sequence<String>, among names: [String] = serviceAnnotations
     ) -> [String] {
         // lbd writes lbd.io/lease itself.

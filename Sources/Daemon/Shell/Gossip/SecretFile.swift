@@ -11,14 +11,14 @@ struct SecretFile {
 
     /// The secret in `bytes`; nil if there is none.
     init?(_ bytes: [UInt8]) {
-        let secret = Self.trimmed(bytes)
+        let secret = Self.trimTrailingNewlines(bytes)
         self.secret = secret
         guard let text = ByteOrderMark.decode(bytes) ?? String(validating: bytes, as: UTF8.self) else {
             // Random bytes have only one form.
             otherForms = []
             return
         }
-        let plain = Self.trimmed(Array(text.utf8))
+        let plain = Self.trimTrailingNewlines(Array(text.utf8))
         guard !plain.isEmpty else { return nil }
         // PowerShell ends a file with a line break, Notepad does not. In UTF-16 the line break is a part of the secret.
         let wide = ["", "\r\n"].map { end in
@@ -29,7 +29,7 @@ struct SecretFile {
         otherForms = ([plain, Array("\u{FEFF}".utf8) + plain] + wide).filter { $0 != secret }
     }
 
-    private static func trimmed(_ bytes: [UInt8]) -> [UInt8] {
+    private static func trimTrailingNewlines(_ bytes: [UInt8]) -> [UInt8] {
         var bytes = bytes
         while let last = bytes.last, [UInt8(ascii: "\n"), UInt8(ascii: "\r")].contains(last) { bytes.removeLast() }
         return bytes

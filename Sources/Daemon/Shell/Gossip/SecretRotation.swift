@@ -47,10 +47,10 @@ struct SecretRotation {
     }
 
     /// Records that another node is in the group and uses the secret: that node needs time to learn the next one.
-    mutating func confirm() { isConfirmed = true }
+    mutating func markCurrentSecretInUse() { isConfirmed = true }
 
     /// Starts the change to a secret from the cluster or a file.
-    mutating func adopt(_ secret: [UInt8], at now: Instant) {
+    mutating func beginRotation(to secret: [UInt8], at now: Instant) {
         advance(to: now)
         defer { isConfirmed = true }
         guard secret != next?.secret else { return }
@@ -60,7 +60,7 @@ struct SecretRotation {
         guard secret != current else { return }
         retired.removeAll { $0.secret == secret }
         // A secret kept over a boot may be out of date: the running nodes may have used the new one for a long time.
-        guard isConfirmed, current != nil else { return use(secret, at: now) }
+        guard isConfirmed, current != nil else { return makeCurrent(secret, at: now) }
         next = (secret, now.advanced(by: Self.installTime))
     }
 
@@ -68,12 +68,12 @@ struct SecretRotation {
     mutating func advance(to now: Instant) {
         if let next, next.usedAt <= now {
             self.next = nil
-            use(next.secret, at: now)
+            makeCurrent(next.secret, at: now)
         }
         retired.removeAll { $0.until <= now }
     }
 
-    private mutating func use(_ secret: [UInt8], at now: Instant) {
+    private mutating func makeCurrent(_ secret: [UInt8], at now: Instant) {
         if let current { retire(current, at: now) }
         current = secret
     }

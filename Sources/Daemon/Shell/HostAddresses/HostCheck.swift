@@ -20,13 +20,13 @@ final class HostCheck {
     private let findPort: () -> UInt16
     private let onResult: (CheckResult) -> Void
     private var timer: EventLoop.Timer?
-    private var pace = CheckPace()
+    private var timing = HealthCheckTiming()
     private var claims: Set<IPAddress> = []
     /// When the running check began; nil if there is none.
     private var askedAt: Instant?
     private var connection: TCPProbe?
     private var client: HealthClient?
-    private var flaw: APIServerFlaw?
+    private var problemCheck: APIServerProblemCheck?
     private var port: (number: UInt16, until: Instant)?
     private var isFailing = false
 
@@ -45,101 +45,103 @@ final class HostCheck {
         self.isOwn = isOwn
         self.findPort = findPort
         self.onResult = onResult
-        timer = try loop.timer { [unowned self] in ring() }
+        timer = try loop.timer { [unowned self] in startOrTimeOutCheck() }
         timer?.arm(at: loop.now)
     }
 
     /// Checks more often while this node announces an address of the entry.
-    func heed(_ directive: NetworkDirective) {
+    func adjustCheckRate(for directive: NetworkDirective) {
         switch directive {
         case .take(let claim) where entry.addresses.contains(claim.address): claims.insert(claim.address)
         case .release(let claim): claims.remove(claim.address)
         default: return
         }
-        guard pace.isUrgent == claims.isEmpty else { return }
-        pace.isUrgent = !claims.isEmpty
+        guard timing.isUrgent == claims.isEmpty else { return }
+        timing.isUrgent = !claims.isEmpty
         if askedAt == nil { timer?.arm(at: loop.now) }
     }
 
-    private func ring() {
-        guard let askedAt else { return ask() }
+    private func startOrTimeOutCheck() {
+        guard let askedAt else { return startCheck() }
         connection = nil
         client?.giveUp()
         let milliseconds = askedAt.duration(to: loop.now).nanoseconds / 1_000_000
-        conclude(CheckResult(.fails, reason: "no answer within \(milliseconds) ms"), isLate: true)
+        finishCheck(CheckResult(.fails, reason: "no answer within \(milliseconds) ms"), isLate: true)
     }
 
-    private func ask() {
+    private func startCheck() {
         askedAt = loop.now
-        timer?.arm(at: loop.now.advanced(by: pace.limit))
+        timer?.arm(at: loop.now.advanced(by: timing.timeout))
         if let host = target.host, !isOwn(host) {
-            return conclude(CheckResult(.fails, reason: "\(host) is not an address of this host"))
+            return finishCheck(CheckResult(.fails, reason: "\(host) is not an address of this host"))
         }
         switch target {
         case .kubernetes:
-            let server = "https://127.0.0.1:\(currentPort())"
-            if flaw == nil { flaw = try? APIServerFlaw(of: server, loop: loop) }
-            flaw?.isOwner = pace.isUrgent
-            ask(server, for: Self.livenessPath)
-        case .http(scheme: let scheme, let address, path: let path): ask("\(scheme)://\(address)", for: path)
-        case .tcp(let address): connect(to: address)
+            let server = "https://127.0.0.1:\(apiServerPort())"
+            if problemCheck == nil { problemCheck = try? APIServerProblemCheck(of: server, loop: loop) }
+            problemCheck?.isOwner = timing.isUrgent
+            sendHTTPRequest(to: server, for: Self.livenessPath)
+        case .http(scheme: let scheme, let address, path: let path):
+            sendHTTPRequest(to: "\(scheme)://\(address)", for: path)
+        case .tcp(let address): startTCPCheck(to: address)
         }
     }
 
     /// The port of the API server, which is looked up again while the check fails.
-    private func currentPort() -> UInt16 {
+    private func apiServerPort() -> UInt16 {
         if let port, !isFailing || loop.now < port.until { return port.number }
         let number = findPort()
         // Keep `problemCheck` for the same server: one late response must not make it pass without etcd.
         if number != port?.number {
             client = nil
-            flaw = nil
+            problemCheck = nil
         }
         port = (number, loop.now.advanced(by: Self.portPeriod))
         return number
     }
 
-    private func ask(_ server: String, for path: String) {
+    private func sendHTTPRequest(to server: String, for path: String) {
         do {
             let client =
-                try client ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in judge($0) }
+                try client
+                ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in handleHTTPResponse($0) }
             self.client = client
             client.ask()
         } catch {
-            conclude(CheckResult(.fails, reason: "\(error)"))
+            finishCheck(CheckResult(.fails, reason: "\(error)"))
         }
     }
 
-    private func connect(to address: SocketAddress) {
+    private func startTCPCheck(to address: SocketAddress) {
         let probe = TCPProbe(address)
         connection = probe
         probe.wait(on: loop) { [unowned self] result in
             connection = nil
-            guard case .failure(let error) = result else { return conclude(CheckResult(.passes)) }
-            conclude(CheckResult(.fails, reason: "\(error)"))
+            guard case .failure(let error) = result else { return finishCheck(CheckResult(.passes)) }
+            finishCheck(CheckResult(.fails, reason: "\(error)"))
         }
     }
 
-    private func judge(_ answer: HealthClient.Answer) {
+    private func handleHTTPResponse(_ answer: HealthClient.Answer) {
         guard askedAt != nil else { return }
         switch (target, answer) {
         case (_, .failure(let reason)):
-            conclude(CheckResult(.fails, reason: reason))
+            finishCheck(CheckResult(.fails, reason: reason))
         // A server that refuses anonymous requests, as k3s's does, is alive too.
         case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
-            conclude(flaw?.text.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
+            finishCheck(problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
         case (.http, .status(200..<400)):
-            conclude(CheckResult(.passes))
+            finishCheck(CheckResult(.passes))
         case (_, .status(let status)):
-            conclude(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
+            finishCheck(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
         }
     }
 
-    private func conclude(_ result: CheckResult, isLate: Bool = false) {
+    private func finishCheck(_ result: CheckResult, isLate: Bool = false) {
         let time = askedAt?.duration(to: loop.now) ?? .zero
         askedAt = nil
         isFailing = result.verdict == .fails
-        let (pause, changed) = pace.note(result, after: time, isLate: isLate)
+        let (pause, changed) = timing.recordResult(result, after: time, isLate: isLate)
         timer?.arm(at: loop.now.advanced(by: pause))
         if let changed { onResult(changed) }
     }

@@ -26,7 +26,7 @@ package struct Counts {
     package init() {}
 
     /// Counts a change in the cluster.
-    package mutating func note(_ change: Change) {
+    package mutating func countChange(_ change: Change) {
         switch change {
         case .upserted, .deleted: updates += 1
         case .synced, .interrupted, .forbidden: break
@@ -34,7 +34,7 @@ package struct Counts {
     }
 
     /// Counts a move, if the addresses came to `node` from another one.
-    package mutating func note(_ move: Move, at node: String) {
+    package mutating func countTakeover(_ move: Move, at node: String) {
         guard move.to == node, move.from != nil else { return }
         takeovers[move.reason, default: 0] += UInt64(move.addresses.count)
         if let silence = move.silence { silences.observe(silence) }

@@ -175,7 +175,7 @@ extension Figures {
             "Time from the previous owner's last heartbeat to the failover to this node.", counts.silences)
         metrics.add(
             "lbd_beats_missed_total", .counter, "Times that two consecutive heartbeats from another node were missed.",
-            Double(missedBeats))
+            Double(missedHeartbeats))
         metrics.add(
             "lbd_address_conflicts_total", .counter,
             "ARP and NDP packets in which another host claimed an address that this node announces.", Double(conflicts))

@@ -27,7 +27,7 @@ package struct Figures {
     /// UPDATEs sent, by router.
     package var bgpUpdates: [SocketAddress: UInt64] = [:]
     /// How often two heartbeats in a row of another node were missing.
-    package var missedBeats: UInt64 = 0
+    package var missedHeartbeats: UInt64 = 0
     /// Input that was dropped as not valid, by protocol.
     package var dropped: [String: UInt64] = [:]
     /// How often this node has tainted a node, removed a taint, and evicted a pod.

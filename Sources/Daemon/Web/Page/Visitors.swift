@@ -25,7 +25,7 @@ struct Visitors {
     var mdnsNetworks: [Prefix] = []
 
     /// What `request` gets.
-    func judge(_ request: Request) -> Verdict {
+    func verdict(for request: Request) -> Verdict {
         guard admits(request.client) else {
             return .refused(
                 403,

@@ -50,8 +50,8 @@ package final class WebServer {
     private var timer: EventLoop.Timer?
     private var sweeper: EventLoop.Timer?
     /// The address by which people reach this node; nil while it has none.
-    package var ownAddress: IPAddress? { didSet { tellURL() } }
-    private var trouble: String?
+    package var ownAddress: IPAddress? { didSet { publishURL() } }
+    private var lastProblem: String?
     private var kept: [Visitors.Verdict: Kept] = [:]
     /// The requests for each answer that is being made.
     private var waiting: [Visitors.Verdict: [(Kept) -> Void]] = [:]
@@ -83,22 +83,22 @@ package final class WebServer {
     private func open() {
         do throws(Errno) {
             server = try listen()
-            if trouble != nil {
+            if lastProblem != nil {
                 report.inform("the web page and metrics are now served on port \(settings.address.port)")
             }
-            trouble = nil
-            tellURL()
+            lastProblem = nil
+            publishURL()
         } catch {
             let text =
                 "\(error): the web page and metrics are unavailable; trying again (to use another port, set "
                 + "metrics.listen in lbd.yaml)"
-            if text != trouble { report.warn(text, .webPortUnusable) }
-            trouble = text
+            if text != lastProblem { report.warn(text, .webPortUnusable) }
+            lastProblem = text
             timer?.arm(at: loop.now.advanced(by: Self.retryPeriod))
         }
     }
 
-    private func tellURL() {
+    private func publishURL() {
         let address = settings.address.address.rawValue == 0 ? ownAddress : settings.address.address
         report.page = server == nil ? nil : address.map { "http://\(SocketAddress($0, port: settings.address.port))/" }
     }
@@ -120,7 +120,7 @@ package final class WebServer {
     // MARK: Answers
 
     private func answer(_ request: Request, _ reply: @escaping (Response) -> Void) {
-        let verdict = currentVisitors.judge(request)
+        let verdict = currentVisitors.verdict(for: request)
         if case .refused(let status, let text) = verdict {
             let allow = status == 405 ? [(name: "Allow", value: "GET, HEAD")] : []
             let headers = Self.headers(type: "text/plain; charset=utf-8") + allow

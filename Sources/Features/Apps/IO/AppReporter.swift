@@ -49,17 +49,17 @@ package final class AppReporter: Feature {
         worker = try Worker(loop: host.loop)
         chronicle = Chronicle(host.report.history?.readIncidents())
         timer = try host.loop.timer { [unowned self] in review() }
-        noteChange()
+        scheduleUpdate()
     }
 
     /// Has the routes watched, and follows what the account depends on.
     package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.phase), host.view.phase == .current { host.watchRoutes() }
-        if !changes.isDisjoint(with: Self.parts) { noteChange() }
+        if !changes.isDisjoint(with: Self.parts) { scheduleUpdate() }
     }
 
     /// Has an account made soon.
-    package func noteChange() {
+    package func scheduleUpdate() {
         (isOutdated, changedAt) = (true, host.loop.now)
         if !isBusy { schedule(after: Self.delay) }
     }

@@ -15,8 +15,8 @@ package final class Bypasser: Feature {
     private unowned let host: any FeatureHost
     private let worker: Worker
     private let plane: DataPlane
-    private var instance: Instance
-    private var events = Mailbox<Instance.Event>()
+    private var instance: BypassController
+    private var events = Mailbox<BypassController.Event>()
     private var timer: Timer?
     private var sweeps = Sweeps()
     private var sweepTimer: Timer?
@@ -35,10 +35,10 @@ package final class Bypasser: Feature {
         unlink(path)
         worker = try Worker(loop: loop)
         plane = DataPlane(inherited: handover == nil ? nil : inherited)
-        instance = Instance(nodeName: host.view.nodeName, after: handover, at: loop.now)
+        instance = BypassController(nodeName: host.view.nodeName, after: handover, at: loop.now)
         timer = try loop.timer(priority: Self.timerPriority) { [unowned self] in handle(.timer) }
         sweepTimer = try loop.timer { [unowned self] in sweep() }
-        if let handover { host.tell(.inherited(unreachable: handover.unreachable)) }
+        if let handover { host.reportToBalancer(.inherited(unreachable: handover.unreachable)) }
         update([.networks])
     }
 
@@ -114,7 +114,7 @@ package final class Bypasser: Feature {
         }
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: BypassController.Event) {
         events.append(event)
         while let event = events.begin() {
             for directive in instance.handle(event, at: host.loop.now) { carryOut(directive) }
@@ -122,11 +122,11 @@ package final class Bypasser: Feature {
         }
     }
 
-    private func carryOut(_ directive: Instance.Directive) {
+    private func carryOut(_ directive: BypassController.Directive) {
         switch directive {
         case .wake(at: let instant): timer?.arm(at: instant)
         case .connect(let address): connect(to: address)
-        case .justBooted(let hasJustBooted): host.tell(.justBooted(hasJustBooted))
+        case .justBooted(let hasJustBooted): host.reportToBalancer(.justBooted(hasJustBooted))
         case .apply(let failures):
             let (history, surroundings) = (instance.history, instance.surroundings)
             worker.run { [plane, ports = ports(for: failures)] in
@@ -138,7 +138,7 @@ package final class Bypasser: Feature {
             }
         case .log(let text, let id): host.report.notifyAndKeep(text, id)
         case .warn(about: let service, let reason, let message):
-            host.tell(.warning(about: service, reason: reason, message: message))
+            host.reportToBalancer(.warning(about: service, reason: reason, message: message))
         }
     }
 

@@ -79,11 +79,11 @@ final class DataPlane: Sendable {
             let redirect = Redirect(rawValue: flow.mark).union(flow.isEstablished ? [] : .asked)
             return sweep.step(for: redirect, to: flow.destination, table).map { (flow, $0) }
         }
-        try? Self.take(steps)
+        try? Self.performRedirectSteps(steps)
         return !steps.isEmpty
     }
 
-    private static func take(_ steps: [(Flow, Redirect.Step)]) throws(Errno) {
+    private static func performRedirectSteps(_ steps: [(Flow, Redirect.Step)]) throws(Errno) {
         let conntrack = try ConntrackSocket()
         for (flow, step) in steps {
             let connection = flow.connection

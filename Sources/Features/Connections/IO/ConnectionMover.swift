@@ -12,8 +12,8 @@ package final class ConnectionMover: Feature {
     private let worker: Worker
     private let kernel = Kernel()
     private let takeoverTable = KernelTable("lbd-takeover", isOwned: true)
-    private var instance: Instance
-    private var events = Mailbox<Instance.Event>()
+    private var instance: HandoverController
+    private var events = Mailbox<HandoverController.Event>()
     private var timer: Timer?
     private var probes: [SocketAddress: TCPProbe] = [:]
     private var isStarted = false
@@ -22,7 +22,8 @@ package final class ConnectionMover: Feature {
     package init(host: any FeatureHost) throws(Errno) {
         self.host = host
         worker = try Worker(loop: host.loop)
-        instance = Instance(nodeName: host.view.nodeName, number: UInt32(truncatingIfNeeded: try Random.seed()))
+        instance = HandoverController(
+            nodeName: host.view.nodeName, number: UInt32(truncatingIfNeeded: try Random.seed()))
         timer = try host.loop.timer { [unowned self] in handle(.timer) }
     }
 
@@ -41,7 +42,7 @@ package final class ConnectionMover: Feature {
         worker.run { [kernel] in
             kernel.check()
         } completion: { [unowned self] problem in
-            guard let problem else { return host.tell(.handover(.supported)) }
+            guard let problem else { return host.reportToBalancer(.handover(.supported)) }
             host.report.notify("\(problem): open connections break when an address moves", .cannotMoveConnections)
         }
     }
@@ -56,7 +57,7 @@ package final class ConnectionMover: Feature {
         return true
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: HandoverController.Event) {
         events.append(event)
         while let event = events.begin() {
             for directive in instance.handle(event, at: host.loop.now) { carryOut(directive) }
@@ -64,9 +65,9 @@ package final class ConnectionMover: Feature {
         }
     }
 
-    private func carryOut(_ directive: Instance.Directive) {
+    private func carryOut(_ directive: HandoverController.Directive) {
         switch directive {
-        case .send(let message, to: let node): host.post(message.bytes, to: node)
+        case .send(let message, to: let node): host.sendDatagram(message.bytes, to: node)
         case .list(let addresses, for: let node):
             let (uplinks, slices) = (Set(host.view.interfaces.keys), host.view.routing.slices)
             run { .listed($0.list(addresses, uplinks: uplinks, slices: slices), for: node) }
@@ -104,10 +105,10 @@ package final class ConnectionMover: Feature {
         case .release: worker.run({ [kernel] in kernel.release() }, completion: { _ in })
         case .holdUnknown(let held): hold(held)
         case .findPods(of: let addresses):
-            run { [routing = host.view.routing, silent = host.view.silentNodes] _ in
+            run { [routing = host.view.routing, silent = host.view.nodesMissingDaemon] _ in
                 .foundPods(routing.ports(of: addresses, onlyOn: silent))
             }
-        case .report(let news): host.tell(.handover(news))
+        case .report(let news): host.reportToBalancer(.handover(news))
         case .log(let text, let id): host.report.notify(text, id)
         case .wake(at: let instant): timer?.arm(at: instant)
         }
@@ -127,7 +128,7 @@ package final class ConnectionMover: Feature {
         }
     }
 
-    private func run(_ job: @escaping @Sendable (Kernel) -> Instance.Event) {
+    private func run(_ job: @escaping @Sendable (Kernel) -> HandoverController.Event) {
         worker.run({ [kernel] in job(kernel) }, completion: { [unowned self] in handle($0) })
     }
 }

@@ -23,7 +23,7 @@ package final class ForwardingWatch: Feature {
     /// For the readings; nil on a kernel without netfilter.
     private let tables = try? NFTables.open()
     private var timer: Timer?
-    private var instance: Instance?
+    private var instance: DataPathChecker?
     private var isProxyHealthy = false
     private var isOutdated = true
     private var uplinks: [AddressFamily: Set<UInt32?>] = [:]
@@ -39,7 +39,7 @@ package final class ForwardingWatch: Feature {
     package init(host: any FeatureHost) throws(Errno) {
         self.host = host
         worker = try Worker(loop: host.loop)
-        timer = try host.loop.timer(slack: Self.slack) { [unowned self] in look() }
+        timer = try host.loop.timer(slack: Self.slack) { [unowned self] in poll() }
     }
 
     /// The watch begins once kube-proxy is healthy: what takes its place, as Cilium does, may need neither the kernel's
@@ -48,7 +48,7 @@ package final class ForwardingWatch: Feature {
         if !changes.isDisjoint(with: Self.parts) { isOutdated = true }
         if changes.contains(.kubeProxy) { isProxyHealthy = host.view.isKubeProxyHealthy }
         guard isProxyHealthy, instance == nil else { return }
-        instance = Instance(nodeName: host.view.nodeName)
+        instance = DataPathChecker(nodeName: host.view.nodeName)
         timer?.arm(at: host.loop.now)
     }
 
@@ -72,7 +72,7 @@ package final class ForwardingWatch: Feature {
         if instance != nil { table.stop() }
     }
 
-    private func look() {
+    private func poll() {
         if observer != nil, table.isFlushed { (observer, isOutdated) = (nil, true) }
         guard isOutdated, case let view = host.view, view.phase == .current else { return read() }
         isOutdated = false
@@ -110,7 +110,7 @@ package final class ForwardingWatch: Feature {
     }
 
     private func read() {
-        timer?.arm(at: host.loop.now.advanced(by: Instance.period))
+        timer?.arm(at: host.loop.now.advanced(by: DataPathChecker.period))
         guard let targets = instance?.targets,
             var reading = try? Kernel.read(targets, nodeName: host.view.nodeName, uplinks: uplinks, tables)
         else { return }
@@ -132,7 +132,7 @@ package final class ForwardingWatch: Feature {
         }
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: DataPathChecker.Event) {
         let before = instance?.warnings.current ?? []
         let directives = instance?.handle(event, at: host.loop.now) ?? []
         for symptom in before where instance?.warnings.current.contains(symptom) != true {
@@ -140,15 +140,15 @@ package final class ForwardingWatch: Feature {
         }
         for directive in directives {
             switch directive {
-            case .report(let diagnosis): host.tell(.diagnosis(diagnosis))
+            case .report(let diagnosis): host.reportToBalancer(.diagnosis(diagnosis))
             case .connect(let address): attempts[address] = TCPProbe(address)
             case .trace(let address): trace(address)
-            case .post(let message, let node): host.post(message.bytes, to: node)
+            case .post(let message, let node): host.sendDatagram(message.bytes, to: node)
             case .warn(let symptom):
                 host.report.warn(symptom.warning, .clientsUnanswered)
                 guard let service = symptom.service else { continue }
                 let text = "on node \"\(host.view.nodeName)\": \(symptom.warning)"
-                host.tell(.warning(about: service, reason: "NoReplies", message: text))
+                host.reportToBalancer(.warning(about: service, reason: "NoReplies", message: text))
             case .deleteUntranslated(let addresses):
                 guard !isDeleting else { continue }
                 isDeleting = true

@@ -88,7 +88,7 @@ package final class NamePublisher: Feature {
                 }
             case .send(let message, to: let target, on: let channel): sockets[channel]?.send(message, to: target)
             case .save(let table): host.save(table, as: Self.stateKey)
-            case .store(let text): host.tell(.store(text, inLease: ReservationStore.leaseName))
+            case .store(let text): host.reportToBalancer(.store(text, inLease: ReservationStore.leaseName))
             case .logTaken(let text): host.report.notify(text, .localNameTaken)
             }
         }

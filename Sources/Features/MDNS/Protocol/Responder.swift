@@ -77,7 +77,8 @@ struct Responder {
             return toAll(Message.queries(names))
         case .received(let message, from: let source, on: let channel):
             guard message.isResponse else { return answer(message, from: source, on: channel, at: now) }
-            return source.port == Channel.port ? hear(message.answers + message.additionals, on: channel, at: now) : []
+            return source.port == Channel.port
+                ? handleRecords(message.answers + message.additionals, on: channel, at: now) : []
         case .timer:
             return deadline.map { $0 <= now } == true ? step(at: now) : []
         }
@@ -194,7 +195,9 @@ struct Responder {
 
     // MARK: Responses
 
-    private mutating func hear(_ records: [ResourceRecord], on channel: Channel, at now: Instant) -> [Directive] {
+    private mutating func handleRecords(_ records: [ResourceRecord], on channel: Channel, at now: Instant)
+        -> [Directive]
+    {
         // lbd's goodbyes include the NSEC record, and mean that the address is gone. Avahi, which publishes for lbd
         // 0.3, has none, and says goodbye at each restart too: such a record is announced again (section 6.6).
         let withdrawn = Set(records.filter { $0.type == .nsec && $0.ttlSeconds == 0 }.map(\.name))

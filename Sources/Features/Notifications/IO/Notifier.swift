@@ -18,8 +18,8 @@ package final class Notifier: Feature {
     /// Two threads, so that a dead resolver delays no message.
     private let sender: Worker
     private let resolver: Worker
-    private var instance: Instance
-    private var events = Mailbox<Instance.Event>()
+    private var instance: NotificationScheduler
+    private var events = Mailbox<NotificationScheduler.Event>()
     private var timer: Timer?
     private var lookupTimer: Timer?
     private var isLookingUp: Bool = false
@@ -39,7 +39,7 @@ package final class Notifier: Feature {
         }
         (self.host, self.settings) = (host, settings)
         (sender, resolver) = (try Worker(loop: host.loop), try Worker(loop: host.loop))
-        instance = Instance(nodeName: host.view.nodeName, table: host.savedTable(Self.ledgerKey))
+        instance = NotificationScheduler(nodeName: host.view.nodeName, table: host.savedTable(Self.ledgerKey))
         timer = try host.loop.timer { [unowned self] in handle(.timer) }
         lookupTimer = try host.loop.timer(slack: .seconds(1)) { [unowned self] in lookUp() }
         lookUp()
@@ -56,7 +56,7 @@ package final class Notifier: Feature {
     }
 
     /// Sets all incidents, in the order of their ends, and the time in seconds since 1970 began.
-    package func follow(_ incidents: [Incident], nowSeconds: Int) {
+    package func updateIncidents(_ incidents: [Incident], nowSeconds: Int) {
         handle(.incidents(incidents, nowSeconds: nowSeconds))
     }
 
@@ -72,7 +72,7 @@ package final class Notifier: Feature {
         return true
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: NotificationScheduler.Event) {
         events.append(event)
         while let event = events.begin() {
             for directive in instance.handle(event, at: host.loop.now) { carryOut(directive) }
@@ -82,12 +82,12 @@ package final class Notifier: Feature {
         if !instance.hasNews, problems.sending != nil { problems.sending = nil }
     }
 
-    private func carryOut(_ directive: Instance.Directive) {
+    private func carryOut(_ directive: NotificationScheduler.Directive) {
         switch directive {
         case .send(let notices): send(notices)
         case .post(let message, to: let node):
             let others: [String] = host.view.hosts.filter { $0.value.daemon == .alive }.keys.sorted()
-            for name in node.map({ [$0] }) ?? others { host.post(message.bytes, to: name) }
+            for name in node.map({ [$0] }) ?? others { host.sendDatagram(message.bytes, to: name) }
         case .lookUp: lookUp()
         case .save(let table): host.save(table, as: Self.ledgerKey)
         case .wake(at: let instant): timer?.arm(at: instant)

@@ -42,7 +42,7 @@ package final class PingResponder: Feature {
         targets = Targets(among: host.view.networks)
         worker = try Worker(loop: host.loop)
         pause = try host.loop.timer { [unowned self] in resume() }
-        check = try host.loop.timer(slack: .seconds(1)) { [unowned self] in look() }
+        check = try host.loop.timer(slack: .seconds(1)) { [unowned self] in checkAndInstallTable() }
         expiry = try host.loop.timer { [unowned self] in
             (inherited, isOutdated) = ([], true)
             install()
@@ -75,7 +75,7 @@ package final class PingResponder: Feature {
         install()
     }
 
-    private func look() {
+    private func checkAndInstallTable() {
         // Otherwise the worker arms the timer when it is done.
         guard !isBusy else { return }
         check?.arm(at: host.loop.now.advanced(by: Self.checkPeriod))

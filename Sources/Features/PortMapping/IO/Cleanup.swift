@@ -12,8 +12,9 @@ extension PortMapper {
         var failures: [Set<Entry.Method>: Int] = [:]
         for (address, previous) in Dictionary(grouping: entries, by: \.address).sorted(by: { $0.key < $1.key }) {
             let round = Round(node: "", address: address, isAnnounced: false, wanted: [], previous: previous)
-            let index = networks.neighbouringInterface(of: address)
-            let link = GatewayLink(for: round, path: GatewayLink.Path(on: index, among: networks.stations, to: address))
+            let index = networks.interfaceInSubnet(of: address)
+            let link = GatewayLink(
+                for: round, path: GatewayLink.Path(on: index, among: networks.addressesByInterface, to: address))
             guard link.claimAddress() else {
                 tell("kept the port forwards to \(address), because another host answers for that address")
                 continue

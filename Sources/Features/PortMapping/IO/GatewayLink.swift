@@ -11,10 +11,10 @@ final class GatewayLink: Link {
     /// The default gateway in the network of an address, and this node's interface there.
     struct Path: Sendable {
         var gateway: ScopedAddress
-        var station: Resolver.Station
+        var station: Resolver.LocalInterface
 
         /// The path by the interface `index`, which is in the network of `address`; nil if there is none.
-        init?(on index: UInt32?, among stations: [UInt32: Resolver.Station], to address: IPAddress) {
+        init?(on index: UInt32?, among stations: [UInt32: Resolver.LocalInterface], to address: IPAddress) {
             guard let index, let station = stations[index], let gateway = try? Routes.gateway(address.family, on: index)
             else { return nil }
             (self.gateway, self.station) = (ScopedAddress(gateway, on: index), station)
@@ -109,9 +109,9 @@ final class GatewayLink: Link {
         let socket = try PacketSocket(
             etherType: source.family.etherType, interfaceIndex: path.gateway.interfaceIndex,
             filter: Filter.answers(of: source.family).instructions)
-        func question(who address: IPAddress, from station: Resolver.Station) -> [UInt8] {
+        func question(who address: IPAddress, from station: Resolver.LocalInterface) -> [UInt8] {
             var writer = ByteWriter()
-            Frame.question(who: address, from: station)?.write(to: &writer)
+            Frame.request(for: address, from: station)?.write(to: &writer)
             return writer.bytes
         }
         let own = path.station.hardwareAddress
@@ -121,11 +121,11 @@ final class GatewayLink: Link {
             let deadline = Self.now + wait
             while Self.isReadable(socket.rawValue, before: deadline) {
                 guard let count = try socket.receive(into: &buffer)?.count else { continue }
-                if (try? Frame(buffer.prefix(count)))?.answer(to: own)?.address == source { return false }
+                if (try? Frame(buffer.prefix(count)))?.parseUnicastReply(to: own)?.address == source { return false }
             }
         }
         let addresses = Prefix(source, length: 0).map { [$0] } ?? []
-        try socket.send(question(who: path.gateway.address, from: Resolver.Station(own, addresses: addresses)))
+        try socket.send(question(who: path.gateway.address, from: Resolver.LocalInterface(own, addresses: addresses)))
         return true
     }
 

@@ -19,7 +19,7 @@ package final class PortMapper: Feature {
 
     private unowned let host: any FeatureHost
     private let isAllowed: Bool
-    private var instance: Instance
+    private var instance: ForwardScheduler
     /// Whether the Lease has any. Without them, a node with the setting off has no timer.
     private var hasEntries = false
     private let worker: Worker
@@ -30,13 +30,14 @@ package final class PortMapper: Feature {
     /// Sends nothing until a Service asks for a forward. Unless it `isAllowed`, it only removes those of earlier times.
     package init(host: any FeatureHost, isAllowed: Bool) throws(Errno) {
         (self.host, self.isAllowed) = (host, isAllowed)
-        instance = Instance(node: host.view.nodeName, saved: SavedForwards(table: host.savedTable(SavedForwards.key)))
+        instance = ForwardScheduler(
+            node: host.view.nodeName, saved: SavedForwards(table: host.savedTable(SavedForwards.key)))
         worker = try Worker(loop: host.loop)
         timer = try host.loop.timer { [unowned self] in
             wakeAt = nil
             handle(.look)
         }
-        if isAllowed { host.tell(.forwarded([])) }
+        if isAllowed { host.reportToBalancer(.forwarded([])) }
         update([.phase])
     }
 
@@ -45,7 +46,7 @@ package final class PortMapper: Feature {
         if changes.contains(.lease(Ledger.leaseName)) {
             let lease = host.view.leases[Ledger.leaseName]
             hasEntries = !Entry.decode(lease?.addresses).isEmpty
-            host.tell(.forwarded(Entry.forwardedPorts(in: lease)))
+            host.reportToBalancer(.forwarded(Entry.forwardedPorts(in: lease)))
         }
         guard isAllowed || !instance.ledger.isEmpty || hasEntries else { return }
         guard !changes.isDisjoint(with: Self.parts) else { return }
@@ -66,14 +67,14 @@ package final class PortMapper: Feature {
         timer?.arm(at: instant)
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: ForwardScheduler.Event) {
         for directive in instance.handle(event, in: readSituation(), at: host.loop.now) {
             switch directive {
             case .wake(at: let instant): wake(at: instant)
-            case .store(let text): host.tell(.store(text, inLease: Ledger.leaseName))
-            case .listServices: host.tell(.listServices)
+            case .store(let text): host.reportToBalancer(.store(text, inLease: Ledger.leaseName))
+            case .listServices: host.reportToBalancer(.listServices)
             case .save(let saved): host.save(saved.table, as: SavedForwards.key)
-            case .tell(let news, let service, let text): tell(news, service, text)
+            case .tell(let news, let service, let text): logAndRecordEvent(news, service, text)
             case .dismiss(let text): host.report.dismiss(text)
             case .run(let round):
                 let path = host.view.path(from: round.address)
@@ -95,7 +96,7 @@ package final class PortMapper: Feature {
         situation.receives = { [host] address in
             guard view.phase == .starting || view.phase == .current else { return false }
             guard view.isShared(address), let path = view.path(from: address) else { return view.owns(address) }
-            return host.carries(path.gateway.address, at: address) ?? view.owns(address)
+            return host.isShareNode(for: path.gateway.address, at: address) ?? view.owns(address)
         }
         let addresses = (situation.sources ?? []).flatMap(\.addresses) + instance.ledger.entries.map(\.address)
         if addresses.contains(where: view.isShared) { wake(at: host.loop.now.advanced(by: Self.sharePeriod)) }
@@ -111,7 +112,7 @@ package final class PortMapper: Feature {
         listeners[gateway] = try? RestartListener(gateway, loop: host.loop) { [unowned self] in handle(.routerChanged) }
     }
 
-    private func tell(_ news: Instance.News, _ service: String, _ text: String) {
+    private func logAndRecordEvent(_ news: ForwardScheduler.News, _ service: String, _ text: String) {
         switch news {
         case .opened: host.report.notifyAndKeep(text, .portForwarded)
         case .removed: host.report.notifyAndKeep(text, .portForwardRemoved)
@@ -119,9 +120,9 @@ package final class PortMapper: Feature {
         }
         guard let key = ObjectKey(service) else { return }
         if news == .failed {
-            host.tell(.warning(about: key, reason: news.rawValue, message: text))
+            host.reportToBalancer(.warning(about: key, reason: news.rawValue, message: text))
         } else {
-            host.tell(.notice(about: key, reason: news.rawValue, message: text))
+            host.reportToBalancer(.notice(about: key, reason: news.rawValue, message: text))
         }
     }
 }

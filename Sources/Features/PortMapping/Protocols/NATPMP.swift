@@ -9,7 +9,7 @@ struct NATPMP: Client {
     init(_ link: any Link) throws(Refusal) {
         self.link = link
         do throws(Refusal) {
-            var reply = try Self.ask([0, 0], over: link)
+            var reply = try Self.sendRequest([0, 0], over: link)
             externalAddress = (try? reply.readIPv4Address()).flatMap { $0 == .unspecified ? nil : .v4($0) }
         } catch {
             guard case .notPublic = error else { throw error }
@@ -34,11 +34,11 @@ struct NATPMP: Client {
         request.write(forward.target.port)
         request.write(externalPort)
         request.write(lifetimeSeconds)
-        return try Self.ask(request.bytes, over: link)
+        return try Self.sendRequest(request.bytes, over: link)
     }
 
     /// What follows the version, opcode, result and epoch of the reply.
-    private static func ask(_ request: [UInt8], over link: any Link) throws(Refusal) -> ByteReader {
+    private static func sendRequest(_ request: [UInt8], over link: any Link) throws(Refusal) -> ByteReader {
         let reply = try link.exchange(request) { $0.count >= 8 && $0.starts(with: [0, request[1] | 0x80]) ? $0 : nil }
         // Section 3.5.
         switch UInt16(reply[2]) << 8 | UInt16(reply[3]) {

@@ -10,8 +10,8 @@ import Wire
 package final class Rescheduler: Feature {
     private unowned let host: any FeatureHost
     private let worker: Worker
-    private var instance = Instance()
-    private var events = Mailbox<Instance.Event>()
+    private var instance = LostNodeDetector()
+    private var events = Mailbox<LostNodeDetector.Event>()
     private var timer: Timer?
 
     /// Sends nothing until a node is unreachable.
@@ -37,7 +37,7 @@ package final class Rescheduler: Feature {
         }
     }
 
-    private func handle(_ event: Instance.Event) {
+    private func handle(_ event: LostNodeDetector.Event) {
         events.append(event)
         while let event = events.begin() {
             let directives = instance.handle(event, in: Situation(host.view), at: host.loop.now)
@@ -46,7 +46,7 @@ package final class Rescheduler: Feature {
         }
     }
 
-    private func carryOut(_ directive: Instance.Directive) {
+    private func carryOut(_ directive: LostNodeDetector.Directive) {
         switch directive {
         case .wake(at: let instant): timer?.arm(at: instant)
         case .call(let step):
@@ -57,7 +57,7 @@ package final class Rescheduler: Feature {
             worker.run(
                 { NameServers { try? File.read($0, limit: NameServers.fileLimit) } },
                 completion: { [weak self] in self?.handle(.read($0)) })
-        case .tell(let report): host.tell(report)
+        case .tell(let report): host.reportToBalancer(report)
         case .log(let text, let id): host.report.notifyAndKeep(text, id)
         }
     }

@@ -164,7 +164,7 @@ extension BFD {
             remote.provenUntil = detectionTime.map { now.advanced(by: $0 * 2) }
             if packet.isFinal { isPolling = false }
             guard mode == .running else { return }
-            follow(packet.state, at: now, &directives)
+            applyPeerState(packet.state, at: now, &directives)
             detectAt = detectionTime.map { now.advanced(by: $0) }
             if packet.isPoll { send(isFinal: true, at: now, using: &rng, &directives) }
             reschedule(at: now, using: &rng)
@@ -204,7 +204,7 @@ extension BFD {
         }
 
         /// Changes this side's state according to the peer's (section 6.8.6).
-        private mutating func follow(_ peer: State, at now: Instant, _ directives: inout [Directive]) {
+        private mutating func applyPeerState(_ peer: State, at now: Instant, _ directives: inout [Directive]) {
             switch (state, peer) {
             case (.initializing, .adminDown), (.up, .adminDown), (.up, .down):
                 change(to: .down, .neighborSignaledDown, at: now, &directives)

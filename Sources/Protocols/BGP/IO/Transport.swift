@@ -42,7 +42,7 @@ public final class Transport {
             for directive in session.handle(event, at: loop.now, using: &rng) { carryOut(directive) }
             events.end()
         }
-        tellEnd()
+        reportEndIfClosed()
     }
 
     /// Accepts a connection that the peer has made, with the key of `way`.
@@ -60,7 +60,7 @@ public final class Transport {
     private func carryOut(_ directive: Directive) {
         switch directive {
         case .connect(let id): connect(id)
-        case .take(let id): take(id)
+        case .take(let id): acceptWaitingConnection(id)
         case .refuse: waiting = nil
         case .send(let bytes, on: let id): streams[id]?.send(bytes)
         case .close(let id): close(id)
@@ -79,7 +79,7 @@ public final class Transport {
         }
     }
 
-    private func take(_ id: Int) {
+    private func acceptWaitingConnection(_ id: Int) {
         guard let socket = waiting.take() else { return handle(.closed(id, nil)) }
         do throws(Errno) { try open(socket, isConnected: true, id) } catch { handle(.closed(id, error.reason)) }
     }
@@ -110,12 +110,12 @@ public final class Transport {
             handle(.closed(id, why))
         case .finished:
             ending[id] = nil
-            tellEnd()
+            reportEndIfClosed()
         }
     }
 
     /// Reports that the Session has ended, once the last stream has.
-    private func tellEnd() {
+    private func reportEndIfClosed() {
         guard hasEnded, ending.isEmpty, !events.isBusy else { return }
         hasEnded = false
         onReport(.ended)

@@ -67,7 +67,7 @@ public final class Server {
                 guard let context, let connection else { return }
                 let server = Unmanaged<Server>.fromOpaque(context).takeUnretainedValue()
                 server.ready[connection] = nil
-                server.note(lbd_http_socket(connection), isOpen: lbd_http_is_start(code) != 0)
+                server.updateDeadline(of: lbd_http_socket(connection), isOpen: lbd_http_is_start(code) != 0)
             },
             Unmanaged.passUnretained(self).toOpaque(), UInt32(Self.connectionLimits.all),
             UInt32(Self.connectionLimits.perAddress), Self.requestBytes, Self.idleSeconds)
@@ -101,7 +101,7 @@ public final class Server {
         if let next { timer?.arm(at: next) } else { timer?.disarm() }
     }
 
-    private func note(_ descriptor: Int32, isOpen: Bool) {
+    private func updateDeadline(of descriptor: Int32, isOpen: Bool) {
         deadlines[descriptor] = isOpen ? loop.now.advanced(by: Self.longestConnection) : nil
     }
 

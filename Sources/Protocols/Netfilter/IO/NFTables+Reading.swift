@@ -22,7 +22,7 @@ extension NFTables {
         defer { nftnl_chain_free(chain) }
         nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_TABLE.rawValue), table)
         nftnl_chain_set_str(chain, UInt16(NFTNL_CHAIN_NAME.rawValue), name)
-        try ask(NFT_MSG_GETCHAIN, family) {
+        try query(NFT_MSG_GETCHAIN, family) {
             nftnl_chain_nlmsg_build_payload($0, chain)
         } read: {
             nftnl_chain_nlmsg_parse($0, chain)
@@ -36,7 +36,7 @@ extension NFTables {
         defer { nftnl_table_free(table) }
         nftnl_table_set_str(table, UInt16(NFTNL_TABLE_NAME.rawValue), name)
         var isFound: Bool = false
-        try ask(NFT_MSG_GETTABLE, family) {
+        try query(NFT_MSG_GETTABLE, family) {
             nftnl_table_nlmsg_build_payload($0, table)
         } read: { _ in
             isFound = true
@@ -50,7 +50,7 @@ extension NFTables {
         defer { nftnl_set_free(set) }
         nftnl_set_set_str(set, UInt16(NFTNL_SET_TABLE.rawValue), table)
         nftnl_set_set_str(set, UInt16(NFTNL_SET_NAME.rawValue), name)
-        try ask(NFT_MSG_GETSETELEM, family, flags: NLM_F_ROOT | NLM_F_MATCH) {
+        try query(NFT_MSG_GETSETELEM, family, flags: NLM_F_ROOT | NLM_F_MATCH) {
             nftnl_set_elems_nlmsg_build_payload($0, set)
         } read: {
             nftnl_set_elems_nlmsg_parse($0, set)
@@ -69,7 +69,7 @@ extension NFTables {
     }
 
     /// Sends a request, and has each message of the answer read. An object that does not exist has no message.
-    private func ask(
+    private func query(
         _ type: nf_tables_msg_types, _ family: AddressFamily, flags: Int32 = 0,
         payload: (UnsafeMutablePointer<nlmsghdr>?) -> Void, read: (UnsafePointer<nlmsghdr>) -> Void
     ) throws(Errno) {

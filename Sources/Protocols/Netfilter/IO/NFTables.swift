@@ -33,13 +33,13 @@ package final class NFTables: Sendable {
     /// Carries out a transaction. The kernel does that while it is being sent, and replies only with errors.
     func send(_ batch: Batch) throws(Errno) {
         socket.allowRequests(ofBytes: batch.bytes.count + Self.bufferBytes)
-        _ = takeError()
+        _ = drainFirstError()
         try socket.send(batch.bytes)
-        if let code = takeError() { throw Errno(code, "load nftables rules") }
+        if let code = drainFirstError() { throw Errno(code, "load nftables rules") }
     }
 
     /// Reads all replies, and returns the first error among them.
-    private func takeError() -> Int32? {
+    private func drainFirstError() -> Int32? {
         var buffer = [UInt8](repeating: 0, count: Self.bufferBytes)
         var first: Int32?
         // A reply has at least 36 bytes, so the socket's buffer holds no more.

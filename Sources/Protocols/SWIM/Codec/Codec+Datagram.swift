@@ -52,7 +52,7 @@ extension Codec {
         }
         var datagram = Datagram()
         if rest.first == MessageType.compound.rawValue {
-            try datagram.takeParts(of: rest.dropFirst())
+            try datagram.decodeCompound(rest.dropFirst())
         } else {
             datagram.messages = [try Message(rest)]
         }
@@ -89,7 +89,7 @@ extension Codec {
 
 extension Datagram {
     /// Reads several messages: their number, their lengths, then the messages. None of them may hold others.
-    fileprivate mutating func takeParts(of body: ArraySlice<UInt8>) throws(SWIMError) {
+    fileprivate mutating func decodeCompound(_ body: ArraySlice<UInt8>) throws(SWIMError) {
         guard let count = body.first.map(Int.init) else { throw .truncated(needed: 1, available: 0) }
         var lengths = body.dropFirst().prefix(2 * count)
         guard lengths.count == 2 * count else { throw .truncated(needed: 2 * count, available: lengths.count) }

@@ -22,12 +22,12 @@ struct Relays {
     }
 
     /// Removes and returns the relay whose ping was answered.
-    mutating func take(_ sequence: UInt32) -> Relay? {
+    mutating func pop(_ sequence: UInt32) -> Relay? {
         bySequence.removeValue(forKey: sequence)
     }
 
     /// Removes and returns the relays that got no answer in time, in the order in which they began.
-    mutating func takeExpired(at now: Instant) -> [Relay] {
+    mutating func drainExpired(at now: Instant) -> [Relay] {
         let expired = bySequence.filter { $0.value.deadline <= now }.sorted {
             ($0.value.deadline, $0.key) < ($1.value.deadline, $1.key)
         }

@@ -43,7 +43,7 @@ struct RoundTrip {
 
     /// Updates the mean factor at the end of a probe. Returns it, rounded down, if it is worth reporting: if it is
     /// noticeable and has doubled since the last report, or if it is close to 1 again.
-    mutating func takeNews(_ timing: Timing) -> Int? {
+    mutating func updateFactorToReport(_ timing: Timing) -> Int? {
         meanFactor += (stretch(timing) - meanFactor) / 32
         if meanFactor >= Double(max(Self.noticeableFactor, 2 * toldFactor)) {
             toldFactor = Int(meanFactor)

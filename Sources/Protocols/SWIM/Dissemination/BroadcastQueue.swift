@@ -64,7 +64,7 @@ struct BroadcastQueue {
     }
 
     /// The messages that fit into the rest of a datagram, `budget`. Each is sent `transmitLimit` times in all.
-    mutating func take(within budget: Budget, transmitLimit: Int) -> [Message] {
+    mutating func dequeue(within budget: Budget, transmitLimit: Int) -> [Message] {
         guard !items.isEmpty else { return [] }
         items.sort { $0.precedes($1) }
         var budget = budget

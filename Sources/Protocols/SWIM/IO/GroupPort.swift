@@ -54,12 +54,12 @@ final class GroupPort {
     /// Begins to listen.
     func open() {
         isOpen = true
-        hear(on: wanted)
+        joinGroup(on: wanted)
     }
 
     /// Joins the group on exactly these interfaces from now on. An interface that fails is left out, and tried again at
     /// the next call.
-    func hear(on wanted: Set<UInt32>) {
+    func joinGroup(on wanted: Set<UInt32>) {
         self.wanted = wanted
         // Closing the socket leaves the group on all interfaces. It is not known whether an interface that went away
         // and came back is still joined.

@@ -86,22 +86,22 @@ struct Keys {
     ) throws(SWIMError) -> Datagram {
         do throws(SWIMError) {
             let datagram = try long.decode(bytes)
-            note(.long, by: source, at: now)
+            recordKeyUse(.long, by: source, at: now)
             return datagram
         } catch .notDecryptable {
             for (number, codec) in alongside.enumerated() {
                 guard let datagram = try? codec.decode(bytes) else { continue }
-                note(.alongside(number), by: source, at: now)
+                recordKeyUse(.alongside(number), by: source, at: now)
                 return datagram
             }
             let datagram = try short.decode(bytes)
-            note(.short, by: source, at: now)
+            recordKeyUse(.short, by: source, at: now)
             return datagram
         }
     }
 
     /// Records which key the member at `source` has used.
-    mutating func note(_ choice: Choice, by source: SocketAddress, at now: Instant) {
+    mutating func recordKeyUse(_ choice: Choice, by source: SocketAddress, at now: Instant) {
         switch choice {
         case .long:
             if !hostsAlongside.isEmpty { hostsAlongside[source.address] = nil }

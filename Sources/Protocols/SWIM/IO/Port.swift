@@ -30,7 +30,7 @@ final class Port {
     private let wanted: SocketAddress
     private let onDatagram: (ArraySlice<UInt8>, SocketAddress) -> Void
     private let onConnection: (consuming TCPSocket) -> Void
-    private let onTrouble: (Errno?) -> Void
+    private let onError: (Errno?) -> Void
     private var sockets: Sockets?
     private var timer: Timer?
     private var incoming = [UInt8](repeating: 0, count: TransportLimit.datagramBytes)
@@ -39,13 +39,13 @@ final class Port {
     /// reason why the port cannot be opened, and nil once it can.
     init(
         _ loop: Loop, at address: SocketAddress, onDatagram: @escaping (ArraySlice<UInt8>, SocketAddress) -> Void,
-        onConnection: @escaping (consuming TCPSocket) -> Void, onTrouble: @escaping (Errno?) -> Void
+        onConnection: @escaping (consuming TCPSocket) -> Void, onError: @escaping (Errno?) -> Void
     ) throws(Errno) {
         self.loop = loop
         wanted = address
         self.onDatagram = onDatagram
         self.onConnection = onConnection
-        self.onTrouble = onTrouble
+        self.onError = onError
         timer = try loop.timer { [unowned self] in open() }
     }
 
@@ -64,9 +64,9 @@ final class Port {
                 try loop.watch(opened.listener.rawValue, for: .readable) { [unowned self] _ in accept() },
             ]
             sockets = opened
-            onTrouble(nil)
+            onError(nil)
         } catch {
-            onTrouble(error)
+            onError(error)
             timer?.arm(at: loop.now.advanced(by: TransportLimit.pause))
         }
     }

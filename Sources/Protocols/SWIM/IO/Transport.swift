@@ -31,7 +31,7 @@ public final class Transport {
     private static let nonceBytes = 12
 
     private let loop: Loop
-    private var instance: Instance
+    private var instance: GossipProtocol
     private var rng: PRNG
     private var keys: Keys
     /// Random bytes for the next nonces, so that a datagram needs no system call for its own.
@@ -67,7 +67,7 @@ public final class Transport {
         timerSlack: Duration = .zero
     ) throws(Errno) {
         self.loop = loop
-        instance = Instance(name: name, address: address, metadata: Member.mark, timing: timing)
+        instance = GossipProtocol(name: name, address: address, metadata: Member.mark, timing: timing)
         rng = PRNG(seed: try Random.seed())
         keys = Keys(secret, accepting: others)
         timer = try loop.timer(slack: timerSlack) { [unowned self] in
@@ -78,7 +78,7 @@ public final class Transport {
         port = try Port(
             loop, at: local, onDatagram: { [unowned self] bytes, source in receive(bytes, from: source) },
             onConnection: { [unowned self] (socket: consuming TCPSocket) in accept(socket) },
-            onTrouble: { [unowned self] error in
+            onError: { [unowned self] error in
                 onTrouble(error)
                 guard error == nil else { return }
                 groupPort?.open()
@@ -149,7 +149,7 @@ public final class Transport {
 
     /// Receives what others send to the network on these interfaces.
     public func hear(on interfaces: Set<UInt32>) {
-        groupPort?.hear(on: interfaces)
+        groupPort?.joinGroup(on: interfaces)
     }
 
     /// Sends a message that begins with one of the `directKinds` to a member.
@@ -163,7 +163,7 @@ public final class Transport {
         for index in interfaces.sorted() {
             for codec in keys.sendingToAll(at: loop.now) {
                 do {
-                    let bytes = try codec.encode([.user(bytes)], nonce: takeNonce())
+                    let bytes = try codec.encode([.user(bytes)], nonce: popNonce())
                     try port?.send(bytes, to: SocketAddress(Self.group, port: local.port), by: index)
                     counters.sent += 1
                 } catch {
@@ -175,7 +175,7 @@ public final class Transport {
 
     // MARK: Datagrams
 
-    private func takeNonce() throws(Errno) -> [UInt8] {
+    private func popNonce() throws(Errno) -> [UInt8] {
         if nonces.isEmpty { nonces = try Random.bytes(Self.nonceBytes * 20)[...] }
         defer { nonces.removeFirst(Self.nonceBytes) }
         return Array(nonces.prefix(Self.nonceBytes))
@@ -184,7 +184,7 @@ public final class Transport {
     private func send(_ messages: [Message], to address: SocketAddress) {
         do {
             let bytes = try keys.sending(to: address.address, at: loop.now).encode(
-                messages, nonce: takeNonce())
+                messages, nonce: popNonce())
             try port?.send(bytes, to: address)
             counters.sent += 1
         } catch {
@@ -281,7 +281,7 @@ public final class Transport {
         guard begun.count < TransportLimit.begun, admits(address, []),
             let bytes = encode(request, to: address, usesShortKey: isSecondTry)
         else {
-            return tell(request, nil, id: id)
+            return handleStreamResult(request, nil, id: id)
         }
         do throws(Errno) {
             let stream = Stream(
@@ -294,7 +294,7 @@ public final class Transport {
             try stream.open(until: deadline ?? loop.now.advanced(by: TransportLimit.streamTime))
         } catch {
             begun[id] = nil
-            tell(request, nil, id: id)
+            handleStreamResult(request, nil, id: id)
         }
     }
 
@@ -310,17 +310,17 @@ public final class Transport {
         guard let connection = begun.removeValue(forKey: id) else { return }
         switch (connection.request, answer) {
         case (.pushPull, .pushPull?):
-            tell(connection.request, answer, id: id)
+            handleStreamResult(connection.request, answer, id: id)
         case (.pushPull, _) where wasConnected && !connection.isSecondTry:
             // The peer listens but does not understand: it may know only the short key.
             begin(connection.request, with: connection.stream.peer, id: id, isSecondTry: true)
         default:
-            tell(connection.request, answer, id: id)
+            handleStreamResult(connection.request, answer, id: id)
         }
     }
 
     /// Tells the `GossipProtocol` how its request has ended.
-    private func tell(_ request: StreamMessage, _ answer: StreamMessage?, id: Int) {
+    private func handleStreamResult(_ request: StreamMessage, _ answer: StreamMessage?, id: Int) {
         switch (request, answer) {
         case (.pushPull, .pushPull(let state)?): handle(.pulled(state, id: id))
         case (.pushPull, _): handle(.pulled(nil, id: id))
@@ -344,7 +344,7 @@ public final class Transport {
                 members = state.nodes.filter { $0.status == .alive }.map(\.alive)
             }
             guard admits(peer, members) else { return nil }
-            keys.note(reading.choice, by: peer, at: loop.now)
+            keys.recordKeyUse(reading.choice, by: peer, at: loop.now)
             return reading.message
         case .failure(let error):
             count(error, from: peer)
@@ -357,7 +357,7 @@ public final class Transport {
     ) -> [UInt8]? {
         do {
             let codec = usesShortKey ? keys.short : keys.sending(to: peer.address, at: loop.now)
-            let bytes = try codec.encode(message, nonce: takeNonce())
+            let bytes = try codec.encode(message, nonce: popNonce())
             counters.sent += 1
             return bytes
         } catch {

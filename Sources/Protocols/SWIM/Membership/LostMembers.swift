@@ -5,7 +5,7 @@ internal import Wire
 /// forgets such members after half a minute; its members see no more of this than a ping and an exchange.
 struct LostMembers {
     /// How long a dead member is pinged.
-    private static let patience = Duration.seconds(3_600)
+    private static let pingDuration = Duration.seconds(3_600)
 
     private struct Lost {
         let address: SocketAddress
@@ -52,7 +52,7 @@ struct LostMembers {
     /// The pings of this probe interval. `sequence` is the number of the last ping that this node sent to any member.
     mutating func ping(at now: Instant, sequence: inout UInt32) -> [Target] {
         guard !byName.isEmpty else { return [] }
-        byName = byName.filter { $0.value.since.duration(to: now) < Self.patience }
+        byName = byName.filter { $0.value.since.duration(to: now) < Self.pingDuration }
         let names = byName.keys.sorted()
         let turn = names.filter { $0 > last } + names.filter { $0 <= last }
         return turn.prefix(Capacity.lostPings).compactMap { name in
@@ -87,7 +87,7 @@ struct LostMembers {
 
     /// Up to `count` members that have shown signs of life and may be asked now. Their exchanges then count as under
     /// way.
-    mutating func takeDue(_ count: Int, at now: Instant) -> [(name: String, address: SocketAddress)] {
+    mutating func drainDue(_ count: Int, at now: Instant) -> [(name: String, address: SocketAddress)] {
         guard let nextDeadline, nextDeadline <= now else { return [] }
         let due = byName.filter { $0.value.hasShownLife && !$0.value.isUnderWay && $0.value.pausedUntil <= now }
         return due.sorted { $0.key < $1.key }.prefix(count).map { name, lost in

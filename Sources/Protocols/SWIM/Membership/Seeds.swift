@@ -40,7 +40,7 @@ struct Seeds {
 
     /// Up to `count` addresses that are due. They then count as under way. Those where a live member listens are put
     /// off.
-    mutating func takeDue(
+    mutating func drainDue(
         _ count: Int, at now: Instant, using rng: inout PRNG, isMember: (SocketAddress) -> Bool
     ) -> [SocketAddress] {
         var taken: [SocketAddress] = []

@@ -58,7 +58,7 @@ struct History {
     }
 
     /// The files that have changed, by their numbers from 0 on.
-    mutating func takeUnsaved() -> [(number: Int, contents: [UInt8])] {
+    mutating func drainUnsaved() -> [(number: Int, contents: [UInt8])] {
         guard let unsaved else { return [] }
         self.unsaved = nil
         let numbers = max(unsaved, first) / Self.fileLength...(first + entries.count - 1) / Self.fileLength

@@ -48,13 +48,13 @@ package final class HistoryKeeper {
     }
 
     /// Records that addresses got another owner.
-    package func note(_ move: Move) {
+    package func recordMove(_ move: Move) {
         let age = move.at.duration(to: loop.now).components.seconds
         append(HistoryEntry(move, time: WallClock.now - Int(age)))
     }
 
     /// Records a line of the journal, if it belongs here. `id` is nil for a line of the Shell's.
-    func note(_ priority: Record.Priority, _ text: String, _ id: Record.MessageID?) {
+    func recordLogLine(_ priority: Record.Priority, _ text: String, _ id: Record.MessageID?) {
         // The incident says it once. A stall is no incident.
         if let id, id != .nodeStalled, Record.nodeWarnings.contains(id) { return }
         let kind: HistoryEntry.Kind
@@ -94,7 +94,7 @@ package final class HistoryKeeper {
     package func save() {
         guard isUnsaved else { return }
         if let contents = unsavedIncidents.take() { write(incidentsPath, contents) }
-        for (number, contents) in history.takeUnsaved() { write("\(folder)/\(number).json", contents) }
+        for (number, contents) in history.drainUnsaved() { write("\(folder)/\(number).json", contents) }
         writtenAt = loop.now
     }
 }

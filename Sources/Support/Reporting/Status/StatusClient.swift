@@ -14,7 +14,7 @@ package enum StatusClient {
     }
 
     /// The status of the daemon whose runtime folder is `folder`. Each step may take up to `timeoutSeconds`.
-    package static func ask(folder: String, timeoutSeconds: Int) throws(Failure) -> NodeStatus {
+    package static func fetchStatus(folder: String, timeoutSeconds: Int) throws(Failure) -> NodeStatus {
         try call(StatusInterface.getStatus, folder: folder, timeoutSeconds: timeoutSeconds)
     }
 

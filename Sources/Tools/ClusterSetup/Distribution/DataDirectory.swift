@@ -6,7 +6,7 @@ enum DataDirectory {
         let units = ServiceUnit.all(of: program, root: root)
         let configured = (units.isEmpty ? [ServiceUnit()] : units).compactMap { unit in
             unit.command.values(ofOption: "data-dir", "d").last ?? unit.environment["\(program.uppercased())_DATA_DIR"]
-                ?? K3sSettings(of: program, startedBy: unit, root: root).inForce("data-dir").last?.values.last
+                ?? K3sSettings(of: program, startedBy: unit, root: root).activeEntries("data-dir").last?.values.last
         }
         return absolute(configured + ["/var/lib/rancher/\(program)"])
     }

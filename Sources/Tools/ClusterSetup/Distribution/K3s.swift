@@ -43,8 +43,8 @@ package enum K3s {
         if isDisabled(inCommand: unit.command) { return .disabled(in: unit.path) }
         let settings = K3sSettings(of: "k3s", startedBy: unit, root: root)
         if let problem = settings.problem { return .unknown(problem: problem) }
-        let active = settings.inForce("disable")
-        if let entry = (active + settings.inForce("no-deploy")).first(where: { isListed(in: $0.values) }) {
+        let active = settings.activeEntries("disable")
+        if let entry = (active + settings.activeEntries("no-deploy")).first(where: { isListed(in: $0.values) }) {
             return .disabled(in: entry.file)
         }
         guard let lost = settings.entries.last(where: { $0.key == "disable" && isListed(in: $0.values) }),

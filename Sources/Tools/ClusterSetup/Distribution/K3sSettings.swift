@@ -27,22 +27,22 @@ struct K3sSettings {
             .first
             ?? "/etc/rancher/\(program)/config.yaml"
         var names: [String] = []
-        do throws(Errno) { names = try Folder.names(in: "\(root)\(path).d") } catch { note(error) }
+        do throws(Errno) { names = try Folder.names(in: "\(root)\(path).d") } catch { recordReadError(error) }
         let dropIns = names.filter { name in [".yaml", ".yml"].contains { name.lowercased().hasSuffix($0) } }
         for file in [path] + dropIns.sorted().map({ "\(path).d/\($0)" }) {
             do throws(Errno) { add(try File.read(root + file, limit: YAML.maximumLength), from: file) } catch {
-                note(error)
+                recordReadError(error)
             }
         }
     }
 
     /// The entries of `key` that are active: the last one that replaces, and those after it.
-    func inForce(_ key: String) -> [Entry] {
+    func activeEntries(_ key: String) -> [Entry] {
         let all = entries.filter { $0.key == key }
         return Array(all[(all.lastIndex { !$0.isAppended } ?? 0)...])
     }
 
-    private mutating func note(_ error: Errno) {
+    private mutating func recordReadError(_ error: Errno) {
         if ![ENOENT, EISDIR].contains(error.code) { problem = problem ?? error.description }
     }
 

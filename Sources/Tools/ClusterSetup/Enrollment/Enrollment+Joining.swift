@@ -16,7 +16,7 @@ extension Enrollment {
 
     /// Records in the Secret where MetalLB is, for the nodes that fetch their kubeconfig. An earlier `lbd enroll`,
     /// which does not know the note, leaves it in place.
-    package func note(_ place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
+    package func annotateSecret(withMetalLB place: Credentials.MetalLBPlace?) throws(EnrollmentError) {
         let secret = try send(.get, AccountSecret.path, to: "read the Secret \(AccountSecret.key)")
         guard AccountSecret(secret.body)?.metalLB != place else { return }
         let text = place?.annotation

@@ -17,7 +17,7 @@ extension Enrollment {
         if pools.isEmpty, controllers.isEmpty { namespace = try savedNamespace(settings) }
         guard let namespace else {
             if !pools.isEmpty {
-                tell(
+                printLine(
                     "warning: there are IPAddressPools in several namespaces, \(pools.sorted().joined(separator: ", ")): "
                         + "lbd uses those in \(settings.namespace); to use others, "
                         + "set `kubernetes.namespace` in lbd.yaml")
@@ -36,7 +36,9 @@ extension Enrollment {
         let secret = secrets.contains(settings.gossipSecretName) || own.count != 1 ? settings.gossipSecretName : own[0]
         let place = Credentials.MetalLBPlace(namespace: namespace, secret: secret)
         let located = settings.with(place)
-        if located != settings { tell("MetalLB is in the namespace \(namespace), its memberlist Secret is \(secret)") }
+        if located != settings {
+            printLine("MetalLB is in the namespace \(namespace), its memberlist Secret is \(secret)")
+        }
         return located
     }
 
@@ -60,12 +62,12 @@ extension Enrollment {
     /// Says what comes next on the way from MetalLB, whose `programs` run, to lbd. Returns false where no MetalLB is,
     /// and so nothing to say.
     @discardableResult
-    package func tellNextStep(
+    package func printNextMigrationStep(
         _ programs: MetalLBPrograms?, _ settings: Configuration.Kubernetes
     ) throws(EnrollmentError) -> Bool {
         if let programs {
-            try tellDifferences(programs, settings)
-            tell("next, when lbd runs on each node: \(programs.removal)")
+            try printMetalLBDifferences(programs, settings)
+            printLine("next, when lbd runs on each node: \(programs.removal)")
             return true
         }
         guard let definition = try foreignDefinition() else { return false }
@@ -74,18 +76,18 @@ extension Enrollment {
         let removal =
             annotations?["meta.helm.sh/release-name"]?.string.map { "helm uninstall \($0) -n \(namespace)" }
             ?? "kubectl delete -f the manifest that MetalLB was installed with"
-        tell(
+        printLine(
             "next, to remove the rest of MetalLB when `lbd status` shows a node for each Service: \(removal); "
                 + "then lbd enroll --remove-metallb-webhook")
         return true
     }
 
     /// Says what lbd does otherwise than this MetalLB, and the setting that changes it.
-    private func tellDifferences(
+    private func printMetalLBDifferences(
         _ programs: MetalLBPrograms, _ settings: Configuration.Kubernetes
     ) throws(EnrollmentError) {
         if let theirs = programs.loadBalancerClass, theirs != settings.loadBalancerClass {
-            tell(
+            printLine(
                 "warning: MetalLB serves the Services of the class \(theirs) here; to have lbd serve them, set "
                     + "`kubernetes.loadBalancerClass` to \(theirs) in lbd.yaml on each node")
         }
@@ -94,7 +96,7 @@ extension Enrollment {
         let excluded = try objects(at: "/api/v1/nodes", "Nodes").filter { $0["metadata"]?["labels"]?[label] != nil }
         guard !excluded.isEmpty else { return }
         let names = excluded.compactMap { $0["metadata"]?["name"]?.string }.joined(separator: " ")
-        tell(
+        printLine(
             "warning: MetalLB also announces from nodes that a label excludes from load balancers; to let lbd do so: "
                 + "kubectl label node \(names) \(label)-")
     }

@@ -20,12 +20,12 @@ extension Enrollment {
         let (lacksConfigMap, lacksResources) = (try lacksConfigMap(settings), try lacksResources(settings))
         if lacksConfigMap, lacksResources {
             try applyConfigMap(Self.leasedPool, settings)
-            tell("Services of type LoadBalancer get their addresses from this network's DHCP server")
+            printLine("Services of type LoadBalancer get their addresses from this network's DHCP server")
         } else if lacksConfigMap, case (let text?, _?) = Self.mirrored(at: path) {
             try applyConfigMap(text, settings)
-            tell("restored the ConfigMap \(settings.configMapName) from \(path)")
+            printLine("restored the ConfigMap \(settings.configMapName) from \(path)")
         } else {
-            tell("the cluster already has pools, so --dhcp changes nothing")
+            printLine("the cluster already has pools, so --dhcp changes nothing")
         }
     }
 
@@ -43,7 +43,7 @@ extension Enrollment {
         // The resources first: the daemons refuse a ConfigMap that lacks their addresses.
         if let resources { try restore(resources, settings) }
         if let text { try applyConfigMap(text, settings) }
-        if text != nil || resources != nil { tell("restored the pools from \(path)") }
+        if text != nil || resources != nil { printLine("restored the pools from \(path)") }
     }
 
     private static func mirrored(at path: String) -> (configMap: String?, resources: String?) {

@@ -14,7 +14,7 @@ extension Enrollment {
             // The policy comes first and goes last, so that the rights never exist without it.
             for document in documents.reversed() { try delete(document) }
             try removeTaints()
-            return tell("rescheduling is off: lbd may neither taint nodes nor evict pods")
+            return printLine("rescheduling is off: lbd may neither taint nodes nor evict pods")
         }
         if wish == nil, let binding = documents.last {
             guard try send(.get, binding.path, to: "read the \(binding.name)", mayLack: true).status != 404 else {
@@ -25,9 +25,9 @@ extension Enrollment {
         for document in documents where hasPolicies || !document.name.hasPrefix("ValidatingAdmissionPolicy") {
             try apply(document)
         }
-        tell("rescheduling is on: lbd evicts lone pods from unreachable nodes; --no-reschedule switches it off")
+        printLine("rescheduling is on: lbd evicts lone pods from unreachable nodes; --no-reschedule switches it off")
         guard !hasPolicies else { return }
-        tell(
+        printLine(
             "warning: lbd's token can now change any Node; to narrow that, upgrade to Kubernetes 1.30 and enroll again")
     }
 
@@ -40,7 +40,7 @@ extension Enrollment {
                 guard case .refused = error, attempt < Self.attemptLimit else { throw error }
                 return try removeTaints(attempt: attempt + 1)
             }
-            tell("\(name): removed the taint \(Taint.unreachable.key)")
+            printLine("\(name): removed the taint \(Taint.unreachable.key)")
         }
     }
 }

@@ -26,7 +26,7 @@ extension Enrollment {
     /// Saves the resources in a ConfigMap beside lbd's Leases. Without any, what was saved before stays.
     package func saveResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
         let resources = try resources(settings)
-        guard !resources.isEmpty else { return tell("there are no MetalLB custom resources to save") }
+        guard !resources.isEmpty else { return printLine("there are no MetalLB custom resources to save") }
         let text = """
             apiVersion: v1
             kind: ConfigMap
@@ -38,7 +38,7 @@ extension Enrollment {
 
             """
         try apply(text)
-        tell(
+        printLine(
             "saved \(resources.count) of MetalLB's custom resources: if they get deleted, `lbd enroll` restores them"
         )
     }

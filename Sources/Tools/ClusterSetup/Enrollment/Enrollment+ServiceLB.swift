@@ -13,14 +13,14 @@ extension Enrollment {
 
     /// Removes the finalizer where that is safe. Returns what the Nodes show of ServiceLB. `role` is that of this
     /// host, whose name is `node`.
-    package func settleServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> K3sCluster {
+    package func cleanUpAfterServiceLB(role: K3s.Role, node: String) throws(EnrollmentError) -> K3sCluster {
         let deadline = loop.now.advanced(by: Self.restartLimit)
         var nodes = try objects(at: "/api/v1/nodes", "Nodes")
         var isTold = false
         while case .server(.disabled) = role, loop.now < deadline,
             K3sCluster(nodes: nodes, services: []).enabledServers.contains(node)
         {
-            if !isTold { tell("waiting for k3s to restart without ServiceLB") }
+            if !isTold { printLine("waiting for k3s to restart without ServiceLB") }
             isTold = true
             usleep(4 * Self.pauseMicroseconds)
             nodes = try objects(at: "/api/v1/nodes", "Nodes")
@@ -49,7 +49,7 @@ extension Enrollment {
         guard !cluster.finalized.isEmpty else { return }
         let names = { (keys: [ObjectKey]) in quotedList(keys.map { "\($0)" }) }
         if let other = try otherCloudController(cluster) {
-            return tell(
+            return printLine(
                 "kept the finalizer \(K3sCluster.finalizer) on \(names(cluster.finalized)): another cloud controller "
                     + "(\(printable(other))) may need it")
         }
@@ -68,11 +68,11 @@ extension Enrollment {
             } catch {
                 // An admission webhook may refuse one Service and accept the others.
                 if case .unreachable = error { throw error }
-                tell("warning: \(error)")
+                printLine("warning: \(error)")
             }
         }
         guard !freed.isEmpty else { return }
-        tell("removed ServiceLB's leftover finalizer from \(names(freed)): it would make `kubectl delete` hang")
+        printLine("removed ServiceLB's leftover finalizer from \(names(freed)): it would make `kubectl delete` hang")
     }
 
     private func otherCloudController(_ cluster: K3sCluster) throws(EnrollmentError) -> String? {

@@ -15,22 +15,22 @@ extension Enrollment {
         _ settings: Configuration.Kubernetes, beside programs: MetalLBPrograms?, joins: Bool, waits: Bool
     ) throws(EnrollmentError) {
         try token()
-        tell("lbd's service account and RBAC rules are in place")
+        printLine("lbd's service account and RBAC rules are in place")
         if joins {
-            tell(try (waits ? awaitNodes(settings) : nodes(settings)).text)
+            printLine(try (waits ? awaitNodes(settings) : nodes(settings)).text)
         } else {
-            tell(
+            printLine(
                 "the nodes will not join automatically: run sudo lbd enroll --no-join > kubeconfig, and install it on "
                     + "each node as /etc/lbd/kubeconfig, owned by root:lbd, with mode 0640")
         }
         let pools = try poolNames(settings)
-        tell(
+        printLine(
             pools.isEmpty
                 ? "there are no pools yet: sudo lbd enroll --dhcp gets addresses from your router; to choose "
                     + "your own, see man lbd-pools.yaml"
                 : "pools: \(pools.joined(separator: ", "))")
-        if try !tellNextStep(programs, settings), !pools.isEmpty {
-            tell("next: kubectl expose deployment NAME --type=LoadBalancer --port=80")
+        if try !printNextMigrationStep(programs, settings), !pools.isEmpty {
+            printLine("next: kubectl expose deployment NAME --type=LoadBalancer --port=80")
         }
     }
 
@@ -38,7 +38,7 @@ extension Enrollment {
     private func awaitNodes(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> JoinedNodes {
         let deadline = loop.now.advanced(by: Self.joiningLimit)
         var nodes = try nodes(settings)
-        if !nodes.missing.isEmpty { tell("waiting for the nodes to join") }
+        if !nodes.missing.isEmpty { printLine("waiting for the nodes to join") }
         while !nodes.missing.isEmpty, loop.now < deadline {
             usleep(4 * Self.pauseMicroseconds)
             nodes = try self.nodes(settings)

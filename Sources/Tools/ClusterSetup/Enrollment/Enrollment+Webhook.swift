@@ -8,21 +8,21 @@ extension Enrollment {
         "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations/\(webhook)"
 
     /// Looks whether the webhook has outlived MetalLB's controller. If so, removes it, or says how to.
-    package func settleWebhook(isToBeRemoved: Bool) throws(EnrollmentError) {
+    package func handleOrphanedWebhook(isToBeRemoved: Bool) throws(EnrollmentError) {
         let name = "ValidatingWebhookConfiguration \(Self.webhook)"
         let found = try send(.get, Self.path, to: "read the \(name)", mayLack: true)
         guard found.status != 404, let service = Self.service(askedBy: found.body) else { return }
         guard try !isServed(service) else {
-            if isToBeRemoved { tell("\(name): kept, because MetalLB's controller still serves it") }
+            if isToBeRemoved { printLine("\(name): kept, because MetalLB's controller still serves it") }
             return
         }
         guard isToBeRemoved else {
-            return tell(
+            return printLine(
                 "warning: MetalLB's controller is gone, and its webhook rejects every change to an IPAddressPool: "
                     + "remove it with `lbd enroll --remove-metallb-webhook`")
         }
         _ = try send(.delete, Self.path, to: "delete the \(name)", mayLack: true)
-        tell("\(name): removed, because MetalLB's controller is gone")
+        printLine("\(name): removed, because MetalLB's controller is gone")
     }
 
     /// Whether a Pod stands behind `service`.

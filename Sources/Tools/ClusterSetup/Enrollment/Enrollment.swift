@@ -23,22 +23,22 @@ package struct Enrollment {
     let loop: Loop
     private let exchange: Exchange
     private let isBrief: Bool
-    let tell: (String) -> Void
+    let printLine: (String) -> Void
 
     /// Uses the admin's kubeconfig `file`; `tell` gets lines for the user about what is done. If these are to be
     /// `brief`, only a changed object gets one. `limit` is the longest wait for an answer, if not the usual one.
     package init(
-        kubeconfig file: String, brief isBrief: Bool, limit: Duration? = nil, tell: @escaping (String) -> Void
+        kubeconfig file: String, brief isBrief: Bool, limit: Duration? = nil, printLine: @escaping (String) -> Void
     ) throws(EnrollmentError) {
         self.file = file
         self.isBrief = isBrief
-        self.tell = tell
+        self.printLine = printLine
         do { admin = try Kubeconfig.load(file) } catch { throw .file(error) }
         do { loop = try Loop() } catch { throw .system(error) }
         do { exchange = try Exchange(loop: loop, credentials: admin, limit: limit) } catch {
             throw .unreachable(server: admin.server, error)
         }
-        tell("\(file): the API server is \(admin.server)")
+        printLine("\(file): the API server is \(admin.server)")
     }
 
     /// Waits while the API server is starting: it refuses connections, then requests, and then lacks the custom
@@ -48,7 +48,7 @@ package struct Enrollment {
         var isTold: Bool = false
         while loop.now < deadline, let reason = exchange.reasonToWait() {
             let seconds: Int64 = Self.startLimit.components.seconds
-            if !isTold { tell("waiting up to \(seconds) s for the API server, which may be starting: \(reason)") }
+            if !isTold { printLine("waiting up to \(seconds) s for the API server, which may be starting: \(reason)") }
             isTold = true
             usleep(4 * Self.pauseMicroseconds)
         }
@@ -70,9 +70,9 @@ package struct Enrollment {
             body: Request.Body(contentType: "application/apply-patch+yaml", bytes: document.bytes),
             to: "apply the \(document.name)")
         if new.status != 201, Self.content(of: old) != Self.content(of: new) {
-            tell("\(document.name): updated")
+            printLine("\(document.name): updated")
         } else if !isBrief {
-            tell("\(document.name): \(new.status == 201 ? "created" : "up to date")")
+            printLine("\(document.name): \(new.status == 201 ? "created" : "up to date")")
         }
     }
 
@@ -89,7 +89,7 @@ package struct Enrollment {
 
     func delete(_ document: Manifest.Document) throws(EnrollmentError) {
         let reply = try send(.delete, document.path, to: "delete the \(document.name)", mayLack: true)
-        if reply.status != 404 { tell("\(document.name): deleted") }
+        if reply.status != 404 { printLine("\(document.name): deleted") }
     }
 
     /// Makes the definitions of MetalLB's custom resources that the cluster lacks, so that manifests with them can be
@@ -106,7 +106,7 @@ package struct Enrollment {
             if reply.status == 404 || Self.isOurs(reply.body) {
                 try apply(definition: document)
             } else if !isBrief {
-                tell("\(document.name): kept, because lbd did not create it")
+                printLine("\(document.name): kept, because lbd did not create it")
             }
         }
     }
@@ -144,7 +144,7 @@ package struct Enrollment {
             let reply = try send(.get, "/api/v1/namespaces/\(name)", to: "read the Namespace \(name)", mayLack: true)
             guard JSONValue(parsing: reply.body)?["status"]?["phase"]?.string == "Terminating" else { return }
             guard loop.now < deadline else { throw .namespaceStays(name) }
-            if !isTold { tell("waiting until the namespace \(name) is deleted") }
+            if !isTold { printLine("waiting until the namespace \(name) is deleted") }
             isTold = true
             usleep(Self.pauseMicroseconds)
         }
@@ -171,9 +171,10 @@ package struct Enrollment {
         do { kubeconfig = try NodeKubeconfig(admin, server: server, token: token) } catch { throw .system(error) }
         kubeconfig.metalLB = settings.unusualPlace
         switch (try problem(of: kubeconfig), given) {
-        case (nil, _): tell("the nodes' kubeconfig works: the API server is \(server)")
+        case (nil, _): printLine("the nodes' kubeconfig works: the API server is \(server)")
         case (let problem?, nil): throw .notAtAddress(server: server, reason: problem)
-        case (let problem?, _): tell("warning: the nodes' kubeconfig does not work from here, at \(server): \(problem)")
+        case (let problem?, _):
+            printLine("warning: the nodes' kubeconfig does not work from here, at \(server): \(problem)")
         }
         return kubeconfig
     }
@@ -203,7 +204,7 @@ package struct Enrollment {
             guard loop.now < deadline else {
                 throw .noToken(secret: "\(secret)", seconds: Self.tokenLimit.components.seconds)
             }
-            if !isTold { tell("waiting for the service account's token") }
+            if !isTold { printLine("waiting for the service account's token") }
             isTold = true
             usleep(Self.pauseMicroseconds)
         }

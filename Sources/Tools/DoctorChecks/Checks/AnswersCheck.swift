@@ -9,7 +9,7 @@ enum AnswersCheck {
         /// The node that announces it, according to the daemon.
         var owner: String
         /// The MAC addresses that replied; nil if the question could not be asked.
-        var stations: [MACAddress]?
+        var macAddresses: [MACAddress]?
     }
 
     /// The replies, and which MAC address is which node's.
@@ -52,7 +52,7 @@ enum AnswersCheck {
                 .fine(.answers, "only the owner replies for \(others) address\(others == 1 ? "" : "es")"),
                 at: 0)
         }
-        let unsent = evidence.answers.count { $0.stations == nil }
+        let unsent = evidence.answers.count { $0.macAddresses == nil }
         if unsent > 0 {
             findings.append(
                 .unknown(
@@ -76,7 +76,7 @@ enum AnswersCheck {
     }
 
     private static func isRight(_ answer: Answer, _ evidence: Evidence) -> Bool {
-        guard let stations = answer.stations else { return false }
+        guard let stations = answer.macAddresses else { return false }
         if answer.owner == evidence.node { return stations.isEmpty }
         return stations.count == 1 && evidence.nodes[stations[0]] == answer.owner
     }
@@ -84,7 +84,7 @@ enum AnswersCheck {
     private static func findings(
         _ answer: Answer, _ evidence: Evidence, _ naming: DHCPCheck.Naming
     ) -> [Finding] {
-        guard let stations = answer.stations, !isRight(answer, evidence) else { return [] }
+        guard let stations = answer.macAddresses, !isRight(answer, evidence) else { return [] }
         guard !stations.isEmpty else {
             return [
                 .error(

@@ -103,20 +103,20 @@ enum GossipCheck {
             + "The firewall section of lbd doctor on each node has the command."
         let subject = "\(peer.name) (\(peer.address))"
         switch (peer.isHeard, peer.outcome) {
-        case (true, .connected): return strangers(peer)
+        case (true, .connected): return missingLeaseFindings(peer)
         case (true, .refused):
             return [
                 .warning(
                     .gossip, "\(subject) is reachable by UDP but refuses TCP, so large messages are lost",
                     advice: allow)
-            ] + strangers(peer)
+            ] + missingLeaseFindings(peer)
         case (true, .silent(let reason)):
             return [
                 .warning(
                     .gossip,
                     "\(subject) is reachable by UDP but not by TCP (\(reason)), so large messages are lost",
                     advice: allow)
-            ] + strangers(peer)
+            ] + missingLeaseFindings(peer)
         case (false, let outcome): return [unheard(peer, subject, outcome, allow, hasDaemon)]
         }
     }
@@ -149,7 +149,7 @@ enum GossipCheck {
     }
 
     /// The finding about a peer that gossips but has no Lease.
-    private static func strangers(_ peer: Peer) -> [Finding] {
+    private static func missingLeaseFindings(_ peer: Peer) -> [Finding] {
         guard peer.isAlive == nil else { return [] }
         return [
             .hint(

@@ -3,7 +3,7 @@ import Wire
 /// Whether another program on this node is set up for an address of `hostAddresses`.
 enum HostAddressCheck {
     /// A file that names such an address.
-    struct Rival: Hashable {
+    struct ConflictingFile: Hashable {
         /// The address.
         var address: IPAddress
         /// `keepalived` or `kube-vip`.
@@ -12,7 +12,7 @@ enum HostAddressCheck {
         var path: String
     }
 
-    static func findings(_ addresses: [IPAddress], rivals: [Rival]) -> [Finding] {
+    static func findings(_ addresses: [IPAddress], conflictingFiles rivals: [ConflictingFile]) -> [Finding] {
         guard !addresses.isEmpty else { return [] }
         guard !rivals.isEmpty else {
             return [.fine(.hostAddresses, "neither keepalived nor kube-vip is configured for them on this node")]

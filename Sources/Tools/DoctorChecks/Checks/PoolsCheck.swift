@@ -71,7 +71,7 @@ enum PoolsCheck {
                 "the pool \"\(pool.name)\" contains \(barred.address), which is \(barred.reason): no Service "
                 + "gets it"
             findings.append(
-                barred.isMistake
+                barred.isMisconfiguration
                     ? .warning(
                         .pools, text,
                         advice: barred.isLeftover

@@ -4,7 +4,7 @@ import Model
 /// Whether this node can resolve names while its cluster is down, as after a power cut.
 enum ResolverCheck {
     static func findings(_ servers: NameServers, _ routing: Routing) -> [Finding] {
-        let providers = servers.providers(among: routing.services.values)
+        let providers = servers.backingServices(among: routing.services.values)
         guard !providers.isEmpty else { return [] }
         let names = providers.map { "the Service \($0)" }.joined(separator: " and ")
         return [

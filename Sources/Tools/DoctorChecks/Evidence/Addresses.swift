@@ -6,7 +6,7 @@ import Wire
 /// The addresses of Services and nodes to ask for, and the interface on which to ask for each.
 struct Addresses {
     /// The interfaces on which the questions are asked.
-    let stations: [UInt32: Resolver.Station]
+    let addressesByInterface: [UInt32: Resolver.LocalInterface]
     private let node: String
     /// The names of the nodes whose addresses are asked for.
     private var nodes: [ScopedAddress: String] = [:]
@@ -18,10 +18,10 @@ struct Addresses {
     init(_ status: NodeStatus?, node: String, _ links: [Link]) {
         self.node = node
         isStale = status?.isStale ?? false
-        stations = Dictionary(
+        addressesByInterface = Dictionary(
             links.compactMap { link in
                 link.interface.macAddress.map {
-                    (link.interface.index, Resolver.Station($0, addresses: link.interface.addresses))
+                    (link.interface.index, Resolver.LocalInterface($0, addresses: link.interface.addresses))
                 }
             }
         ) { $1 }
@@ -66,7 +66,7 @@ struct Addresses {
         var evidence = AnswersCheck.Evidence(
             node: node,
             answers: owners.sorted { $0.key < $1.key }.map { question, owner in
-                AnswersCheck.Answer(address: question.address, owner: owner, stations: inquiry.answers[question])
+                AnswersCheck.Answer(address: question.address, owner: owner, macAddresses: inquiry.answers[question])
             })
         for (question, name) in nodes.sorted(by: { $0.key < $1.key }) {
             for station in inquiry.answers[question] ?? [] { evidence.nodes[station] = name }

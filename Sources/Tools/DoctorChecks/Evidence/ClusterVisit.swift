@@ -11,7 +11,7 @@ import Wire
 /// may do, and which Services have addresses of nodes.
 struct ClusterVisit {
     /// How long to wait for a single answer.
-    private static let patience = Duration.seconds(4)
+    private static let timeout = Duration.seconds(4)
     /// How many permissions are asked for at once. With HTTP/1.1, each takes a connection.
     private static let batchSize = 16
     /// How many Services are looked at.
@@ -80,7 +80,7 @@ struct ClusterVisit {
         }
         certificateSecondsLeft = Self.secondsLeft(of: credentials.identity)
         let exchange: Exchange
-        do { exchange = try Exchange(loop: loop, credentials: credentials, limit: Self.patience) } catch {
+        do { exchange = try Exchange(loop: loop, credentials: credentials, limit: Self.timeout) } catch {
             way = .unusable(problem: "\(path): \(error)")
             return
         }
@@ -89,13 +89,13 @@ struct ClusterVisit {
         knock(exchange, server: credentials.server)
         if isStarting { way = way.whileStarting }
         guard way.isOpen else { return }
-        lookAtServices(exchange, loop: loop)
-        lookForMetalLB(exchange, loop: loop, in: configuration.kubernetes.namespace)
+        fetchServices(exchange, loop: loop)
+        detectMetalLB(exchange, loop: loop, in: configuration.kubernetes.namespace)
         // Last, since these are many requests, and a slow server must not keep the doctor from finding an outage.
-        askForPermissions(exchange, loop: loop, configuration)
+        checkPermissions(exchange, loop: loop, configuration)
     }
 
-    private mutating func lookForMetalLB(_ exchange: Exchange, loop: Loop, in namespace: String) {
+    private mutating func detectMetalLB(_ exchange: Exchange, loop: Loop, in namespace: String) {
         guard loop.now < deadline, let path = CustomResource.path(of: .ipAddressPool, in: namespace) else { return }
         if let pools = try? exchange.send(.get, path) {
             hasPools = CustomResource.list(of: .ipAddressPool, in: pools.body)?.isEmpty == false
@@ -124,7 +124,7 @@ struct ClusterVisit {
         }
     }
 
-    private mutating func askForPermissions(_ exchange: Exchange, loop: Loop, _ configuration: Configuration) {
+    private mutating func checkPermissions(_ exchange: Exchange, loop: Loop, _ configuration: Configuration) {
         reason = "the API server is too slow"
         guard loop.now < deadline else { return }
         do {
@@ -151,7 +151,7 @@ struct ClusterVisit {
         }
     }
 
-    private mutating func lookAtServices(_ exchange: Exchange, loop: Loop) {
+    private mutating func fetchServices(_ exchange: Exchange, loop: Loop) {
         guard loop.now < deadline, let reply = try? exchange.send(.get, "/api/v1/services?limit=\(Self.serviceLimit)"),
             reply.status == 200, let services = JSONValue(parsing: reply.body)?["items"]?.elements
         else { return }

@@ -6,7 +6,7 @@ import Wire
 /// Tries to connect to the TCP ports of several peers at once, and sends nothing.
 final class Contacts {
     /// How long a peer may take to answer: time for three attempts of the kernel, which are one and two seconds apart.
-    static let patience = Duration.milliseconds(3_500)
+    static let timeout = Duration.milliseconds(3_500)
     /// How many peers are tried at most.
     static let limit = 128
 
@@ -21,7 +21,7 @@ final class Contacts {
     var isDone: Bool { tries.isEmpty }
 
     /// Starts to connect to `peers`.
-    func start(_ peers: [SocketAddress], timeout: Duration = patience) {
+    func start(_ peers: [SocketAddress], timeout: Duration = Contacts.timeout) {
         for peer in Set(peers).sorted().prefix(Self.limit) where tries[peer] == nil {
             let probe = TCPProbe(peer)
             tries[peer] = probe

@@ -26,17 +26,17 @@ final class Inquiry {
     var isDone: Bool { open.isEmpty && waiting.isEmpty }
 
     /// Asks `questions`, in their order, from the interfaces `stations`.
-    func start(_ questions: [ScopedAddress], from stations: [UInt32: Resolver.Station]) {
+    func start(_ questions: [ScopedAddress], from stations: [UInt32: Resolver.LocalInterface]) {
         resolver?.update(interfaces: stations)
         var known: Set<ScopedAddress> = []
         waiting = questions.filter { known.insert($0).inserted }.prefix(Self.limit).reversed()
-        ask()
+        sendNextBatch()
     }
 
-    private func ask() {
+    private func sendNextBatch() {
         while open.count < Self.batch, let question = waiting.popLast() {
             open.insert(question)
-            resolver?.ask(question)
+            resolver?.resolve(question)
         }
     }
 
@@ -49,6 +49,6 @@ final class Inquiry {
         case .failed(let question):
             guard open.remove(question) != nil else { return }
         }
-        ask()
+        sendNextBatch()
     }
 }

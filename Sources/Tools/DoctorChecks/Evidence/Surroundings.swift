@@ -11,25 +11,27 @@ struct Surroundings: Sendable {
         /// What it is, in words that complete "it is …".
         var reason: String
         /// Whether the user should correct it. That a pool runs to the end of a subnet is common, and does no harm.
-        var isMistake: Bool
+        var isMisconfiguration: Bool
         /// Whether the address should be removed from a node, rather than from the pool.
         var isLeftover: Bool
     }
 
     private let links: [Link]
     private let localNetworks: LocalNetworks
-    private let obstacles: Obstacles
-    private let others: [Presence]
+    private let reservedAddresses: ReservedAddresses
+    private let others: [NodeAttributes]
 
     /// The surroundings of the node `name`. `links` are its interfaces, `others` the other nodes' addresses with prefix
     /// lengths by node name, and `gateways` those that this node knows.
     init(node name: String, links: [Link], others: [String: [Prefix]], gateways: [IPAddress]) {
         self.links = links.sorted { $0.interface.index < $1.interface.index }
         localNetworks = LocalNetworks(links)
-        var attributes = others.filter { $0.key != name }.mapValues { Presence(prefixes: $0, hasNamedInterface: false) }
+        var attributes = others.filter { $0.key != name }.mapValues {
+            NodeAttributes(prefixes: $0, hasNamedInterface: false)
+        }
         self.others = attributes.values.map { $0 }
-        attributes[name] = localNetworks.presence
-        obstacles = Obstacles(presences: attributes, nodes: [:], gateways: gateways)
+        attributes[name] = localNetworks.nodeAttributes
+        reservedAddresses = ReservedAddresses(attributes: attributes, nodes: [:], gateways: gateways)
     }
 
     /// The interfaces that addresses can be answered on, ascending by index.
@@ -38,10 +40,10 @@ struct Surroundings: Sendable {
     /// The usable interfaces that announce addresses of `range`, ascending by index.
     func interfaces(for range: AddressRange) -> [Link] {
         // One address for each network that the range is part of.
-        let near = usable.flatMap(\.interface.addresses).filter { $0.touches(range) }.map {
+        let near = usable.flatMap(\.interface.addresses).filter { $0.overlapsRange(range) }.map {
             max($0.range.first, range.first)
         }
-        let indices = Set((near.isEmpty ? [range.first] : near).flatMap(localNetworks.interfaces(for:)))
+        let indices = Set((near.isEmpty ? [range.first] : near).flatMap(localNetworks.announcingInterfaces(for:)))
         return usable.filter { indices.contains($0.interface.index) }
     }
 
@@ -52,15 +54,16 @@ struct Surroundings: Sendable {
 
     /// Whether another node is in a network that `range` is part of.
     func isElsewhere(_ range: AddressRange) -> Bool {
-        others.contains { $0.prefixes.contains { $0.touches(range) } }
+        others.contains { $0.prefixes.contains { $0.overlapsRange(range) } }
     }
 
     /// The addresses of `pool` that no Service gets, ascending.
     func barred(in pool: Pool) -> [Barred] {
-        obstacles.inside(pool).map { address, obstacle -> Barred in
+        reservedAddresses.entries(in: pool).map { address, obstacle -> Barred in
             let isLeftover = if case .leftover = obstacle { true } else { false }
             return Barred(
-                address: address, reason: obstacle.description, isMistake: obstacle.isMistake, isLeftover: isLeftover)
+                address: address, reason: obstacle.description, isMisconfiguration: obstacle.isMisconfiguration,
+                isLeftover: isLeftover)
         }
     }
 
@@ -79,6 +82,6 @@ struct Surroundings: Sendable {
 
 extension Link {
     fileprivate func isIn(_ range: AddressRange) -> Bool {
-        interface.addresses.contains { $0.touches(range) }
+        interface.addresses.contains { $0.overlapsRange(range) }
     }
 }

@@ -1,0 +1,124 @@
+import ARP
+import Allocation
+import Layer2
+import Membership
+import Wire
+
+/// The steps of the allocation, and what passes between it and layer 2 when another host uses an address.
+extension LoadBalancer {
+    /// Runs the leader election, activates pools, renews DHCP leases and assigns addresses.
+    mutating func runAllocation(in turn: inout Turn) {
+        let isRunning = !state.lifecycle.isLeaving
+        if isRunning {
+            allocation.runLeaderElection(isReady: state.lifecycle.isCurrent, through: &api.outbox, in: &turn)
+        }
+        if allocation.takeOverFromMetalLBIfGone(state, nodes, in: &turn) { evaluatePendingPools(in: &turn) }
+        if allocation.isOrphanGraceOver(at: turn.now) { evaluatePendingPools(in: &turn) }
+        if isRunning {
+            if state.lookUpGatewaysIfDue(in: &turn) { faults.expireConflicts(at: turn.now) }
+            if state.lifecycle.isCurrent, allocation.popNetworksChangedFlag() { evaluatePendingPools(in: &turn) }
+            allocation.logPoolNetworkProblems(state, nodes, faults: &faults, in: &turn)
+            if allocation.usesDHCP { maintainDHCPLeases(in: &turn) }
+            allocation.assignAddresses(state.cluster, through: &api.outbox, in: &turn)
+        }
+        allocation.recordPoolWarningEvents(state, in: &turn)
+        if isRunning, allocation.holdsLeaderLease { api.createGossipSecretIfDue(in: &turn) }
+    }
+
+    /// Activates or refuses the newest pools, and updates BGP.
+    mutating func evaluatePendingPools(in turn: inout Turn) {
+        guard allocation.evaluatePendingPools(state, nodes, in: &turn) else { return }
+        bgp.selectPeers(from: allocation.pools, state, in: &turn)
+        bgp.inheritRoutes(state, allocation, at: turn.now)
+    }
+
+    private mutating func maintainDHCPLeases(in turn: inout Turn) {
+        if state.lifecycle.isCurrent {
+            allocation.syncDHCPLeases(state, store: &store, in: &turn)
+            allocation.probeLostLeases(state, in: &turn)
+            for dispute in allocation.drainEndedLeaseDisputes(at: turn.now) {
+                let address = dispute.address
+                switch allocation.resolveLeaseDispute(
+                    dispute, isWithdrawn: layer2.isWithdrawn(address), state, in: &turn)
+                {
+                case .defend(against: let host):
+                    layer2.defendAddress(address, against: host, state, nodes, allocation, in: &turn)
+                case .restore: layer2.restoreWithdrawnAddress(address, in: &turn)
+                case nil: break
+                }
+            }
+        }
+        allocation.maintainDHCPLeases(
+            announced: layer2.announcements, isWithdrawn: { layer2.isWithdrawn($0) }, state, in: &turn)
+    }
+
+    // MARK: Conflicts
+
+    /// Handles the result of a probe for an address (RFC 5227), or a claim that was seen on the network.
+    mutating func handleConflictProbe(_ report: Prober.Report, in turn: inout Turn) {
+        let address = report.probe.address
+        let result: ConflictDetection.ProbeResult
+        switch report {
+        case .seen(_, by: let host):
+            layer2.recordClaimAgainstShare(of: address, by: host, in: &turn)
+            guard state.settings.probes, layer2.isRelevantClaim(to: address, by: host, state, allocation) else {
+                return
+            }
+            return identifyAndResolveConflict(.init(address: address, macAddress: host), in: &turn)
+        // An isolated node gets no reply, so the address may be in use.
+        case .free: result = nodes.isolation.isCheckingOrCutOff ? .unknown : .free
+        case .failed: result = .unknown
+        case .used(_, by: let host): result = .used(by: host)
+        }
+        allocation.markProbeFinished(for: address)
+        guard !layer2.handleProbeResult(result, for: address, state, in: &turn) else { return }
+        guard case .used(by: let host) = result else { return recordProbeResult(result, for: address, in: &turn) }
+        identifyAndResolveConflict(.init(address: address, macAddress: host), in: &turn)
+    }
+
+    mutating func identifyAndResolveConflict(_ suspect: NodeMACAddresses.Suspect, in turn: inout Turn) {
+        resolveConflicts(layer2.identifyHost(suspect, state, nodes, in: &turn), in: &turn)
+    }
+
+    /// Hands each conflict to the part that it concerns.
+    mutating func resolveConflicts(_ conflicts: [AddressConflict], in turn: inout Turn) {
+        for conflict in conflicts {
+            let (address, host, now) = (conflict.suspect.address, conflict.suspect.macAddress, turn.now)
+            let mayDefend = conflict.isClusterNode || verifyLeaseOrYield(address, usedBy: host, in: &turn)
+            if conflict.suspect.isForLease {
+                continue
+            } else if conflict.suspect.isReportedByPeer {
+                layer2.logSecondAnnouncer(host, at: address, state, nodes, faults: &faults, in: &turn)
+            } else if !layer2.isAnnouncing(address), !allocation.isAssigned(address) {
+                recordProbeResult(conflict.isClusterNode ? .ours : .used(by: host), for: address, in: &turn)
+            } else if !conflict.isClusterNode {
+                if mayDefend { layer2.defendAddress(address, against: host, state, nodes, allocation, in: &turn) }
+            } else if let node = conflict.node, layer2.isAnnouncing(address) {
+                layer2.probeConflictingNode(
+                    node, announcing: address, hasMetalLBSpeakers: allocation.hasRecentMetalLBSpeakers(at: now), state,
+                    nodes, at: now)
+            }
+        }
+    }
+
+    /// Gives `address` up if the DHCP server has leased it to `host`. Returns whether it may be defended instead.
+    private mutating func verifyLeaseOrYield(_ address: IPAddress, usedBy host: MACAddress, in turn: inout Turn) -> Bool
+    {
+        switch allocation.verifyLease(of: address, usedBy: host, state, at: turn.now) {
+        case .ours: return true
+        case .pending: return false
+        case .lost(let mustReassign):
+            layer2.withdrawLostLease(
+                of: address, usedBy: host, isReassigning: mustReassign, state, nodes, allocation, in: &turn)
+            if mustReassign { allocation.yieldLeasedAddress(address, to: host, state, in: &turn) }
+            return false
+        }
+    }
+
+    private mutating func recordProbeResult(
+        _ result: ConflictDetection.ProbeResult, for address: IPAddress, in turn: inout Turn
+    ) {
+        allocation.recordProbeResult(
+            result, for: address, describe: { layer2.descriptionWithVendor(of: $0) }, state, faults: &faults, in: &turn)
+    }
+}

@@ -1,0 +1,227 @@
+import Allocation
+import Heartbeat
+import Layer2
+import Membership
+import SWIM
+import Wire
+
+/// What passes between membership and layer 2. A failover is `handleHeartbeatReport`, then `updateEligibleNodes`, then
+/// `reconcileMarkedAddresses`.
+extension LoadBalancer {
+    // MARK: Reports about other nodes
+
+    mutating func handleHeartbeatReport(_ report: Heartbeat.Report, in turn: inout Turn) {
+        let isOwnerChange = nodes.recordHeartbeatReport(report, state, in: &turn)
+        switch report {
+        case .overdue(let name):
+            updateHostStates(in: &turn)
+            nodes.probeOverdueHost(name, at: turn.now)
+        case .silent where isOwnerChange: updateHostStates(in: &turn)
+        case .heard, .alone(false): layer2.windDownOwnerProbes(nodes, at: turn.now)
+        case .differs(let name): layer2.requestDifferingRecords(from: name, nodes, in: &turn)
+        case .late(by: let pause): resyncIfPausedTooLong(pause, in: &turn)
+        default: break
+        }
+        if isOwnerChange { nodes.logOwnerFailureOrReturn(report, in: &turn) }
+        handleIsolationRequest(nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+    }
+
+    mutating func handleGossipReport(_ report: SWIM.Report, in turn: inout Turn) {
+        let isNews = nodes.recordGossipReport(report, state, in: &turn)
+        switch report {
+        case .merged(let bytes, isJoin: _): mergeOwnerRecords(layer2.newRecords(inGossipState: bytes), in: &turn)
+        case .late(by: let pause): resyncIfPausedTooLong(pause, in: &turn)
+        case .nameTaken(by: let other):
+            if nodes.recordDuplicateName(at: other.address, ownAddress: ownAddress, state, now: turn.now) {
+                layer2.announceAllAgain(in: &turn)
+            }
+        default: break
+        }
+        guard isNews else { return }
+        handleIsolationRequest(nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+        turn.markNodes()
+    }
+
+    /// Handles a `DirectMessage` of another daemon. Other bytes are dropped.
+    mutating func handlePeerMessage(_ bytes: [UInt8], in turn: inout Turn) {
+        guard let message = try? DirectMessage(bytes), case let sender = message.sender, sender != state.nodeName else {
+            return
+        }
+        layer2.windDownOwnerProbes(nodes, at: turn.now)
+        handleIsolationRequest(nodes.endIsolation(in: &turn), in: &turn)
+        switch message.body {
+        case .ownerRecords(let bytes): mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
+        case .syncReply(let bytes, to: let id):
+            layer2.startRequestCooldown(for: sender, at: turn.now)
+            if nodes.markReachableAfterReply(from: sender, in: &turn) { updateEligibleNodes(in: &turn) }
+            mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
+            guard layer2.acceptSyncReply(to: id) else { return }
+            nodes.shortenTakeoverHold(at: turn.now)
+            layer2.endStartupHoldIfReady(nodes.live, in: &turn)
+            if layer2.mayEndResync(at: turn.now) { endResync(in: &turn) }
+        case .syncRequest(let id):
+            // The sender may not know that this node takes part, and would take its addresses.
+            nodes.sendOwnMetadata(to: sender, in: &turn)
+            layer2.replyToSyncRequest(id, from: sender, in: &turn)
+        case .metadata(let bytes): nodes.updatePeerMetadata(bytes, from: sender, in: &turn)
+        case .replyCheckReport(let bytes):
+            resolveConflicts(
+                layer2.evaluateReplyCheck(bytes, from: sender, state, nodes, allocation, in: &turn), in: &turn)
+        case .replyCheckRequest(let address): layer2.prioritizeReplyCheck(of: address, at: turn.now)
+        case .offer(let address, to: let node):
+            layer2.recordFailbackOffer(of: address, from: sender, to: node, in: &turn)
+        }
+    }
+
+    /// Membership is updated first: a claim shows that its sender is alive, and the merge depends on that.
+    private mutating func mergeOwnerRecords(_ records: ReceivedOwnerRecords?, in turn: inout Turn) {
+        guard let records else { return }
+        if let sender = records.sender, records.hasClaimBySender, nodes.markReachableAfterClaim(by: sender, in: &turn) {
+            updateEligibleNodes(in: &turn)
+        }
+        layer2.mergeOwnerRecords(records, state, nodes, allocation, in: &turn)
+    }
+
+    // MARK: Which nodes are eligible
+
+    /// If the nodes are marked, finds out which are alive and may announce. A change marks all addresses.
+    mutating func updateEligibleNodes(in turn: inout Turn) {
+        if let due = nodes.live.reviewDue, due <= turn.now { turn.markNodes() }
+        updateHostStates(in: &turn)
+        guard turn.popNodesMark() else { return }
+        turn.markAddresses(state.hostAddresses.all)
+        if state.lifecycle.isParticipating {
+            let before = nodes.updateLiveNodes(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
+            layer2.handleLiveNodesChanged(from: before, to: nodes.live, in: &turn)
+            nodes.logNewlyUnreachableNodes(since: before, in: &turn)
+            allocation.setLiveNodeNetworks(nodes.live)
+            allocation.updateReservedAddresses(state, nodes, faults: &faults, in: &turn)
+            let hasSpeakers = allocation.hasRecentMetalLBSpeakers(at: turn.now)
+            nodes.updateEligibleNodes(
+                from: state.lifecycle.isCurrent ? state.cluster.nodes : nil, hasSpeakers: hasSpeakers, in: &turn)
+        }
+        nodes.publishHostStates(mayFetch: !layer2.isResyncing, in: &turn)
+    }
+
+    /// Updates whether each other host is reachable, and sends the probes for that.
+    private mutating func updateHostStates(in turn: inout Turn) {
+        if turn.areNodesMarked, state.networks.isKnown {
+            let waits = nodes.allWaitForStalledOwners && !allocation.hasRecentMetalLBSpeakers(at: turn.now)
+            nodes.updateHostEvidence(
+                pools: allocation.poolRanges, clientInterfaces: clientInterfaces, waitsForOwners: waits, state,
+                at: turn.now)
+        }
+        guard let update = nodes.updateHostStatesIfDue(state.cluster, at: turn.now) else { return }
+        // A node that was isolated is resyncing already, or has its reply.
+        if update.needsResync, !nodes.isolation.hasOwnerRecords, !nodes.isolation.isHolding || !layer2.isResyncing {
+            beginResync(in: &turn)
+            layer2.extendResyncAfterPartition(at: turn.now)
+        }
+        nodes.sendHostProbesAndLog(update, in: &turn)
+    }
+
+    /// This node's rank for each address may have changed. The others learn of it before an address moves.
+    mutating func handleOwnAttributesChanged(in turn: inout Turn) {
+        publishAttributesToGossip(in: &turn)
+        turn.markNodes()
+        turn.markAllAddresses()
+    }
+
+    @discardableResult
+    mutating func publishAttributesToGossip(in turn: inout Turn) -> NodeAttributes {
+        let attributes = layer2.ownAttributes(state, nodes, allocation)
+        nodes.publishToGossip(
+            attributes, isAnnouncing: layer2.receivesTraffic, pools: allocation.pools, state, in: &turn)
+        return attributes
+    }
+
+    // MARK: Which addresses this node announces
+
+    mutating func reconcileMarkedAddresses(in turn: inout Turn) {
+        let addresses = layer2.popAddressesToReconcile(
+            routed: Array(bgp.table.routesByAddress.keys), state, allocation, in: &turn)
+        reconcileAddresses(addresses, in: &turn)
+        if state.lifecycle.isCurrent, allocation.hasPools, !layer2.hasBacklog {
+            store.pruneStaleAnnouncements(at: turn.now)
+        }
+    }
+
+    /// Takes or releases each of the `addresses`, in layer 2 and by BGP.
+    private mutating func reconcileAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+        guard !addresses.isEmpty else { return }
+        for (address, facts) in zip(addresses, layer2.collectFacts(about: addresses, state, nodes, allocation)) {
+            if layer2.reconcile(address, facts, state, nodes, allocation, store: &store, faults: &faults, in: &turn) {
+                allocation.requestPriorityProbe(for: address)
+            }
+            bgp.reconcile(address, state, nodes, allocation, in: &turn)
+            coverage.updateAnnouncedState(of: address, facts, state, nodes, allocation, layer2, bgp, in: &turn)
+            guard resourceStatuses.isActive else { continue }
+            for key in allocation.assignees(of: address) { resourceStatuses.enqueue(service: key, now: turn.now) }
+        }
+    }
+
+    // MARK: Isolation
+
+    /// The interfaces that lead to the clients, ascending.
+    var clientInterfaces: [UInt32] {
+        if case let announcing = layer2.interfaces, !announcing.isEmpty { return announcing }
+        return nodes.likelyClientInterfaces(pools: allocation.servedRanges, usesBGP: !bgp.peerings.isEmpty, state)
+    }
+
+    mutating func handleIsolationRequest(_ request: IsolationRequest?, in turn: inout Turn) {
+        switch request {
+        case .probeNetwork:
+            nodes.requestGatewayProbe(on: clientInterfaces, in: &turn)
+            layer2.probeUnreachableOwners(state, nodes, at: turn.now)
+        case .resync: beginResync(in: &turn)
+        case .restartResync: if layer2.isResyncing { beginResync(in: &turn) }
+        case nil: break
+        }
+    }
+
+    /// Repeats the probes of the gateways and of unreachable owners, and updates whether takeovers are blocked.
+    mutating func runIsolationChecks(in turn: inout Turn) {
+        handleIsolationRequest(
+            nodes.endTakeoverHoldIfDue(owners: layer2.recordedOwners, state, at: turn.now), in: &turn)
+        if nodes.popDueGatewayProbe(at: turn.now) { nodes.requestGatewayProbe(on: clientInterfaces, in: &turn) }
+        if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersThatReply(replying, in: &turn) }
+        if nodes.updateTakeoverBlock(isAwaitingOwner: layer2.isAwaitingOwnerProbe(nodes), in: &turn) {
+            handleOwnAttributesChanged(in: &turn)
+        }
+    }
+
+    // MARK: A resync
+
+    mutating func resyncIfPausedTooLong(_ pause: Duration, in turn: inout Turn) {
+        if layer2.mayHaveLostAddresses(during: pause, state, nodes) { beginResync(in: &turn) }
+    }
+
+    private mutating func beginResync(in turn: inout Turn) {
+        guard !state.mutations.contains(.skipsResync) else { return }
+        layer2.beginResync(in: &turn)
+        nodes.publishHostStates(mayFetch: false, in: &turn)
+    }
+
+    private mutating func endResync(in turn: inout Turn) {
+        let lost = layer2.endResync()
+        nodes.publishHostStates(mayFetch: true, in: &turn)
+        turn.markAllAddresses()
+        // What others have taken is released first. The rest waits for its turn: to reconcile thousands at once would
+        // be the next pause.
+        reconcileAddresses(lost, in: &turn)
+        if !nodes.isolation.isCutOff { layer2.resumeAnnouncing(in: &turn) }
+    }
+
+    /// Ends a resync or a startup hold whose time has come, or asks for the owner records again.
+    mutating func advanceOwnerRecordSync(in turn: inout Turn) {
+        if layer2.handleOwnershipTimers(in: &turn) {
+            if layer2.prolongOrExpireResync(state, nodes, at: turn.now) { endResync(in: &turn) }
+            layer2.endStartupHoldIfReady(nodes.live, in: &turn)
+            layer2.repeatSyncRequestIfNeeded(in: &turn)
+        }
+        guard !state.hostAddresses.isEmpty, layer2.endHostAddressHoldIfReady(nodes, at: turn.now) else { return }
+        handleIsolationRequest(nodes.beginServingHostAddresses(state), in: &turn)
+        publishAttributesToGossip(in: &turn)
+        turn.markAddresses(state.hostAddresses.all)
+    }
+}

@@ -1,0 +1,152 @@
+import Allocation
+import KubeWatch
+import Layer2
+import Membership
+import Wire
+
+/// The order in which the parts start and stop: see `Lifecycle`.
+extension LoadBalancer {
+    /// Starts from the saved state, and from what a daemon that has just ended announced.
+    mutating func start(from saved: Saved, _ handover: RestartHandover?, in turn: inout Turn) {
+        store = SavedStateStore(saved)
+        state.setLifecycle(state.lifecycle, fallingBackOn: saved)
+        allocation.addToPacketFilter(state.hostAddresses.all, in: &turn)
+        turn.log(.notice, .started, "started on node \"\(state.nodeName)\"", node: state.nodeName)
+        guard let handover else { return }
+        nodes.markRestarted()
+        guard (.zero...RestartHandover.validity).contains(handover.leftAt.duration(to: turn.now)) else { return }
+        state.assumeChecksPass(for: handover.claims)
+        layer2.inheritAddresses(from: handover, in: &turn)
+        bgp.inherited = handover.routed
+    }
+
+    /// Starts serving once the lists are complete and the node's name is this host's. Without the API server, serves
+    /// the last known state.
+    mutating func advanceStartup(in turn: inout Turn) {
+        let hasDuplicate = nodes.expireDuplicateNames(at: turn.now)
+        if !state.lifecycle.isCurrent || hasDuplicate, !state.lifecycle.isLeaving,
+            !state.settings.hasCluster || hasNeededLists(at: turn.now), let mayUseName = nodes.mayUseNodeName(state)
+        {
+            if !mayUseName, !state.lifecycle.hasDuplicateName { suspendForDuplicateName(in: &turn) }
+            if mayUseName, state.lifecycle.hasDuplicateName { restartAfterDuplicateName(in: &turn) }
+            if mayUseName, !state.lifecycle.isCurrent, state.settings.hasCluster { beginServing(in: &turn) }
+        }
+        guard state.updateOfflineMode(in: &turn) else { return }
+        nodes.setAliveWithoutLease(state.lifecycle.isOffline)
+        guard state.lifecycle.isOffline else { return layer2.releaseSavedAddresses(state, store: &store, in: &turn) }
+        layer2.beginStartupHold(at: turn.now)
+        handleOwnAttributesChanged(in: &turn)
+    }
+
+    /// The mirror replaces the ConfigMap, and the gossip the Leases, once the API server's refusal has lasted: a server
+    /// that has just started refuses for a moment.
+    private func hasNeededLists(at now: Instant) -> Bool {
+        let hasMirror = !allocation.pools.pools.isEmpty && !state.mutations.contains(.needsConfigMap)
+        return Cluster.neededKinds.allSatisfy { kind in
+            state.cluster.isListed(kind)
+                || hasMirror && !Cluster.essentialKinds.contains(kind) && api.isReadRefused(kind, at: now)
+        }
+    }
+
+    private mutating func beginServing(in turn: inout Turn) {
+        allocation.recordReleasesWhileDown(state, at: turn.now)
+        layer2.endOfflineMode(state, in: &turn)
+        state.setLifecycle(.current)
+        allocation.updateDHCPPools(state, in: &turn)
+        startLeases(in: &turn)
+        layer2.beginStartupHold(at: turn.now)
+        bgp.selectPeers(from: allocation.pools, state, in: &turn)
+        bgp.inherited = nil
+        turn.markNodes()
+        turn.markAllAddresses()
+    }
+
+    /// Enters the leader election and writes this node's Lease, if the Leases can be read.
+    mutating func startLeases(in turn: inout Turn) {
+        guard state.cluster.isListed(.lease) else { return nodes.setAliveWithoutLease(true) }
+        allocation.startLeaderElection(in: &turn)
+        nodes.startLeaseRenewals(in: &turn)
+    }
+
+    /// Stops announcing, writing and gossiping: the other nodes would take this host for the one that has its name.
+    private mutating func suspendForDuplicateName(in turn: inout Turn) {
+        state.setLifecycle(.duplicateName, fallingBackOn: store.saved)
+        layer2.releaseAllAddresses(state, store: &store, in: &turn)
+        bgp.setPeers([], in: &turn)
+        nodes.suspendLeaseRenewals()
+        turn.emit(.withdraw(true))
+        turn.log(.error, .nameTaken, nodes.duplicateNameProblem(state) ?? "", node: state.nodeName)
+    }
+
+    private mutating func restartAfterDuplicateName(in turn: inout Turn) {
+        state.setLifecycle(.starting(offlineAt: nil))
+        turn.emit(.withdraw(false))
+        turn.markAddresses(state.hostAddresses.all)
+    }
+
+    // MARK: The end
+
+    mutating func beginShutdown(isHostShutdown: Bool, in turn: inout Turn) {
+        if var shutdown = state.lifecycle.shutdown {
+            // When the host shuts down, both signals come within a millisecond.
+            shutdown.isHostShutdown = shutdown.isHostShutdown || isHostShutdown
+            return state.setShutdown(shutdown)
+        }
+        state.setShutdown(GracefulShutdown(startedAt: turn.now, isHostShutdown: isHostShutdown))
+        turn.log(.notice, .stopping, "stopping: handing over this node's addresses")
+        allocation.leaveLeaderElection()
+        bgp.advertiseGracefulShutdown(in: &turn)
+        nodes.deleteOwnLease(in: &turn)
+    }
+
+    /// Continues a shutdown: the Leases are given up, the new owners take the addresses and say so, and then this node
+    /// leaves the gossip group.
+    mutating func advanceShutdown(in turn: inout Turn) {
+        guard var shutdown = state.lifecycle.shutdown else { return }
+        let isLate = shutdown.startedAt.advanced(by: GracefulShutdown.handoverTimeout) <= turn.now
+        let hasServer = state.cluster.isWatchLive(.lease)
+        if hasServer { allocation.releaseLeadershipIfSafe(through: &api.outbox, in: &turn) }
+        if shutdown.leftAt == nil, nodes.isOwnLeaseDeleted || isLate || !hasServer { shutdown.leftAt = turn.now }
+        let isSending =
+            layer2.isSendingConnections
+            && turn.now < shutdown.startedAt.advanced(by: GracefulShutdown.connectionTransferTimeout)
+        // If no other node would report that it has taken an address, the end of the grace period must do.
+        let isHandedOver =
+            (isLate || !layer2.awaitsSuccessor(state, nodes, allocation)) && !isSending
+            && shutdown.stopAnnouncingAt <= turn.now
+        if isHandedOver, shutdown.handedOverAt == nil { shutdown.handedOverAt = turn.now }
+        state.setShutdown(shutdown)
+        // Leaving the group would end the gossip about a host's shutdown, which makes up for a lost direct message.
+        guard isHandedOver || state.mutations.contains(.stopsAtOnce), shutdown.earliestEnd <= turn.now else { return }
+        // MetalLB's speakers take an address over when its node leaves the group, and do not report that.
+        if nodes.election.usesMetalLBRule, !layer2.announcements.isEmpty {
+            nodes.leaveGossipGroup(in: &turn)
+            let leftGroupAt = shutdown.gossipLeftAt ?? turn.now
+            shutdown.gossipLeftAt = leftGroupAt
+            state.setShutdown(shutdown)
+            guard leftGroupAt.advanced(by: GracefulShutdown.speakerGrace) <= turn.now else { return }
+        }
+        layer2.releaseAllAddresses(state, store: &store, in: &turn)
+        bgp.closeSessions(node: state.nodeName, in: &turn)
+        nodes.leaveGossipGroup(in: &turn)
+        let isDone = (!hasServer || allocation.hasReleasedLeaderLease) && !nodes.isLeavingGossipGroup && bgp.hasEnded
+        guard isDone || shutdown.latestEnd <= turn.now else { return }
+        api.logDueProblems(isEnding: true, in: &turn)
+        store.writeIfDue(atOnce: true, in: &turn)
+        exit(in: &turn)
+    }
+
+    /// Ends at once, and leaves all addresses and routes to the next daemon.
+    mutating func exitForRestart(in turn: inout Turn) {
+        store.writeIfDue(atOnce: true, in: &turn)
+        turn.emit(.heartbeat(.pause(RestartHandover.restartWaitTime)))
+        if !bgp.peerings.isEmpty { turn.emit(.speak(.pause)) }
+        turn.emit(.bequeath(layer2.makeRestartHandover(routed: bgp.routesForRestart(state), at: turn.now)))
+        exit(in: &turn)
+    }
+
+    private mutating func exit(in turn: inout Turn) {
+        state.setLifecycle(.ended)
+        turn.emit(.exit)
+    }
+}

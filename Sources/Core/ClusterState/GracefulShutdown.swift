@@ -1,0 +1,55 @@
+import Wire
+
+/// The handover at SIGTERM: this node gives up its Leases, so that the others take over at once, and keeps announcing
+/// until they do.
+package struct GracefulShutdown: Sendable {
+    /// How long to wait for the API server and the gossip group to learn of the shutdown.
+    package static let handoverTimeout = Duration.seconds(2)
+    /// How long the others may take to announce after this node's Lease is gone.
+    static let takeoverGrace = Duration.milliseconds(50)
+    /// How long MetalLB's speakers may take to announce after this node has left the gossip group.
+    package static let speakerGrace = Duration.milliseconds(300)
+    /// How long to wait, in all, for the leader's Lease to be released.
+    static let leaseReleaseTimeout = Duration.milliseconds(2_500)
+    /// How long to stay while another node fetches connections. lbd(8) promises an end within 5 s.
+    package static let connectionTransferTimeout = Duration.milliseconds(4_500)
+    /// How long the last messages get if the handover has used up `leaseReleaseTimeout`.
+    static let endGrace = Duration.milliseconds(400)
+    /// How long the others get to bypass this node's pods before the shutdown of its host goes on.
+    static let shutdownGrace = Duration.milliseconds(500)
+
+    package let startedAt: Instant
+    /// Whether the host is shutting down, not just the daemon.
+    package var isHostShutdown = false
+    /// When this node's Lease was gone, or was given up on.
+    package var leftAt: Instant?
+    /// When this node left the gossip group while it was still announcing.
+    package var gossipLeftAt: Instant?
+    /// When the handover was complete, or was given up on.
+    package var handedOverAt: Instant?
+
+    /// A shutdown that begins at `startedAt`.
+    package init(startedAt: Instant, isHostShutdown: Bool) {
+        (self.startedAt, self.isHostShutdown) = (startedAt, isHostShutdown)
+    }
+
+    /// When to stop announcing.
+    package var stopAnnouncingAt: Instant {
+        (leftAt ?? startedAt.advanced(by: Self.handoverTimeout)).advanced(by: Self.takeoverGrace)
+    }
+
+    /// The earliest time to leave the gossip group.
+    package var earliestEnd: Instant { startedAt.advanced(by: isHostShutdown ? Self.shutdownGrace : .zero) }
+
+    /// When to end even if the last messages are still in flight.
+    package var latestEnd: Instant {
+        max(startedAt.advanced(by: Self.leaseReleaseTimeout), (handedOverAt ?? startedAt).advanced(by: Self.endGrace))
+    }
+
+    /// When there is something to do.
+    var deadlines: [Instant] {
+        [stopAnnouncingAt, earliestEnd, latestEnd]
+            + [Self.handoverTimeout, Self.connectionTransferTimeout].map(startedAt.advanced(by:))
+            + (gossipLeftAt.map { [$0.advanced(by: Self.speakerGrace)] } ?? [])
+    }
+}

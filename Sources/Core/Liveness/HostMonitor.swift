@@ -1,0 +1,202 @@
+import ARP
+import KubeWatch
+import Model
+import Wire
+
+/// Decides the state of each other host, and whether this node reaches the clients' network. Nothing else in the daemon
+/// probes a host.
+///
+/// Pass it what happens, then call `probeAndUpdateStates` and read `states`.
+package struct HostMonitor: Sendable {
+    /// The actions that the daemon is to carry out.
+    package enum Directive: Hashable, Sendable {
+        /// Resolve this address by ARP or NDP.
+        case resolve(ScopedAddress)
+        /// Try a TCP connection.
+        case connect(SocketAddress)
+        /// A partition has ended in which this node had no gateway. Announce nothing until the other side has sent its
+        /// owner records.
+        case resynchronize
+    }
+
+    /// What this node knows about itself.
+    package struct LocalNode: Sendable {
+        var networks = LocalNetworks()
+        var port: UInt16 = 0
+        /// Whether this node has lost the link with its own address, and is still on that network by another.
+        package private(set) var isUnplugged = false
+        /// Whether the cluster is small enough to probe each host once for its MAC addresses.
+        var isClusterSmall = true
+        /// The ranges of the pools, which show the networks of the clients.
+        package var pools: [AddressRange] = []
+        /// The gateways on those networks.
+        package var gateways: [ScopedAddress] = []
+        /// Whether all daemons wait for a stalled owner. An older one would take its addresses regardless.
+        package var waitsForOwners = false
+
+        init() {}
+
+        /// A node with these `networks` and own `addresses`, in a group that gossips on `port`.
+        package init(_ networks: LocalNetworks, addresses: [IPAddress], port: UInt16) {
+            (self.networks, self.port) = (networks, port)
+            let own = addresses.first { networks.scopedToInterface($0) != nil }
+            isUnplugged = own.map(networks.all.map(\.prefix).hasLostLink) ?? false
+        }
+    }
+
+    /// How long after a link is back each daemon's next heartbeat will have arrived.
+    package static let heartbeatTime = Duration.milliseconds(300)
+    /// How long an owner keeps its addresses without a daemon. That is enough for the watchdog's restart, and a host
+    /// with a dead SD card replies too.
+    package static let graceLimit = Duration.seconds(15)
+    /// The time between two rounds for a host that sends no heartbeats.
+    private static let pollPeriod = Duration.seconds(1)
+    /// The same for all such hosts together, since each request is a broadcast.
+    private static let pollGap = Duration.milliseconds(100)
+    /// The most probes at a time. The resolver needs room for other requests.
+    private static let probeLimit = 64
+    /// From this many other hosts on, the cluster is not small.
+    private static let smallLimit = 10
+
+    /// The state of each other host, as of the last `probeAndUpdateStates`.
+    package private(set) var states: [String: HostState] = [:]
+    /// The owners whose daemons are unreachable or starting, and that keep their addresses meanwhile. Each has its MAC
+    /// address on each of this node's interfaces.
+    package private(set) var stalledOwners: [String: [UInt32: MACAddress]] = [:]
+    /// Whether this node reaches the clients' network.
+    package var isolation: IsolationDetector
+    /// What this node knows about itself.
+    package private(set) var localNode = LocalNode()
+    /// Whether neither the gateway nor some other host replies, or did until just now.
+    package private(set) var lacksGateway = false
+    /// When `probeAndUpdateStates` has something to do.
+    package private(set) var nextDeadline: Instant?
+    private var hosts: [String: MonitoredHost] = [:]
+    private var hasNewInput = false
+    private var gatewayRepliedAt: Instant?
+    private let mutations: Mutation
+
+    /// A node that knows no other yet.
+    package init(mutations: Mutation = []) {
+        (self.mutations, isolation) = (mutations, IsolationDetector(mutations: mutations))
+    }
+
+    /// Whether the fault may be this node's, so that it must take no destructive action.
+    package var mayBeCutOff: Bool { isolation.reachesNobody || lacksGateway }
+
+    private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
+
+    /// Continues with the previous daemon's verdict that these hosts are unreachable.
+    package mutating func restoreUnreachableHosts(_ names: Set<String>, at now: Instant) {
+        for name in names { hosts[name] = MonitoredHost(HostProbe(.unreachable, dueAt: now)) }
+        hasNewInput = true
+    }
+
+    /// Replaces the evidence about all other nodes.
+    package mutating func updateEvidence(_ evidence: [String: NodeEvidence], in new: LocalNode, at now: Instant) {
+        localNode = new
+        localNode.isClusterSmall = evidence.count < Self.smallLimit
+        if hosts.keys.contains(where: { evidence[$0] == nil }) { hosts = hosts.filter { evidence[$0.key] != nil } }
+        let firstRound = now.advanced(by: Self.pollPeriod)
+        for (name, each) in evidence {
+            hosts[name, default: MonitoredHost(HostProbe(dueAt: firstRound))].updateEvidence(
+                each, in: localNode, at: now)
+        }
+        hasNewInput = true
+    }
+
+    /// Starts probes, because the heartbeats of the owner `name` are overdue.
+    package mutating func handleOverdueHeartbeats(of name: String, at now: Instant) {
+        hosts[name]?.handleOverdueHeartbeats(in: localNode, at: now)
+        hasNewInput = true
+    }
+
+    /// Handles a reply to ARP or NDP, or the end of a request, also if another part of the daemon sent it.
+    package mutating func handleResolverReport(_ report: Resolver.Report, at now: Instant) {
+        if case .answered(let address, _) = report, localNode.gateways.contains(address) { gatewayRepliedAt = now }
+        updateEachHost(at: now) { $0.handleResolverReport(report, period: $1, at: now) }
+    }
+
+    /// Handles the outcome of a `Directive.connect`.
+    package mutating func handleConnectOutcome(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant)
+    {
+        updateEachHost(at: now) { $0.probe.handleConnectOutcome(outcome, from: address, period: $1, at: now) }
+    }
+
+    private mutating func updateEachHost(at now: Instant, _ change: (inout MonitoredHost, _ period: Duration) -> Void) {
+        let period = period
+        for index in hosts.values.indices {
+            let wasPolling = hosts.values[index].probe.isPolling
+            change(&hosts.values[index], period)
+            if wasPolling { hosts.values[index].probeToLearnMACAddresses(in: localNode, at: now) }
+        }
+        hasNewInput = true
+    }
+
+    /// Whether this node has kept its gateway while it did not reach the node `name`, until just now at least. That
+    /// node's claims to this one's addresses were then needless.
+    package func rejectsClaims(of name: String) -> Bool {
+        hosts[name]?.partition?.rejectsClaims == true && !mutations.contains(.yieldsToAnyClaim)
+    }
+
+    /// Whether this node is still cut off from the node `name`, and has been without its gateway meanwhile.
+    package func mayHaveClaimsRejected(by name: String) -> Bool {
+        hosts[name]?.partition.map { $0.process != nil && !$0.hasKeptGateway } ?? false
+    }
+
+    /// Whether `probeAndUpdateStates` may do or change anything.
+    package func isDue(at now: Instant) -> Bool { hasNewInput || nextDeadline.map { $0 <= now } ?? false }
+
+    /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
+    package mutating func probeAndUpdateStates(at now: Instant, slices: EndpointSlices) -> [Directive] {
+        let (isIsolated, hasGateways) = (isolation.reachesNobody, !usableGateways.isEmpty)
+        var mayHaveLost = false
+        for index in hosts.values.indices {
+            hosts.values[index].updateTimersAndDaemonState(at: now, isIsolated: isIsolated)
+            if hosts.values[index].updatePartition(
+                hasGateways: hasGateways, gatewayRepliedAt: gatewayRepliedAt, at: now)
+            {
+                mayHaveLost = true
+            }
+        }
+        let directives = (mayHaveLost ? [.resynchronize] : []) + startDueProbes(slices, at: now)
+        lacksGateway = hosts.values.contains { $0.partition?.lacksGateway == true }
+        stalledOwners = hosts.compactMapValues(\.grace.ownerMACAddresses)
+        states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
+        if mutations.contains(.waitsForProbe) {
+            for (name, state) in states where state.daemon == .silent && state.reachability == .unknown {
+                states[name]?.daemon = .stalled
+            }
+        }
+        // A round that has found no room begins when another ends.
+        nextDeadline = hosts.values.flatMap { [$0.nextDeadline, $0.probe.nextRound] }.compactMap { $0 }
+            .filter { now < $0 }.min()
+        hasNewInput = false
+        return directives
+    }
+
+    /// The gateways, without those that have never replied: a missing reply from those means nothing.
+    private var usableGateways: [ScopedAddress] {
+        localNode.gateways.filter { !isolation.isUnresponsiveGateway($0.address) }
+    }
+
+    /// Begins and continues the rounds that are due.
+    private mutating func startDueProbes(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
+        let (period, port) = (period, localNode.port)
+        var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.drainDueRequests() })
+        let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
+        let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
+        for (_, name) in due.sorted(by: <).prefix(room) {
+            if hosts[name]?.needsGatewayProbe == true { requests.formUnion(usableGateways) }
+            if let address = hosts[name]?.probe.startRound(at: now) { requests.insert(address) }
+        }
+        var connections: [SocketAddress] = []
+        for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
+            let pods = { [own = hosts[name]?.evidence.addresses] in
+                slices.podProbeTargets(on: name, excluding: own ?? [])
+            }
+            connections += hosts[name]?.probe.startTCPProbes(to: pods, port: port, period: period, at: now) ?? []
+        }
+        return requests.sorted().map(Directive.resolve) + connections.map(Directive.connect)
+    }
+}

@@ -1,0 +1,157 @@
+import ARP
+import Model
+import Wire
+
+/// The state machine of one host: it combines the `NodeEvidence` about its daemon with the `HostProbe` of its kernel.
+struct MonitoredHost {
+    /// How late the last renewal of a daemon that has died may arrive.
+    private static let renewalDelay = Duration.seconds(3)
+    /// How long a shutdown is watched closely.
+    private static let shutdownTime = Duration.seconds(300)
+
+    var probe: HostProbe
+    var grace = StalledOwnerGrace()
+    private(set) var partition: Partition?
+    private(set) var evidence = NodeEvidence()
+    /// When a daemon declared dead that replies counts as blocked. Until then it may be back from a brief outage.
+    private var blockedAt: Instant?
+    private(set) var daemon = HostState.Daemon.absent
+
+    init(_ probe: HostProbe) { self.probe = probe }
+
+    var nextDeadline: Instant? {
+        [probe.nextDeadline, grace.nextDeadline, partition?.forgottenAt, daemon == .stalled ? blockedAt : nil]
+            .compactMap { $0 }.min()
+    }
+
+    /// The host's state. `isIsolated` says whether this node reaches nobody.
+    func state(isIsolated: Bool) -> HostState {
+        let isCertain = probe.reachability != .unreachable || probe.isCertain && !isIsolated
+        return HostState(daemon, probe.reachability, process: evidence.process, isCertain: isCertain)
+    }
+
+    mutating func updateEvidence(_ new: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant) {
+        let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
+        evidence = new
+        updateProbeTarget(in: localNode, at: now)
+        grace.handleEvidenceChange(new, after: old, in: localNode, at: now)
+        blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: HostMonitor.heartbeatTime) : nil
+        if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
+            != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
+        {
+            if new.status == .alive, !new.isShuttingDown {
+                probe.markDaemonAlive(at: now)
+            } else {
+                // Missed heartbeats say little on Wi-Fi, and heartbeats end before a shutdown does.
+                let isSudden = new.hasMissedHeartbeats && new.attributes?.isWireless != true && !new.isShuttingDown
+                probe.handleDaemonLost(isSudden: isSudden, at: now)
+            }
+        }
+        if new.isShuttingDown, !old.isShuttingDown { probe.fastProbingUntil = now.advanced(by: Self.shutdownTime) }
+        if wasPolling || !hadTarget { probeToLearnMACAddresses(in: localNode, at: now) }
+    }
+
+    /// Starts probes, because the daemon's heartbeats are overdue.
+    mutating func handleOverdueHeartbeats(in localNode: HostMonitor.LocalNode, at now: Instant) {
+        if case .neighbour = probe.target { probe.requestRound(at: now) }
+        grace.handleOverdueHeartbeats(evidence, in: localNode, at: now)
+    }
+
+    mutating func handleResolverReport(_ report: Resolver.Report, period: Duration, at now: Instant) {
+        probe.handleResolverReport(report, period: period, at: now)
+        grace.handleResolverReport(report, at: now)
+    }
+
+    /// Probes a host once while all is well, so that `HostLinks` knows its interfaces.
+    mutating func probeToLearnMACAddresses(in localNode: HostMonitor.LocalNode, at now: Instant) {
+        if !probe.isPolling, localNode.isClusterSmall, case .neighbour = probe.target { probe.requestRound(at: now) }
+    }
+
+    private mutating func updateProbeTarget(in localNode: HostMonitor.LocalNode, at now: Instant) {
+        let isMember = evidence.status != .unknown
+        guard let neighbour = evidence.addresses.lazy.compactMap(localNode.networks.scopedToInterface).first else {
+            let address = isMember || evidence.isProbedByTCP ? evidence.addresses.first : nil
+            return probe.setTarget(address.map(HostProbe.Target.routed), isUnplugged: false, now: now)
+        }
+        let isUnplugged =
+            localNode.isUnplugged || evidence.attributes?.prefixes.hasLostLink(with: neighbour.address) == true
+        probe.setTarget(.neighbour(neighbour), isUnplugged: isMember && isUnplugged, now: now)
+    }
+
+    /// Handles the deadlines that have passed, and updates the daemon's state.
+    mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool) {
+        probe.handleExpiredTimers(at: now)
+        // The grace time of an unreachable host begins when this node is no longer isolated.
+        if isIsolated, probe.reachability == .unreachable {
+            probe.fastProbingUntil = now.advanced(by: HostState.graceTime)
+        }
+        grace.endIfExpired(at: now)
+        daemon = daemonState(at: now)
+        guard probe.reachability == .unreachable || daemon == .blocked else { return }
+        grace.endGracePeriod()
+        daemon = daemonState(at: now)
+    }
+
+    /// Whether the gateways are probed along with the round that is about to begin.
+    var needsGatewayProbe: Bool {
+        guard evidence.attributes?.waitsForStalledOwner == true, evidence.status != .left else { return false }
+        return daemon == .alive || probe.reachability != .reachable || probe.missCount > 0
+    }
+
+    /// Updates the partition between the two nodes. Returns whether it has just ended, and this node's side had no
+    /// gateway.
+    mutating func updatePartition(hasGateways: Bool, gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
+        if let due = partition?.forgottenAt, due <= now { partition = nil }
+        let isMissing = evidence.status == .dead || evidence.hasMissedHeartbeats
+        guard isMissing, probe.reachability != .reachable else {
+            partition?.markHealed(at: now)
+            // A new process has no claims from before.
+            guard !isMissing, let process = partition?.process.take() else { return false }
+            return process == evidence.process && partition?.hasKeptGateway == false
+        }
+        // An older daemon would not wait for the outcome before it fetches connections.
+        guard evidence.attributes?.waitsForStalledOwner == true, evidence.status == .dead || probe.missedRound != nil
+        else {
+            return false
+        }
+        if hasGateways, partition == nil || partition?.forgottenAt != nil {
+            partition = Partition(from: evidence.process, in: probe.roundStartedAt, gatewayRepliedAt: gatewayRepliedAt)
+        }
+        if let round = probe.missedRound { partition?.recordMissedRound(round, gatewayRepliedAt: gatewayRepliedAt) }
+        if probe.isStale { partition?.assumeGatewayWasLost() }
+        return false
+    }
+
+    private func daemonState(at now: Instant) -> HostState.Daemon {
+        if let blockedAt { return blockedAt <= now ? .blocked : .stalled }
+        // A new process may renew the Lease before the gossip knows of it.
+        if grace.ownerMACAddresses != nil, evidence.status == .dead || !evidence.isParticipating { return .stalled }
+        if hasRenewedLease { return .blocked }
+        if evidence.isShuttingDown { return .shuttingDown }
+        return switch evidence.status {
+        case .unknown: .absent
+        case .alive: .alive
+        case .suspected, .dead: .silent
+        case .left: .left
+        }
+    }
+
+    /// Whether the Lease was renewed after all evidence against the daemon. A process that has left never returns.
+    private var hasRenewedLease: Bool {
+        let hasSuccessor = evidence.leaseProcess == nil || evidence.leaseProcess != evidence.process
+        guard evidence.status == .dead || evidence.status == .left && hasSuccessor,
+            let renewedAt = evidence.leaseRenewedAt
+        else { return false }
+        // Both reach the API server by another network, and the one without the gateway cannot serve the clients.
+        if let partition, partition.lacksGateway || evidence.lacksGateway && partition.hasGateway { return false }
+        let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
+        return since.advanced(by: Self.renewalDelay) <= renewedAt
+    }
+}
+
+extension [Prefix] {
+    /// Whether a host with these addresses has lost the link with `address`, and is still on that network by another.
+    func hasLostLink(with address: IPAddress) -> Bool {
+        contains { $0.contains(address) } && !contains { $0.address == address }
+    }
+}

@@ -1,0 +1,269 @@
+import ClusterState
+import KubeWatch
+import Liveness
+import Wire
+
+/// Which nodes are alive and which of them may announce addresses, this one included.
+package struct ClusterMembership: Sendable {
+    let ownName: String
+    /// What the Leases show.
+    var daemonLeases: DaemonLeases
+    /// What the gossip and the heartbeats show.
+    var memberTable: MemberTable
+    /// The host states derived from both, and from the probes.
+    package internal(set) var hosts: HostMonitor
+    /// The addresses of hosts that the previous daemon knew. They count until the Nodes are listed.
+    var inheritedAddresses: [String: [IPAddress]] = [:]
+    /// Whether this node forwards the traffic that it attracts.
+    package internal(set) var dataPath = DataPathHealth()
+    /// Whether this node's view of the cluster is up to date.
+    package internal(set) var freshness = ViewFreshness()
+    /// Another host with this node's name.
+    var duplicateName = DuplicateNodeName()
+    /// Whether this node takes part although it may have no Lease: it started without the API server, or the server has
+    /// deleted or refused its Lease.
+    var lacksLease = false
+    /// Whether this node may announce `hostAddresses`, which need no API server.
+    var servesHostAddresses = false
+    /// Whether the gateways are being looked up in order to probe them.
+    var isAwaitingGateways = false
+    /// The live nodes, as of the last election.
+    package private(set) var live = LiveNodes()
+    package private(set) var election = Election()
+    /// Whether the cluster has no Node of this node's name.
+    package private(set) var lacksNodeObject = false
+    /// The part `hosts` of the `ClusterView`, as it was last reported.
+    package private(set) var reported = Reported()
+
+    /// See `ClusterView`.
+    package struct Reported: Hashable, Sendable {
+        package internal(set) var hosts: [String: HostState] = [:]
+        package internal(set) var isUnplugged = false
+        package internal(set) var port: UInt16 = 7946
+        package internal(set) var hasKubeProxy = false
+        package internal(set) var participants: Set<String> = []
+        package internal(set) var isCutOff = false
+    }
+
+    /// Since when each handover participant has been one.
+    private var joinedAt: [String: Instant] = [:]
+
+    package init(_ settings: Settings, mutations: Mutation = []) {
+        ownName = settings.nodeName
+        daemonLeases = DaemonLeases(settings)
+        memberTable = MemberTable(nodeName: settings.nodeName)
+        hosts = HostMonitor(mutations: mutations)
+    }
+
+    /// Whether this node is cut off.
+    package internal(set) var isolation: IsolationDetector {
+        get { hosts.isolation }
+        set { hosts.isolation = newValue }
+    }
+
+    /// When something may be due although no event comes.
+    package var nextDeadlines: [Instant?] {
+        [
+            duplicateName.nextDeadline, live.reviewDue, hosts.nextDeadline, dataPath.nextDeadline,
+            freshness.nextDeadline,
+            hosts.isolation.nextDeadline, memberTable.nextDeadline, daemonLeases.nextDeadline,
+        ]
+    }
+
+    // MARK: Which are alive
+
+    /// Whether the others count this node as alive.
+    package var isAlive: Bool { live.byName[ownName] != nil }
+
+    /// Whether another node exchanges owner records.
+    package var hasRecordPeers: Bool { live.hasRecordPeers(besides: ownName) }
+
+    /// Combines the Leases, the gossip and the probes into `live`. Returns its previous value. `own` is what this node
+    /// publishes about itself.
+    package mutating func updateLiveNodes(own: NodeAttributes, _ state: ObservedState, in turn: inout Turn) -> LiveNodes
+    {
+        if state.lifecycle.isCurrent, daemonLeases.alive[ownName] != nil { lacksLease = false }
+        let before = live
+        live = LiveNodes(
+            daemonLeases, memberTable, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: live,
+            at: turn.now)
+        if live.byName.keys != before.byName.keys { turn.changes.insert(.liveNodes) }
+        return before
+    }
+
+    /// The attributes of all known nodes, alive or not: a node that is switched off keeps its address.
+    package func allAttributes(_ state: ObservedState) -> [String: NodeAttributes] {
+        var all = Dictionary(daemonsWithLease(in: state.cluster).map { ($0.node, $0.presence) }) { $1 }
+        all.merge(live.byName) { $1 }
+        all[ownName] = state.networks.nodeAttributes
+        all[ownName]?.hostAddresses = state.hostAddresses.checkVerdicts
+        return all
+    }
+
+    /// Publishes the host states to the features, if they have changed. `mayFetch` is false while this node may be
+    /// about to yield addresses: their connections must not be fetched then.
+    package mutating func publishHostStates(mayFetch: Bool, in turn: inout Turn) {
+        let fresh = Reported(
+            hosts: hosts.states, isUnplugged: hosts.localNode.isUnplugged, port: memberTable.port,
+            hasKubeProxy: dataPath.expectsKubeProxy, participants: mayFetch ? handoverParticipants : [],
+            isCutOff: hosts.mayBeCutOff)
+        if fresh != reported { turn.changes.insert(.hosts) }
+        // An address may have been waiting for that node to hand its connections over.
+        if !fresh.participants.isSubset(of: reported.participants) { turn.markAllAddresses() }
+        for name in fresh.participants.subtracting(reported.participants) { joinedAt[name] = turn.now }
+        joinedAt = joinedAt.filter { fresh.participants.contains($0.key) }
+        reported = fresh
+    }
+
+    /// The participants that have only just returned. An owner that has failed since may not have fetched their
+    /// connections.
+    package func recentHandoverParticipants(at now: Instant) -> Set<String> {
+        Set(joinedAt.filter { $0.value.duration(to: now) < HostMonitor.graceLimit + HostState.graceTime }.keys)
+    }
+
+    /// The other nodes that can give and take open connections now.
+    package var handoverParticipants: Set<String> { Set(memberTable.responsivePeers.filter(canHandOverConnections)) }
+
+    /// The last attributes of the nodes that reply by TCP, ARP or NDP but whose datagrams are blocked.
+    var blockedNodeAttributes: [String: NodeAttributes] {
+        var attributes: [String: NodeAttributes] = memberTable.replyOnlyAttributes
+        // A loop, since a closure would copy all of Nodes several times for each event.
+        for name in attributes.keys where hosts.states[name]?.daemon != .blocked { attributes[name] = nil }
+        return attributes
+    }
+
+    /// Whether the node `name` can give and take open connections now.
+    package func canHandOverConnections(_ name: String) -> Bool {
+        guard let attributes = memberTable.attributesIfReachable(of: name), attributes.supportsHandover else {
+            return false
+        }
+        // A node that has lost its link can only say so in its Lease.
+        return !attributes.hasNoNetwork && live.byName[name]?.hasNoNetwork != true
+    }
+
+    /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
+    func daemonsWithLease(in cluster: Cluster) -> [(node: String, isAlive: Bool, presence: NodeAttributes)] {
+        daemonLeases.all.filter { $0.isAlive || !cluster.isListed(.node) || cluster.nodes[$0.node] != nil }
+    }
+
+    /// Whether the gossip reaches every known node: those with a live Lease, the members so far, and these `owners`.
+    func areAllNodesReachable(includingOwners owners: some Sequence<String>) -> Bool {
+        live.areAllReachedByGossip && memberTable.areAllPeersReachable
+            && owners.allSatisfy { $0 == ownName || live.byName[$0] != nil }
+    }
+
+    // MARK: Which may announce
+
+    /// Recomputes the election from the live nodes and their Node `objects`, nil while those are unknown. Marks all
+    /// addresses if the result has changed.
+    package mutating func updateEligibleNodes(from objects: [String: Node]?, hasSpeakers: Bool, in turn: inout Turn) {
+        let new = Election(nodes: objects, live, hasSpeakers: hasSpeakers)
+        if new.isExclusionIgnored, !election.isExclusionIgnored {
+            turn.log(
+                .notice, .exclusionIgnored,
+                "every eligible node has the label node.kubernetes.io/exclude-from-external-load-balancers, so lbd "
+                    + "ignores the label"
+            )
+        }
+        if new != election { turn.markAllAddresses() }
+        election = new
+        let wasUnknown = lacksNodeObject
+        lacksNodeObject = objects != nil && objects?[ownName] == nil
+        guard lacksNodeObject, !wasUnknown else { return }
+        turn.log(
+            .error, .nodeUnknown,
+            "no Node is named \"\(ownName)\": set `node` in lbd.yaml to this node's name in `kubectl get nodes`",
+            node: ownName)
+    }
+
+    /// Why the node with this Node `object` may not announce; nil if it may.
+    package func ineligibleReason(for object: Node?) -> IneligibleReason? {
+        let reason = IneligibleReason(object)
+        return reason == .excluded && election.isExclusionIgnored ? nil : reason
+    }
+
+    /// The nodes that can announce `address`, one of `hostAddresses`: those whose check passes; if there are none, all
+    /// that have it in their settings. `own` are this node's attributes; nil if it cannot announce.
+    package func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: NodeAttributes?)
+        -> Candidates
+    {
+        let blocked = blockedNodeAttributes
+        var all = memberTable.reachableAttributes.merging(memberTable.replyOnlyAttributes) { $1 }
+        all[ownName] = own
+        let able = all.filter { $0.value.hostAddresses[address] != nil }.map { name, attributes in
+            Election.LiveNode(
+                name: name, attributes: attributes,
+                exchangesRecords: blocked[name] == nil && attributes.receivesGossip(from: ownName))
+        }.sorted { $0.name < $1.name }
+        let near = Election.nodesInSubnet(of: address, among: able)
+        let healthy = near.filter { $0.attributes.hostAddresses[address] == .passes }
+        var candidates = Election.candidates(among: healthy.isEmpty ? near : healthy, for: subject)
+        candidates.orderingAddress = subject
+        return candidates
+    }
+
+    // MARK: kube-proxy
+
+    /// Whether a live node has a kube-proxy that is healthy.
+    package var hasKubeProxy: Bool { live.byName.values.contains { $0.kubeProxy == .healthy } }
+
+    /// Updates the state of this node's kube-proxy, and logs a change. Returns whether there was one.
+    mutating func updateKubeProxyState(in turn: inout Turn) -> Bool {
+        let before = dataPath.kubeProxy
+        let runsElsewhere =
+            !dataPath.expectsKubeProxy && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
+        dataPath.updateKubeProxyState(runsElsewhere: runsElsewhere, at: turn.now)
+        guard dataPath.kubeProxy != before else { return false }
+        if dataPath.kubeProxy == .silent {
+            turn.log(
+                // At a boot, kube-proxy is yet to start.
+                before == nil ? .notice : .warning, .proxySilent,
+                "kube-proxy is unhealthy or not responding on this node: lbd prefers nodes with a healthy one",
+                node: ownName)
+        } else if before == .silent {
+            turn.log(.notice, .proxyHealthy, "kube-proxy is healthy on this node", node: ownName)
+        }
+        return true
+    }
+
+    // MARK: Status
+
+    /// The problem shown for a node whose daemon is stalled.
+    static let stallProblem =
+        "lbd is silent there, but the host replies, so it keeps its addresses for up to "
+        + "\(HostMonitor.graceLimit.components.seconds) s"
+
+    /// This node's defect, or that kube-proxy is unhealthy here and healthy on another node; nil if neither is so.
+    var dataPathProblem: String? {
+        if let diagnosis = dataPath.diagnosis { return diagnosis.problem }
+        guard dataPath.kubeProxy == .silent, hasKubeProxy else { return nil }
+        return
+            "kube-proxy is unhealthy or not responding on this node, so lbd prefers other nodes: check that k3s or the "
+            + "kube-proxy pod is running"
+    }
+
+    /// What is wrong with this node's name, network or data path, the worst first.
+    package func problems(_ state: ObservedState) -> [String] {
+        [duplicateNameProblem(state), hosts.isolation.problem].compactMap { $0 } + gossipProblems
+            + [state.routingProblem ?? dataPathProblem].compactMap { $0 }
+    }
+
+    /// The gossip's members, for `lbd status`.
+    package func gossipOverview(at now: Instant) -> [Overview.GossipMember] { memberTable.overview(at: now) }
+
+    /// The daemons that have a Lease, for `lbd status`.
+    package func memberOverview(of cluster: Cluster) -> [Overview.Member] {
+        daemonsWithLease(in: cluster).map { member in
+            // The gossip knows sooner than the Lease that a node has died.
+            let isDead = live.byName[member.node] == nil && memberTable.state(of: member.node).isDead
+            let latest = isDead ? nil : live.byName[member.node] ?? member.presence
+            let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
+            return Overview.Member(
+                name: member.node, isAlive: member.isAlive && !isDead,
+                addresses: member.presence.prefixes.sorted().map(\.description),
+                kubeProxy: latest?.kubeProxy?.rawValue,
+                problem: stall ?? ineligibleReason(for: cluster.nodes[member.node])?.description
+                    ?? latest?.defect?.description)
+        }
+    }
+}

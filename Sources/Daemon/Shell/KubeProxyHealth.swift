@@ -1,0 +1,80 @@
+import EventLoop
+import System
+import Wire
+
+/// Asks kube-proxy on this host whether it is healthy, as a cloud's load balancers do: `/healthz` at port 10256.
+final class KubeProxyHealth {
+    /// How often kube-proxy is polled.
+    private static let period = Duration.seconds(2)
+    /// How soon it is polled after a first failure. This puts a request just before the Balancer's timeout of four
+    /// seconds, and not just after.
+    private static let firstRetry = Duration.milliseconds(1_500)
+    /// How much later a request may go out, so that the process need not wake for it alone.
+    private static let slack = Duration.milliseconds(500)
+    /// How long a response may take: on a busy host kube-proxy may be slow.
+    private static let responseTimeout = Duration.seconds(20)
+    /// The addresses to ask at. By default kube-proxy also listens on other addresses, but k3s has it listen on these
+    /// alone.
+    private static let hosts = [IPAddress("127.0.0.1"), IPAddress("::1")].compactMap { $0 }
+    private static let request =
+        "GET /healthz HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
+
+    let rules: KubeProxyRules?
+    private let loop: Loop
+    private let port: UInt16
+    private let onChange: (Bool) -> Void
+    private var timer: EventLoop.Timer?
+    private var pendingProbe: TCPProbe?
+    private var askedAt = Instant.zero
+    private var isHealthy: Bool?
+
+    /// Starts to poll; `onChange` gets the first result, and each one that differs from the one before. The `rules` are
+    /// looked for with the first result and with each healthy one, since kube-proxy is healthy before it has any.
+    ///
+    /// - Throws: `Errno` if the loop cannot add a timer.
+    init(loop: Loop, port: UInt16 = 10_256, rules: KubeProxyRules? = nil, onChange: @escaping (Bool) -> Void)
+        throws(Errno)
+    {
+        self.rules = rules
+        self.loop = loop
+        self.port = port
+        self.onChange = onChange
+        timer = try loop.timer(slack: Self.slack) { [unowned self] in poll() }
+        timer?.arm(at: loop.now)
+    }
+
+    private func poll() {
+        timer?.arm(at: loop.now.advanced(by: Self.period))
+        if pendingProbe != nil {
+            guard askedAt.advanced(by: Self.responseTimeout) <= loop.now else { return }
+            pendingProbe = nil
+            recordResult(false)
+        }
+        askedAt = loop.now
+        requestHealthz(from: Self.hosts[...])
+    }
+
+    /// Sends the request to the first of `hosts`, and if that fails to the next.
+    private func requestHealthz(from hosts: ArraySlice<IPAddress>) {
+        guard let host = hosts.first else { return recordResult(false) }
+        let probe = TCPProbe(SocketAddress(host, port: port), request: Self.request)
+        pendingProbe = probe
+        probe.wait(on: loop) { [unowned self] answer in
+            pendingProbe = nil
+            let status = (try? answer.get()) ?? ""
+            if status.hasPrefix("HTTP/1."), status.hasSuffix(" 200") {
+                recordResult(true)
+            } else {
+                requestHealthz(from: hosts.dropFirst())
+            }
+        }
+    }
+
+    private func recordResult(_ isHealthy: Bool) {
+        if isHealthy || self.isHealthy == nil { rules?.detect() }
+        guard isHealthy != self.isHealthy else { return }
+        if self.isHealthy == true { timer?.arm(at: loop.now.advanced(by: Self.firstRetry)) }
+        self.isHealthy = isHealthy
+        onChange(isHealthy)
+    }
+}

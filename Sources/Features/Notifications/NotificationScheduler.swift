@@ -1,0 +1,162 @@
+import Reporting
+import Wire
+
+/// Decides when this node sends a notification. It needs no leader and no API server: a node with something to tell
+/// asks the others first, and yields to one that has told it, is sending, or has the lower name. Without replies each
+/// node sends, since a duplicate is better than silence.
+struct NotificationScheduler {
+    enum Event {
+        /// All incidents, in the order of their ends, and the time in seconds since 1970 began.
+        case incidents([Incident], nowSeconds: Int)
+        case received(Message)
+        /// The end of a `Directive.send`.
+        case finished(isSent: Bool)
+        case timer
+    }
+
+    enum Directive: Hashable {
+        case send([Ledger.Notice])
+        /// Post to this node, or with nil to all.
+        case post(Message, to: String?)
+        /// Renew the server's addresses, which may soon be needed.
+        case lookUp
+        case save([String: [String]])
+        case wake(at: Instant)
+    }
+
+    private enum State {
+        case idle
+        case claiming(until: Instant)
+        case sending([Ledger.Notice], madeAt: Int)
+    }
+
+    private static let claimTime: Duration = .seconds(1)
+    /// How long another node's turn may take: longer than a request, and shorter than the wait after a failure.
+    private static let turnTime: Duration = .seconds(15)
+    /// After so many notifications within an hour, further news is collected for `busyPause`.
+    private static let busyCount: Int = 12
+    private static let busyPause: Duration = .seconds(300)
+
+    private let nodeName: String
+    private var table: [String: [String]]
+    private var ledger: Ledger?
+    private var incidents: [Incident] = []
+    /// The time of the last `Event.incidents`, on both clocks, and that of the first.
+    private var clock: (seconds: Int, at: Instant) = (0, Instant(nanoseconds: 0))
+    private var firstSeconds: Int = 0
+    private var state: State = .idle
+    private var waitsUntil: Instant?
+    private var backoff = Backoff(first: .seconds(20), longest: .seconds(120))
+    private var sentAt: [Instant] = []
+    /// Whether there is something to tell, now or soon.
+    private(set) var hasNews: Bool = false
+
+    /// Continues with the `table` of the last `Directive.save`.
+    init(nodeName: String, table: [String: [String]]) { (self.nodeName, self.table) = (nodeName, table) }
+
+    mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
+        switch event {
+        case .incidents(let fresh, let nowSeconds): updateIncidents(fresh, nowSeconds: nowSeconds, at: now)
+        case .received(let message): directives = handleMessage(message, at: now)
+        case .finished(let isSent): directives = finish(isSent: isSent, at: now)
+        case .timer: break
+        }
+        let nowSeconds: Int = seconds(at: now)
+        ledger?.prune(incidents, at: nowSeconds)
+        if let fresh = ledger?.table, fresh != table {
+            table = fresh
+            directives.append(.save(fresh))
+        }
+        return directives + act(at: now)
+    }
+
+    private func seconds(at now: Instant) -> Int { clock.seconds + Int(clock.at.duration(to: now).components.seconds) }
+
+    private mutating func updateIncidents(_ fresh: [Incident], nowSeconds: Int, at now: Instant) {
+        let step: Int = nowSeconds - seconds(at: now)
+        if ledger == nil {
+            (ledger, firstSeconds) = (Ledger(table, now: nowSeconds), nowSeconds)
+        } else if abs(step) > 60 {
+            ledger?.shift(by: step, from: firstSeconds)
+            firstSeconds += step
+        }
+        (incidents, clock) = (fresh, (nowSeconds, now))
+    }
+
+    private mutating func handleMessage(_ message: Message, at now: Instant) -> [Directive] {
+        guard ledger != nil, message.sender != nodeName else { return [] }
+        guard message.body != .sent else {
+            let (before, nowSeconds) = (ledger, seconds(at: now))
+            ledger?.merge(message.entries, at: nowSeconds)
+            if ledger != before, message.entries.contains(where: { $0.toldAgeSeconds < 15 }) { count(at: now) }
+            return []
+        }
+        var replies: [Message] = message.body == .claim ? report(at: now) : []
+        switch state {
+        case .sending:
+            if message.body == .claim { replies.append(Message(.sending, from: nodeName)) }
+        case .claiming where message.body == .claim && nodeName < message.sender:
+            replies.append(Message(.claim, from: nodeName))
+        case .idle, .claiming:
+            state = .idle
+            wait(Self.turnTime, from: now)
+        }
+        return replies.map { .post($0, to: message.sender) }
+    }
+
+    private mutating func finish(isSent: Bool, at now: Instant) -> [Directive] {
+        guard case .sending(let notices, let madeAt) = state else { return [] }
+        state = .idle
+        guard isSent else {
+            wait(backoff.next(), from: now)
+            return [.lookUp]
+        }
+        backoff.reset()
+        ledger?.recordDelivered(notices, madeAt: madeAt)
+        count(at: now)
+        return report(at: now).map { .post($0, to: nil) }
+    }
+
+    /// Records that some node has sent a notification, so its turn is over.
+    private mutating func count(at now: Instant) {
+        sentAt = (sentAt.filter { $0.duration(to: now) < .seconds(3_600) } + [now]).suffix(Self.busyCount)
+        waitsUntil = sentAt.count >= Self.busyCount ? now.advanced(by: Self.busyPause) : nil
+    }
+
+    private mutating func wait(_ time: Duration, from now: Instant) {
+        waitsUntil = max(waitsUntil ?? now, now.advanced(by: time))
+    }
+
+    private func report(at now: Instant) -> [Message] {
+        let entries: [Message.Entry] = ledger?.entries(at: seconds(at: now)) ?? []
+        return stride(from: 0, to: entries.count, by: Message.entryLimit).map {
+            Message(.sent, from: nodeName, entries: Array(entries[$0...].prefix(Message.entryLimit)))
+        }
+    }
+
+    private mutating func act(at now: Instant) -> [Directive] {
+        let (pending, seconds) = (ledger?.pending(incidents) ?? [], seconds(at: now))
+        let directives: [Directive] = !hasNews && !pending.isEmpty ? [.lookUp] : []
+        hasNews = !pending.isEmpty
+        let due: [Ledger.Notice] = pending.filter { $0.dueAt <= seconds }.map(\.notice)
+        switch state {
+        case .sending:
+            return directives
+        case .claiming(let until) where now < until:
+            return directives + [.wake(at: until)]
+        case .claiming where !due.isEmpty:
+            state = .sending(due, madeAt: seconds)
+            return directives + [.post(Message(.sending, from: nodeName), to: nil), .send(due)]
+        case .claiming, .idle:
+            state = .idle
+        }
+        guard let first = pending.map(\.dueAt).min() else { return directives }
+        let dueAt: Instant = clock.at.advanced(by: .seconds(min(max(first - clock.seconds, 0), 86_400)))
+        let next: Instant = max(due.isEmpty ? max(dueAt, now.advanced(by: Self.claimTime)) : now, waitsUntil ?? now)
+        guard next <= now else { return directives + [.wake(at: next)] }
+        let until: Instant = now.advanced(by: Self.claimTime)
+        state = .claiming(until: until)
+        return directives + [.post(Message(.claim, from: nodeName), to: nil), .wake(at: until)]
+    }
+}
