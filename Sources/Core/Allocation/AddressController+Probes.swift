@@ -1,4 +1,4 @@
-import ClusterState
+import ARP
 import KubeWatch
 import Wire
 
@@ -20,9 +20,10 @@ extension AddressController {
         allocator.conflictDetection.requestPriorityProbe(for: address)
     }
 
-    /// Makes room for the next probe.
-    package mutating func markProbeFinished(for address: IPAddress) {
-        allocator.conflictDetection.markProbeFinished(for: address)
+    /// Makes room for the next probe, if `report` ends one.
+    package mutating func markProbeFinished(_ report: Prober.Report) {
+        if case .seen = report { return }
+        allocator.conflictDetection.markProbeFinished(for: report.probe.address)
     }
 
     /// Whether no other host uses `address`, by the last probe.

@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 
 /// A Service that has an address, and endpoints to serve it.

@@ -37,10 +37,8 @@ extension LoadBalancer {
             allocation.syncDHCPLeases(state, store: &store, in: &turn)
             allocation.probeLostLeases(state, in: &turn)
             for dispute in allocation.drainEndedLeaseDisputes(at: turn.now) {
-                let address = dispute.address
-                switch allocation.resolveLeaseDispute(
-                    dispute, isWithdrawn: layer2.isWithdrawn(address), state, in: &turn)
-                {
+                let (address, isWithdrawn) = (dispute.address, layer2.isWithdrawn(dispute.address))
+                switch allocation.resolveLeaseDispute(dispute, isWithdrawn: isWithdrawn, state, in: &turn) {
                 case .defend(against: let host):
                     layer2.defendAddress(address, against: host, state, nodes, allocation, in: &turn)
                 case .restore: layer2.restoreWithdrawnAddress(address, in: &turn)
@@ -56,38 +54,19 @@ extension LoadBalancer {
 
     /// Handles the result of a probe for an address (RFC 5227), or a claim that was seen on the network.
     mutating func handleConflictProbe(_ report: Prober.Report, in turn: inout Turn) {
-        let address = report.probe.address
-        let result: ConflictDetection.ProbeResult
-        switch report {
-        case .seen(_, by: let host):
-            layer2.recordClaimAgainstShare(of: address, by: host, in: &turn)
-            guard state.settings.probes, layer2.isRelevantClaim(to: address, by: host, state, allocation) else {
-                return
-            }
-            return identifyAndResolveConflict(.init(address: address, macAddress: host), in: &turn)
-        // An isolated node gets no reply, so the address may be in use.
-        case .free: result = nodes.isolation.isCheckingOrCutOff ? .unknown : .free
-        case .failed: result = .unknown
-        case .used(_, by: let host): result = .used(by: host)
-        }
-        allocation.markProbeFinished(for: address)
-        guard !layer2.handleProbeResult(result, for: address, state, in: &turn) else { return }
-        guard case .used(by: let host) = result else { return recordProbeResult(result, for: address, in: &turn) }
-        identifyAndResolveConflict(.init(address: address, macAddress: host), in: &turn)
-    }
-
-    mutating func identifyAndResolveConflict(_ suspect: NodeMACAddresses.Suspect, in turn: inout Turn) {
-        resolveConflicts(layer2.identifyHost(suspect, state, nodes, in: &turn), in: &turn)
+        allocation.markProbeFinished(report)
+        let (conflicts, result) = layer2.handleProbeReport(report, state, nodes, allocation, in: &turn)
+        resolveConflicts(conflicts, in: &turn)
+        if let result { recordProbeResult(result, for: report.probe.address, in: &turn) }
     }
 
     /// Hands each conflict to the part that it concerns.
     mutating func resolveConflicts(_ conflicts: [AddressConflict], in turn: inout Turn) {
         for conflict in conflicts {
             let (address, host, now) = (conflict.suspect.address, conflict.suspect.macAddress, turn.now)
-            let mayDefend = conflict.isClusterNode || verifyLeaseOrYield(address, usedBy: host, in: &turn)
-            if conflict.suspect.isForLease {
-                continue
-            } else if conflict.suspect.isReportedByPeer {
+            let mayDefend = conflict.isClusterNode || verifyLeaseOrYield(address, to: host, in: &turn)
+            guard !conflict.suspect.isForLease else { continue }
+            if conflict.suspect.isReportedByPeer {
                 layer2.logSecondAnnouncer(host, at: address, state, nodes, faults: &faults, in: &turn)
             } else if !layer2.isAnnouncing(address), !allocation.isAssigned(address) {
                 recordProbeResult(conflict.isClusterNode ? .ours : .used(by: host), for: address, in: &turn)
@@ -102,8 +81,7 @@ extension LoadBalancer {
     }
 
     /// Gives `address` up if the DHCP server has leased it to `host`. Returns whether it may be defended instead.
-    private mutating func verifyLeaseOrYield(_ address: IPAddress, usedBy host: MACAddress, in turn: inout Turn) -> Bool
-    {
+    private mutating func verifyLeaseOrYield(_ address: IPAddress, to host: MACAddress, in turn: inout Turn) -> Bool {
         switch allocation.verifyLease(of: address, usedBy: host, state, at: turn.now) {
         case .ours: return true
         case .pending: return false

@@ -8,14 +8,10 @@ import Wire
 
 /// Which parts get which event.
 extension LoadBalancer {
-    /// Whether `event` can change anything. The other nodes announce their addresses all the time, which is not worth a
-    /// turn.
+    /// Whether `event` can change anything. Other nodes' announcements come all the time, and are not worth a turn.
     func isRelevant(_ event: Event) -> Bool {
         guard case .probed(let reports) = event else { return true }
-        return reports.contains { report in
-            guard case .seen(let probe, let host) = report else { return true }
-            return layer2.isRelevantClaim(to: probe.address, by: host, state, allocation)
-        }
+        return layer2.isAnyRelevant(reports, state, allocation)
     }
 
     /// Whether nothing is due, and `event` is one of possibly thousands of items that need no decision before their
@@ -157,10 +153,7 @@ extension LoadBalancer {
             allocation.updateReservedAddresses(state, nodes, faults: &faults, in: &turn)
         }
         nodes.probeNewGateways(gateways, in: &turn)
-        if case let problem = state.routingProblem, problem != oldProblem {
-            if let problem { turn.log(.warning, .answersLeaveElsewhere, problem, node: state.nodeName) }
-            handleOwnAttributesChanged(in: &turn)
-        }
+        if state.logRoutingProblem(ifDifferentFrom: oldProblem, in: &turn) { handleOwnAttributesChanged(in: &turn) }
         let request = nodes.probeGatewaysIfRequested(
             gateways, clients: clients, hasInterfaces: !clientInterfaces.isEmpty, state.networks, in: &turn)
         handleIsolationRequest(request, in: &turn)
@@ -178,11 +171,7 @@ extension LoadBalancer {
         layer2.confirmFailedReplyCheck(report, state, nodes, allocation, in: &turn)
         resolveConflicts(layer2.recordNodeMACAddress(report, at: turn.now), in: &turn)
         allocation.verifyLeasesIfGatewayReturned(report, at: turn.now)
-        if case .answered(let probe, by: let host) = report, state.settings.probes,
-            allocation.holdsDHCPLease(of: probe.address)
-        {
-            identifyAndResolveConflict(.init(address: probe.address, macAddress: host, isForLease: true), in: &turn)
-        }
+        resolveConflicts(layer2.identifyUserOfLease(report, state, nodes, allocation, in: &turn), in: &turn)
     }
 
     // MARK: The features

@@ -44,9 +44,8 @@ extension LoadBalancer {
 
     /// Handles a `DirectMessage` of another daemon. Other bytes are dropped.
     mutating func handlePeerMessage(_ bytes: [UInt8], in turn: inout Turn) {
-        guard let message = try? DirectMessage(bytes), case let sender = message.sender, sender != state.nodeName else {
-            return
-        }
+        guard let message = try? DirectMessage(bytes), message.sender != state.nodeName else { return }
+        let sender = message.sender
         layer2.windDownOwnerProbes(nodes, at: turn.now)
         handleIsolationRequest(nodes.endIsolation(in: &turn), in: &turn)
         switch message.body {
@@ -97,8 +96,7 @@ extension LoadBalancer {
             allocation.setLiveNodeNetworks(nodes.live)
             allocation.updateReservedAddresses(state, nodes, faults: &faults, in: &turn)
             let hasSpeakers = allocation.hasRecentMetalLBSpeakers(at: turn.now)
-            nodes.updateEligibleNodes(
-                from: state.lifecycle.isCurrent ? state.cluster.nodes : nil, hasSpeakers: hasSpeakers, in: &turn)
+            nodes.updateEligibleNodes(state, hasSpeakers: hasSpeakers, in: &turn)
         }
         nodes.publishHostStates(mayFetch: !layer2.isResyncing, in: &turn)
     }

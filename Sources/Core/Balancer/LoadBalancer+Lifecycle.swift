@@ -25,7 +25,8 @@ extension LoadBalancer {
     mutating func advanceStartup(in turn: inout Turn) {
         let hasDuplicate = nodes.expireDuplicateNames(at: turn.now)
         if !state.lifecycle.isCurrent || hasDuplicate, !state.lifecycle.isLeaving,
-            !state.settings.hasCluster || hasNeededLists(at: turn.now), let mayUseName = nodes.mayUseNodeName(state)
+            api.hasNeededLists(state, hasMirror: !allocation.pools.pools.isEmpty, at: turn.now),
+            let mayUseName = nodes.mayUseNodeName(state)
         {
             if !mayUseName, !state.lifecycle.hasDuplicateName { suspendForDuplicateName(in: &turn) }
             if mayUseName, state.lifecycle.hasDuplicateName { restartAfterDuplicateName(in: &turn) }
@@ -36,16 +37,6 @@ extension LoadBalancer {
         guard state.lifecycle.isOffline else { return layer2.releaseSavedAddresses(state, store: &store, in: &turn) }
         layer2.beginStartupHold(at: turn.now)
         handleOwnAttributesChanged(in: &turn)
-    }
-
-    /// The mirror replaces the ConfigMap, and the gossip the Leases, once the API server's refusal has lasted: a server
-    /// that has just started refuses for a moment.
-    private func hasNeededLists(at now: Instant) -> Bool {
-        let hasMirror = !allocation.pools.pools.isEmpty && !state.mutations.contains(.needsConfigMap)
-        return Cluster.neededKinds.allSatisfy { kind in
-            state.cluster.isListed(kind)
-                || hasMirror && !Cluster.essentialKinds.contains(kind) && api.isReadRefused(kind, at: now)
-        }
     }
 
     private mutating func beginServing(in turn: inout Turn) {
@@ -87,13 +78,7 @@ extension LoadBalancer {
     // MARK: The end
 
     mutating func beginShutdown(isHostShutdown: Bool, in turn: inout Turn) {
-        if var shutdown = state.lifecycle.shutdown {
-            // When the host shuts down, both signals come within a millisecond.
-            shutdown.isHostShutdown = shutdown.isHostShutdown || isHostShutdown
-            return state.setShutdown(shutdown)
-        }
-        state.setShutdown(GracefulShutdown(startedAt: turn.now, isHostShutdown: isHostShutdown))
-        turn.log(.notice, .stopping, "stopping: handing over this node's addresses")
+        guard state.beginShutdown(isHostShutdown: isHostShutdown, in: &turn) else { return }
         allocation.leaveLeaderElection()
         bgp.advertiseGracefulShutdown(in: &turn)
         nodes.deleteOwnLease(in: &turn)
@@ -103,28 +88,18 @@ extension LoadBalancer {
     /// leaves the gossip group.
     mutating func advanceShutdown(in turn: inout Turn) {
         guard var shutdown = state.lifecycle.shutdown else { return }
-        let isLate = shutdown.startedAt.advanced(by: GracefulShutdown.handoverTimeout) <= turn.now
         let hasServer = state.cluster.isWatchLive(.lease)
         if hasServer { allocation.releaseLeadershipIfSafe(through: &api.outbox, in: &turn) }
-        if shutdown.leftAt == nil, nodes.isOwnLeaseDeleted || isLate || !hasServer { shutdown.leftAt = turn.now }
-        let isSending =
-            layer2.isSendingConnections
-            && turn.now < shutdown.startedAt.advanced(by: GracefulShutdown.connectionTransferTimeout)
-        // If no other node would report that it has taken an address, the end of the grace period must do.
-        let isHandedOver =
-            (isLate || !layer2.awaitsSuccessor(state, nodes, allocation)) && !isSending
-            && shutdown.stopAnnouncingAt <= turn.now
-        if isHandedOver, shutdown.handedOverAt == nil { shutdown.handedOverAt = turn.now }
+        let isHandedOver = shutdown.updateHandover(
+            isLeaseGone: nodes.isOwnLeaseDeleted || !hasServer, isSending: layer2.isSendingConnections,
+            awaitsSuccessor: layer2.awaitsSuccessor(state, nodes, allocation), at: turn.now)
         state.setShutdown(shutdown)
         // Leaving the group would end the gossip about a host's shutdown, which makes up for a lost direct message.
         guard isHandedOver || state.mutations.contains(.stopsAtOnce), shutdown.earliestEnd <= turn.now else { return }
         // MetalLB's speakers take an address over when its node leaves the group, and do not report that.
         if nodes.election.usesMetalLBRule, !layer2.announcements.isEmpty {
             nodes.leaveGossipGroup(in: &turn)
-            let leftGroupAt = shutdown.gossipLeftAt ?? turn.now
-            shutdown.gossipLeftAt = leftGroupAt
-            state.setShutdown(shutdown)
-            guard leftGroupAt.advanced(by: GracefulShutdown.speakerGrace) <= turn.now else { return }
+            guard shutdown.checkSpeakerGraceElapsed(at: turn.now) else { return state.setShutdown(shutdown) }
         }
         layer2.releaseAllAddresses(state, store: &store, in: &turn)
         bgp.closeSessions(node: state.nodeName, in: &turn)

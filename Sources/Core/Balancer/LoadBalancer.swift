@@ -66,13 +66,10 @@ public struct LoadBalancer: Sendable {
         return turn.directives
     }
 
-    /// What makes up `ViewPart.phase`.
-    private var phase: (DaemonPhase, isViewCurrent: Bool, isRefused: Bool, isOutdated: Bool) {
-        let isOutdated = nodes.freshness.isOutdated
-        return (
-            state.lifecycle.phase, nodes.isViewCurrent(state), state.cluster.areEndpointsRefused || isOutdated,
-            isOutdated
-        )
+    /// What makes up `ViewPart.phase`: the lifecycle's, and whether the view is current, refused or outdated.
+    private var phase: (DaemonPhase, Bool, Bool, Bool) {
+        let (isRefused, isOutdated) = (state.cluster.areEndpointsRefused, nodes.freshness.isOutdated)
+        return (state.lifecycle.phase, nodes.isViewCurrent(state), isRefused || isOutdated, isOutdated)
     }
 
     /// Lets each part do what is due, or what the event has marked.
@@ -129,15 +126,13 @@ public struct LoadBalancer: Sendable {
             lastStatus = status
             turn.emit(.status(status.text))
         }
-        let own = [store.nextDeadline, coverage.unserved.reviewDue, resourceStatuses.nextDeadline]
-        let parts = [
-            own, state.nextDeadlines, api.nextDeadlines, nodes.nextDeadlines,
-            allocation.nextDeadlines(state, api.outbox),
-            layer2.nextDeadlines,
+        let deadlines = [
+            state.nextDeadlines, api.nextDeadlines, nodes.nextDeadlines, allocation.nextDeadlines(state, api.outbox),
+            layer2.nextDeadlines, [store.nextDeadline, coverage.unserved.reviewDue, resourceStatuses.nextDeadline],
         ]
         var next: Instant?
         // What is overdue and still undone waits for an event, not for time.
-        for case let deadline? in parts.joined() where deadline > turn.now { next = .earlier(next, deadline) }
+        for case let deadline? in deadlines.joined() where deadline > turn.now { next = .earlier(next, deadline) }
         guard next != wakeAt else { return }
         wakeAt = next
         if let next { turn.emit(.wake(at: next)) }

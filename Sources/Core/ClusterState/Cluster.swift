@@ -4,9 +4,9 @@ import Wire
 /// The cache of the cluster's objects, filled by the watches.
 package struct Cluster: Sendable {
     /// The lists that a daemon waits for before it takes part.
-    package static let neededKinds = essentialKinds.union([.lease, .configMap])
+    static let neededKinds = essentialKinds.union([.lease, .configMap])
     /// The needed kinds that the daemon cannot do without, even if the server refuses them.
-    package static let essentialKinds: Set<Kind> = [.service, .endpointSlice, .node]
+    static let essentialKinds: Set<Kind> = [.service, .endpointSlice, .node]
 
     package private(set) var services: [ObjectKey: Service] = [:]
     /// The addresses in spec.externalIPs of Services that are not load balancers, each with one Service that has it.

@@ -52,7 +52,17 @@ package struct ObservedState: Sendable {
         if let saved { (lastKnown.remembered, lastKnown.leases) = (saved.remembered, saved.leases) }
     }
 
-    /// Begins the graceful shutdown, or stores its progress.
+    /// Begins the graceful shutdown. Returns false if it has begun: at a host's shutdown, two signals come at once.
+    package mutating func beginShutdown(isHostShutdown: Bool, in turn: inout Turn) -> Bool {
+        let isFirst = lifecycle.shutdown == nil
+        var shutdown = lifecycle.shutdown ?? GracefulShutdown(startedAt: turn.now)
+        if isHostShutdown { shutdown.isHostShutdown = true }
+        setShutdown(shutdown)
+        if isFirst { turn.log(.notice, .stopping, "stopping: handing over this node's addresses") }
+        return isFirst
+    }
+
+    /// Stores the progress of the shutdown.
     package mutating func setShutdown(_ shutdown: GracefulShutdown) { lifecycle.setLeaving(shutdown) }
 
     /// Starts or stops serving `lastKnown`, if that is due: see `OfflineStart`. Returns whether it did either.
@@ -121,6 +131,13 @@ package struct ObservedState: Sendable {
                 + "\(gateway.address)`; `tailscale set --accept-routes=false`)"
         }
         return nil
+    }
+
+    /// Logs a new `routingProblem`. Returns whether it has changed or ended.
+    package func logRoutingProblem(ifDifferentFrom old: String?, in turn: inout Turn) -> Bool {
+        guard case let problem = routingProblem, problem != old else { return false }
+        if let problem { turn.log(.warning, .answersLeaveElsewhere, problem, node: nodeName) }
+        return true
     }
 
     // MARK: Host addresses

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The addresses that are to be re-evaluated. After the death of a node there may be thousands. A daemon that handled

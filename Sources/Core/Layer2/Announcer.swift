@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import KubeWatch
 import Wire
 

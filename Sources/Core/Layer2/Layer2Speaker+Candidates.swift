@@ -1,5 +1,4 @@
 import Allocation
-import ClusterState
 import KubeWatch
 import Membership
 import Wire

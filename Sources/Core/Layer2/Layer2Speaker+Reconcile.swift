@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import ClusterState
 import KubeWatch
 import Membership
 import Wire

@@ -1,5 +1,3 @@
-import ClusterState
-
 /// Identifies one version of a daemon's `NodeAttributes` by process and sequence number. Versions arrive by several
 /// routes; of those from one process, the latest wins.
 struct AttributesVersion: Hashable {

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The nodes that can announce an address.

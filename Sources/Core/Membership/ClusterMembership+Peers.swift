@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// What the later parts may know about other nodes. The member table itself stays in this module.

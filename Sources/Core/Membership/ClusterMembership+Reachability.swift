@@ -1,5 +1,3 @@
-import ClusterState
-
 /// Messages for operators about gossip that is blocked in one or both directions. `LiveNodes` has the consequences for
 /// the addresses.
 extension ClusterMembership {

@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 import Liveness
 import Wire
@@ -154,9 +153,9 @@ package struct ClusterMembership: Sendable {
 
     // MARK: Which may announce
 
-    /// Recomputes the election from the live nodes and their Node `objects`, nil while those are unknown. Marks all
-    /// addresses if the result has changed.
-    package mutating func updateEligibleNodes(from objects: [String: Node]?, hasSpeakers: Bool, in turn: inout Turn) {
+    /// Finds out which live nodes may announce, by their Node objects. Marks all addresses if the result is new.
+    package mutating func updateEligibleNodes(_ state: ObservedState, hasSpeakers: Bool, in turn: inout Turn) {
+        let objects = state.lifecycle.isCurrent ? state.cluster.nodes : nil
         let new = Election(nodes: objects, live, hasSpeakers: hasSpeakers)
         if new.isExclusionIgnored, !election.isExclusionIgnored {
             turn.log(

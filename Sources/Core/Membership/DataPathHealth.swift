@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Whether the traffic that this node attracts reaches the pods, according to its kube-proxy's health check.

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The messages that daemons send each other directly, besides heartbeats. They travel as user messages of memberlist's

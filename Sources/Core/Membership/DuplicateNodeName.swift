@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The other hosts that use this node's name, as happens if SD cards are written from one image.

@@ -1,4 +1,3 @@
-import ClusterState
 internal import Crypto
 import KubeWatch
 import Wire

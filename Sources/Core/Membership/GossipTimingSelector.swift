@@ -1,4 +1,3 @@
-import ClusterState
 import SWIM
 import Wire
 

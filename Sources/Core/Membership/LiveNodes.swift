@@ -1,4 +1,3 @@
-import ClusterState
 import Liveness
 import Wire
 

@@ -1,4 +1,3 @@
-import ClusterState
 import Heartbeat
 import Liveness
 import SWIM

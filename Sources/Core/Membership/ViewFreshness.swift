@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Whether this node's view of the cluster is stale, and whether that is this node's own fault.

@@ -3,6 +3,7 @@ import Testing
 import Wire
 
 @testable import Balancer
+@testable import ClusterState
 
 /// What is reported about an API server that refuses lbd while it starts.
 @Suite struct APIServerStartupTests {

@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 
 /// What the leader does about statuses that another controller writes: see `StatusDisputes`.

@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import Wire
 
 /// Probes whether other hosts use the addresses that no Service has (RFC 5227). The leader probes the addresses that it

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// How many addresses there are of each family.

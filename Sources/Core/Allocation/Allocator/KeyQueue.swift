@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 
 /// A FIFO queue of object keys without duplicates.

@@ -1,5 +1,3 @@
-import ClusterState
-
 extension Pool {
     /// Whether a Service that asks for the pool `name` means this one. A DHCP pool has two names, since an
     /// IPAddressPool may take its own: see `Pools.addingConfigMapPools`.

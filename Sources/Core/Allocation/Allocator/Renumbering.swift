@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// How Services move to the networks that the router advertises. When a network is deprecated (RFC 4862 section 5.5.4),

@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 
 /// A Service's settings for sharing its address (MetalLB's annotation `allow-shared-ip`, or Cilium's).

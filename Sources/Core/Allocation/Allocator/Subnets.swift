@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The networks that the nodes are in. Addresses that are announced by ARP or NDP are assigned only from these: in any

@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import DHCP
 import KubeWatch
 import Wire

@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 internal import Crypto
 import DHCP
 import KubeWatch

@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import Wire
 
 /// Detects that the router was down, and so may have lost its leases. A router that restarts behind a switch takes no

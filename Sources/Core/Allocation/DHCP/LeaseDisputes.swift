@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The leased addresses that may be another host's. Either a host was seen, and the router is asked; or the router has

@@ -1,4 +1,3 @@
-import ClusterState
 import DHCP
 import KubeWatch
 import Wire

@@ -1,5 +1,3 @@
-import ClusterState
-
 /// The timing of leader election: client-go's, and the request timeout of lbd's own writes.
 package struct LeaseTiming: Hashable, Sendable {
     /// How long an unchanged Lease keeps others from acquiring it.

@@ -1,4 +1,3 @@
-import ClusterState
 import KubeWatch
 import Wire
 

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// A way in which a pool does not fit the nodes' networks.

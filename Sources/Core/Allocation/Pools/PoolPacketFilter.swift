@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The addresses for which the kernel's packet filters pass requests to lbd.

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Logs the IPv6 prefixes from which the pools derive their addresses.

@@ -1,5 +1,3 @@
-import ClusterState
-
 /// The problems in the newest configuration, the rest of which is used. Each is reported once in the journal, and once
 /// in a Kubernetes Event.
 struct PoolsProblems {

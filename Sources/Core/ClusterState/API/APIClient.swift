@@ -64,8 +64,19 @@ package struct APIClient: Sendable {
     }
 
     /// Whether the server keeps refusing to let this daemon read `kind`.
-    package func isReadRefused(_ kind: Kind, at now: Instant) -> Bool {
+    func isReadRefused(_ kind: Kind, at now: Instant) -> Bool {
         refusals.hasOutlastedGracePeriod(kind, at: now)
+    }
+
+    /// Whether the lists are complete enough to serve. The mirror replaces the ConfigMap, and the gossip the Leases,
+    /// once the server's refusal has lasted: a server that has just started refuses for a moment.
+    package func hasNeededLists(_ state: ObservedState, hasMirror: Bool, at now: Instant) -> Bool {
+        let mayDoWithout = hasMirror && !state.mutations.contains(.needsConfigMap)
+        return !state.settings.hasCluster
+            || Cluster.neededKinds.allSatisfy { kind in
+                state.cluster.isListed(kind)
+                    || mayDoWithout && !Cluster.essentialKinds.contains(kind) && isReadRefused(kind, at: now)
+            }
     }
 
     /// Whether the server is probably starting, so that its refusals mean nothing yet.

@@ -1,5 +1,4 @@
 import Allocation
-import ClusterState
 import Wire
 
 /// Tracks other hosts that use the addresses that this node announces, or is about to: from the first probe to the

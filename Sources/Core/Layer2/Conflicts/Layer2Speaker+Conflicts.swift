@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import ClusterState
 import KubeWatch
 import Membership
 import Wire
@@ -19,14 +18,17 @@ extension Layer2Speaker {
         conflicts.watchForClaims(on: own.union(allocation.probedInterfaces), in: &turn)
     }
 
-    /// Whether it matters to this node that `host` claims `address`. If a Service has it, that concerns only its owner,
-    /// and the node that holds its DHCP lease.
-    package func isRelevantClaim(
-        to address: IPAddress, by host: MACAddress, _ state: ObservedState, _ allocation: AddressController
-    ) -> Bool {
-        isAnnouncing(address)
-            || allocation.isLeader && !state.hostAddresses.includes(address) && !allocation.isAssigned(address)
-            || conflicts.nodeMACAddresses.nodeAddress(of: host) == nil && allocation.holdsDHCPLease(of: address)
+    /// Whether one of the `reports` matters to this node. A claim to a Service's address concerns only its owner, and
+    /// the node that holds its DHCP lease.
+    package func isAnyRelevant(_ reports: [Prober.Report], _ state: ObservedState, _ allocation: AddressController)
+        -> Bool
+    {
+        reports.contains { report in
+            guard case .seen(let probe, by: let host) = report, case let address = probe.address else { return true }
+            return isAnnouncing(address)
+                || allocation.isLeader && !state.hostAddresses.includes(address) && !allocation.isAssigned(address)
+                || conflicts.nodeMACAddresses.nodeAddress(of: host) == nil && allocation.holdsDHCPLease(of: address)
+        }
     }
 
     /// Repeats the probes that are due, and forgets old conflicts.
@@ -64,31 +66,49 @@ extension Layer2Speaker {
         return isFree
     }
 
-    /// Restores a withdrawn address that is free again, and records the result for one of `hostAddresses` that waits
-    /// for it. Returns whether it was such an address, which concerns nobody else.
-    package mutating func handleProbeResult(
-        _ result: ConflictDetection.ProbeResult, for address: IPAddress, _ state: ObservedState, in turn: inout Turn
-    ) -> Bool {
+    /// Handles the result of a probe, or a claim that was seen on the network. Returns the conflicts whose hosts are
+    /// identified by now, or a result for the allocation.
+    package mutating func handleProbeReport(
+        _ report: Prober.Report, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
+        in turn: inout Turn
+    ) -> (conflicts: [AddressConflict], result: ConflictDetection.ProbeResult?) {
+        let address = report.probe.address
+        let result: ConflictDetection.ProbeResult
+        switch report {
+        case .seen(_, by: let host):
+            if isAnnouncing(address) {
+                announcer.shares.recordConflictingClaim(to: address, by: host, isAnswering: false, in: &turn)
+            }
+            guard state.settings.probes, isAnyRelevant([report], state, allocation) else { return ([], nil) }
+            return (identifyHost(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
+        // An isolated node gets no reply, so the address may be in use.
+        case .free: result = nodes.isolation.isCheckingOrCutOff ? .unknown : .free
+        case .failed: result = .unknown
+        case .used(_, by: let host): result = .used(by: host)
+        }
         if result == .free, ownership.isConflicted(address) {
             let text = "\(address) is no longer used by another host: it is announced again"
             turn.log(.notice, .contested, text, address: address)
             restoreWithdrawnAddress(address, in: &turn)
         }
-        guard state.hostAddresses.includes(address), !isAnnouncing(address) else { return false }
+        guard state.hostAddresses.includes(address), !isAnnouncing(address) else {
+            guard case .used(by: let host) = result else { return ([], result) }
+            return (identifyHost(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
+        }
         let before = conflicts.conflictingHost(of: address)
         conflicts.recordProbeResult(for: address, result, at: turn.now)
         turn.markAddress(address)
         if conflicts.conflictingHost(of: address) != before, let text = conflictProblem(atHostAddress: address) {
             turn.log(.warning, .addressUsedElsewhere, text, address: address)
         }
-        return true
+        return ([], nil)
     }
 
     // MARK: Who has claimed an address
 
     /// Finds out whether a host that has claimed an address is a node of this cluster, by probing the nodes' own
     /// addresses. Returns the conflicts whose hosts are identified by now.
-    package mutating func identifyHost(
+    mutating func identifyHost(
         _ suspect: NodeMACAddresses.Suspect, _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> [AddressConflict] {
         let addresses = otherNodesAddresses(state, nodes)
@@ -101,6 +121,17 @@ extension Layer2Speaker {
     /// Records the result of such a probe. Returns the conflicts whose hosts are identified by now.
     package mutating func recordNodeMACAddress(_ report: Resolver.Report, at now: Instant) -> [AddressConflict] {
         conflicts.nodeMACAddresses.handleResolverReport(report, at: now)
+    }
+
+    /// Identifies a host that has replied for an address whose DHCP lease this node holds. It may be the owner.
+    package mutating func identifyUserOfLease(
+        _ report: Resolver.Report, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
+        in turn: inout Turn
+    ) -> [AddressConflict] {
+        guard case .answered(let probe, by: let host) = report, state.settings.probes,
+            allocation.holdsDHCPLease(of: probe.address)
+        else { return [] }
+        return identifyHost(.init(address: probe.address, macAddress: host, isForLease: true), state, nodes, in: &turn)
     }
 
     /// The other nodes' own addresses, as far as this node is in their networks.

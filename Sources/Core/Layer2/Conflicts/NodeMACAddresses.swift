@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import Wire
 
 /// Finds out which MAC addresses belong to nodes of this cluster, and so may announce addresses of Services. When an
@@ -18,15 +17,6 @@ package struct NodeMACAddresses: Sendable {
         package internal(set) var isReportedByPeer = false
         /// Whether the host has only replied to a request for a leased address, as the announcing node does too.
         package internal(set) var isForLease = false
-
-        /// A host that has claimed `address`.
-        package init(
-            address: IPAddress, macAddress: MACAddress, isReportedByPeer: Bool = false, isForLease: Bool = false
-        ) {
-            (self.address, self.macAddress, self.isReportedByPeer, self.isForLease) = (
-                address, macAddress, isReportedByPeer, isForLease
-            )
-        }
     }
 
     /// Whether a suspect is a node of this cluster.

@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import Liveness
 import Membership
 import Wire

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Gives an address with session affinity back to its owner after a short outage, since only that node's kube-proxy

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The addresses whose open connections this node fetches from their owner before it takes them, or protects from

@@ -1,5 +1,4 @@
 import Allocation
-import ClusterState
 import Liveness
 import Membership
 import Wire

@@ -1,4 +1,3 @@
-import ClusterState
 import Heartbeat
 import Membership
 import SWIM

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Whether this daemon's owner records are up to date. They are not at its start, nor after a pause or a lost link (a

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The encoding of owner records, in direct messages and in the state that memberlist's members exchange.

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The owner record of each address, as far as this daemon knows. There is also a digest of each node's records, by

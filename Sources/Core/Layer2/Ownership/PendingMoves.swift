@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The moves of addresses that are not reported yet.

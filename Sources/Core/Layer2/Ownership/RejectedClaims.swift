@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The claims that this node has recently rejected. It rejects each only once: if the other node insists, that one

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Notices to the nodes that have taken addresses over from this one. Clients may have cached this node's MAC address

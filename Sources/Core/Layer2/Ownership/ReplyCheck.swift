@@ -1,5 +1,4 @@
 import ARP
-import ClusterState
 import Wire
 
 /// Periodically probes another node's address by ARP or NDP, as a client would, and reports to that node whether its

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The replies that a node got to an ARP or NDP probe for an address.

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The results of other nodes' ARP and NDP probes for the addresses that this node announces.

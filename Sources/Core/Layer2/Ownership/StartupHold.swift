@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The time after a daemon's start in which it takes no address that it did not have: another node may own it.

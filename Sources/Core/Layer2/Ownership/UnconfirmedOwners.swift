@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// The addresses that other nodes have taken since this one last got an event from the API server. Their new owners may

@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import ClusterState
 import KubeWatch
 import Membership
 import Wire
@@ -20,13 +19,6 @@ extension Layer2Speaker {
 
     /// Records whether the kernel itself replies to ARP for the addresses of Services, which rules shares out.
     package mutating func setKernelRepliesToARP(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
-
-    /// Another `host` has announced `address`, which takes all clients from their share nodes.
-    package mutating func recordClaimAgainstShare(of address: IPAddress, by host: MACAddress, in turn: inout Turn) {
-        if isAnnouncing(address) {
-            announcer.shares.recordConflictingClaim(to: address, by: host, isAnswering: false, in: &turn)
-        }
-    }
 
     /// Returns the share that `address` is to have now, and records why if it cannot have one.
     mutating func decideShare(

@@ -1,4 +1,3 @@
-import ClusterState
 import Wire
 
 /// Another host claims a shared address, which draws all clients away from their share nodes.
