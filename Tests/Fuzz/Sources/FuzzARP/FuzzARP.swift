@@ -61,7 +61,7 @@ private func check(_ reply: EthernetFrame, to request: Packet) {
     precondition(reply.packet.senderProtocolAddress.rawValue & ~15 == pool)
 }
 
-/// One advertisement for an address of the pool, to the asker alone unless that has no address yet.
+/// One advertisement for an address of the pool, to the requester alone unless that has no address yet.
 private func check(_ answer: NeighborFrame, to question: NeighborFrame) {
     guard case .solicitation(let solicitation) = question.message, case .advertisement(let message) = answer.message
     else {

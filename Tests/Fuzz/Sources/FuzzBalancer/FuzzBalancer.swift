@@ -16,45 +16,46 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     if let message = try? DirectMessage(bytes) {
         precondition(message.bytes == bytes, "it is written otherwise than it was read")
         switch message.body {
-        case .registers(let bytes), .answer(let bytes, to: _): checkRegisters(bytes)
+        case .ownerRecords(let bytes), .syncReply(let bytes, to: _): checkOwnerRecords(bytes)
         case .metadata(let bytes): checkMetadata(bytes)
-        case .finding(let bytes): checkFinding(bytes)
-        case .wanted, .doubted, .offer: break
+        case .replyCheckReport(let bytes): checkReport(bytes)
+        case .syncRequest, .replyCheckRequest, .offer: break
         }
     }
     checkMetadata(bytes)
-    if bytes.starts(with: stateMark) { checkRegisters(Array(bytes.dropFirst(stateMark.count))) }
+    if bytes.starts(with: statePrefix) { checkOwnerRecords(Array(bytes.dropFirst(statePrefix.count))) }
     // A member without metadata gets no owner records, and its own do not count.
     guard !bytes.isEmpty else { return 0 }
     var daemon = Daemon()
-    daemon.hear(bytes)
+    daemon.receive(bytes)
     return 0
 }
 
 /// Comes first in what the daemons add to the state.
-private let stateMark = SWIM.Member.mark + [1]
+private let statePrefix = SWIM.Member.mark + [1]
 
 private func checkMetadata(_ bytes: [UInt8]) {
-    guard let metadata = Metadata(bytes) else { return }
+    guard let metadata = GossipMetadata(bytes) else { return }
     let written = metadata.bytes
     precondition(written.count <= 512, "metadata that are too long")
     // Addresses may be encoded longer than they came, also due to an unresponsive kube-proxy; then some are dropped.
-    let isWhole = metadata.presence.groupText.utf8.count <= bytes.count - 17
-    precondition(!isWhole || Metadata(written) == metadata, "metadata are written otherwise than they were read")
+    let isWhole = metadata.attributes.gossipText.utf8.count <= bytes.count - 17
+    precondition(
+        !isWhole || GossipMetadata(written) == metadata, "metadata are written otherwise than they were read")
 }
 
-private func checkFinding(_ bytes: [UInt8]) {
-    guard let finding = readFinding(bytes) else { return }
-    precondition(finding.bytes.count == bytes.count, "a finding is written longer or shorter than it was read")
-    precondition(readFinding(finding.bytes) == finding, "a finding is written otherwise than it was read")
+private func checkReport(_ bytes: [UInt8]) {
+    guard let report = readReport(bytes) else { return }
+    precondition(report.bytes.count == bytes.count, "a finding is written longer or shorter than it was read")
+    precondition(readReport(report.bytes) == report, "a finding is written otherwise than it was read")
 }
 
 /// Whatever parses is encoded so that it parses to the same, in one piece or in many. Receivers end with the same owner
 /// records in any order of arrival, and their digests agree.
-private func checkRegisters(_ bytes: [UInt8]) {
+private func checkOwnerRecords(_ bytes: [UInt8]) {
     guard let entries = read(bytes) else { return }
-    for maximumBytes in [Int.max, DirectMessage.maximumRegisterBytes] {
-        let parts = Registers.encode(entries, maximumBytes: maximumBytes)
+    for maximumBytes in [Int.max, DirectMessage.maximumRecordBytes] {
+        let parts = OwnerRecords.encode(entries, maximumBytes: maximumBytes)
         precondition(parts.allSatisfy { $0.count <= maximumBytes }, "a message that is too long")
         let again = parts.compactMap(read)
         precondition(again.count == parts.count, "registers that nobody can read")
@@ -64,43 +65,43 @@ private func checkRegisters(_ bytes: [UInt8]) {
     precondition(first.entries == second.entries, "it matters what is heard first")
     precondition(first.digests == second.digests, "two that know the same differ in their digests")
     var third = merged(Array(entries.prefix(entries.count / 2)))
-    for (address, register) in first.all { _ = third.merge(register, at: address) }
+    for (address, record) in first.all { _ = third.merge(record, for: address) }
     precondition(third.entries == first.entries, "who hears all is not told the same")
     checkDigests(third)
     for entry in entries.prefix(4) {
         let before = third[entry.address]
-        third.claim(entry.address, for: entry.register.owner)
+        third.setOwnerWithNextEpoch(of: entry.address, to: entry.register.owner)
         precondition(third[entry.address]?.owner == entry.register.owner, "what was taken is another's")
         let isLater = third[entry.address]?.epoch ?? 0 > before?.epoch ?? 0
-        precondition(isLater || before?.epoch == Register.maximumEpoch, "who takes an address does not count it up")
+        precondition(isLater || before?.epoch == OwnerRecord.maximumEpoch, "who takes an address does not count it up")
     }
     checkDigests(third)
 }
 
-private func readFinding(_ bytes: [UInt8]) -> Finding? {
+private func readReport(_ bytes: [UInt8]) -> ReplyCheckReport? {
     var reader = ByteReader(bytes)
-    return try? Finding(from: &reader)
+    return try? ReplyCheckReport(from: &reader)
 }
 
-private func read(_ bytes: [UInt8]) -> Registers.Entries? {
+private func read(_ bytes: [UInt8]) -> OwnerRecords.Entries? {
     var reader = ByteReader(bytes)
-    return try? Registers.read(from: &reader)
+    return try? OwnerRecords.decode(from: &reader)
 }
 
-private func merged(_ entries: Registers.Entries) -> Registers {
-    var registers = Registers()
-    for (address, register) in entries { _ = registers.merge(register, at: address) }
-    return registers
+private func merged(_ entries: OwnerRecords.Entries) -> OwnerRecords {
+    var records = OwnerRecords()
+    for (address, record) in entries { _ = records.merge(record, for: address) }
+    return records
 }
 
 /// How often each owner record occurs.
-private func counts(_ entries: Registers.Entries) -> [IPAddress: [Register: Int]] {
+private func counts(_ entries: OwnerRecords.Entries) -> [IPAddress: [OwnerRecord: Int]] {
     entries.reduce(into: [:]) { counts, entry in counts[entry.address, default: [:]][entry.register, default: 0] += 1 }
 }
 
 /// The incrementally updated digests match the owner records.
-private func checkDigests(_ registers: Registers) {
-    precondition(registers.digests == merged(registers.all).digests, "a digest is of something else")
+private func checkDigests(_ records: OwnerRecords) {
+    precondition(records.digests == merged(records.all).digests, "a digest is of something else")
 }
 
 /// pi1 with some Services, in a group with pi2, and a shell that does nothing.
@@ -108,8 +109,8 @@ private struct Daemon {
     private var balancer = Self.rested
     private var rng = PRNG(seed: 1)
 
-    private static let rested: Balancer.Instance = {
-        var balancer = Balancer.Instance(Settings(nodeName: "pi1", installationID: "a", instance: 1))
+    private static let rested: LoadBalancer = {
+        var balancer = LoadBalancer(Settings(nodeName: "pi1", installationID: "a", instance: 1))
         var rng = PRNG(seed: 1)
         for event in beginning { _ = balancer.handle(event, at: .zero, using: &rng) }
         _ = balancer.handle(.timer, at: .zero.advanced(by: .seconds(13)), using: &rng)
@@ -149,7 +150,7 @@ private struct Daemon {
 
     /// Whatever the daemon receives, by any path, it sends nothing that others cannot parse, and announces no address
     /// that it knows to be another node's.
-    mutating func hear(_ bytes: [UInt8]) {
+    mutating func receive(_ bytes: [UInt8]) {
         let (second, third) = (Self.member("pi2", metadata), Self.member("pi3", bytes))
         for event in [
             second, third, .posted(bytes), .gossip(.merged(bytes, isJoin: false)),
@@ -159,14 +160,14 @@ private struct Daemon {
                 check(directive)
             }
             let ownership = balancer.layer2.ownership
-            checkDigests(ownership.registers)
-            let isLost = balancer.layer2.announcer.current.keys.contains(where: ownership.isLost)
+            checkDigests(ownership.records)
+            let isLost = balancer.layer2.announcer.current.keys.contains(where: ownership.isOwnedByOther)
             precondition(!isLost, "it answers for what another has")
         }
     }
 
     private var metadata: [UInt8] {
-        Metadata(instance: 2, takesPart: true, presence: Presence("192.168.1.12/24")).bytes
+        GossipMetadata(instance: 2, isParticipating: true, attributes: NodeAttributes("192.168.1.12/24")).bytes
     }
 
     private static func member(_ name: String, _ metadata: [UInt8]) -> Balancer.Event {
@@ -180,9 +181,9 @@ private struct Daemon {
         case .post(let bytes, to: _):
             precondition((try? DirectMessage(bytes)) != nil, "a message that nobody can read")
         case .gossip(.metadata(let bytes)):
-            precondition(Metadata(bytes) != nil, "metadata that nobody can read")
+            precondition(GossipMetadata(bytes) != nil, "metadata that nobody can read")
         case .gossip(.userState(let bytes)):
-            precondition(read(Array(bytes.dropFirst(stateMark.count))) != nil, "a state that nobody can read")
+            precondition(read(Array(bytes.dropFirst(statePrefix.count))) != nil, "a state that nobody can read")
         default: break
         }
     }

@@ -7,10 +7,10 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let bytes = Array(UnsafeBufferPointer(start: start, count: count))
     guard let packet = try? Packet(bytes) else { return 0 }
     precondition(packet.bytes == bytes, "it is written otherwise than it was read")
-    var instance = Instance(name: "pi1", instance: 1)
+    var detector = FailureDetector(name: "pi1", instance: 1)
     var rng = PRNG(seed: 1)
-    _ = instance.handle(.members([packet.sender: packet.instance]), at: .zero, using: &rng)
-    for directive in instance.handle(.received(packet), at: .zero, using: &rng) {
+    _ = detector.handle(.members([packet.sender: packet.instance]), at: .zero, using: &rng)
+    for directive in detector.handle(.received(packet), at: .zero, using: &rng) {
         guard case .send(let reply, _) = directive else { continue }
         precondition((try? Packet(reply.bytes)) == reply, "a reply that nobody can read")
     }

@@ -13,7 +13,7 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let key = ObjectKey(namespace: "a", name: "b")
     let service = Service(metadata: ObjectMeta(key: key), clusterIP: "10.43.0.10", ports: [.init(.udp, 53)])
     _ = Image(text).registry(among: [service], routes: [])
-    _ = NameServers { _ in bytes }.providers(among: [service])
+    _ = NameServers { _ in bytes }.backingServices(among: [service])
 
     let replacements = Replacements(text)
     precondition(Replacements(replacements.text) == replacements, "records are lost")
@@ -24,6 +24,8 @@ public func test(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let node = Node(metadata: ObjectMeta(key: key), labels: ["host": "b"])
     let situation = Situation(nodeName: "b", nodes: ["b": node], hosts: [:], routing: Routing(services: [key: service]))
     let (survey, down) = (Survey(pods: ["b": pods]), Survey.Down(situation, lost: []))
-    for pod in pods { _ = (pod.objection, pod.missingImage, survey.obstacle(to: pod, in: situation, down: down)) }
+    for pod in pods {
+        _ = (pod.objection, pod.missingImage, survey.replacementProblem(for: pod, in: situation, down: down))
+    }
     return 0
 }

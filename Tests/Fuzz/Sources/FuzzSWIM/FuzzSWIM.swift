@@ -62,7 +62,7 @@ private func check(_ messages: [Message]) {
             guard case .tooLarge = error else { preconditionFailure("what was read cannot be written: \(error)") }
         }
     }
-    tell(.received(messages, from: peer))
+    deliver(.received(messages, from: peer))
 }
 
 private func check(_ message: StreamMessage) {
@@ -77,22 +77,22 @@ private func check(_ message: StreamMessage) {
         }
     }
     switch message {
-    case .pushPull(let state): tell(.pushed(state, id: 1, from: peer))
-    case .ping(let ping): tell(.pinged(ping, id: 1))
-    case .user(let bytes): tell(.received([.user(bytes)], from: peer))
+    case .pushPull(let state): deliver(.pushed(state, id: 1, from: peer))
+    case .ping(let ping): deliver(.pinged(ping, id: 1))
+    case .user(let bytes): deliver(.received([.user(bytes)], from: peer))
     case .ack, .error: break
     }
 }
 
 private let peer = SocketAddress(.v4(IPv4Address(rawValue: 0x0A4D_000B)), port: 7946)
 
-private func tell(_ event: Event) {
+private func deliver(_ event: Event) {
     var rng = PRNG(seed: 1)
-    var instance = Instance(
+    var gossip = GossipProtocol(
         name: "n1", address: SocketAddress(.v4(IPv4Address(rawValue: 0x0A4D_000C)), port: 7946))
     var directives: [Directive] = []
-    for event in [.started, event] { directives += instance.handle(event, at: .zero, using: &rng) }
-    directives += instance.handle(.timer, at: .zero.advanced(by: .milliseconds(900)), using: &rng)
+    for event in [.started, event] { directives += gossip.handle(event, at: .zero, using: &rng) }
+    directives += gossip.handle(.timer, at: .zero.advanced(by: .milliseconds(900)), using: &rng)
     let codec = Codec(keyring: keyring)
     for directive in directives {
         switch directive {
