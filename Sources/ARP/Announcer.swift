@@ -361,8 +361,8 @@ public struct Announcer: Sendable {
         while let id = unicastUpdates.popDueClient(at: now) {
             guard let client = clients[id] else { continue }
             let ownMACs = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
-            let lastTold = clients.lastNotifiedEntry(of: id.address, at: client.hardwareAddress, now: now)
-            let node = shares[id.address]?.shareNode(for: client.hardwareAddress, lastNotified: lastTold)
+            let lastNotified = clients.lastNotifiedEntry(of: id.address, at: client.hardwareAddress, now: now)
+            let node = shares[id.address]?.shareNode(for: client.hardwareAddress, lastNotified: lastNotified)
             for (index, own) in ownMACs.sorted(by: { $0.key < $1.key }) {
                 let frames = Frame.unicastUpdate(to: client, withMAC: node ?? own)
                 directives += frames.map { .send($0.withEthernetSource(own), on: index) }

@@ -18,7 +18,7 @@ extension Frame {
     }
 
     /// The IP and MAC address in a reply; nil unless the frame is a unicast reply to the interface at `own`.
-    package func parseUnicastReply(to own: MACAddress) -> (address: IPAddress, station: MACAddress)? {
+    package func parseUnicastReply(to own: MACAddress) -> (address: IPAddress, macAddress: MACAddress)? {
         switch self {
         case .arp(let frame):
             let packet = frame.packet

@@ -59,7 +59,7 @@ public struct Resolver: Sendable {
         /// The address that was queried.
         public var question: ScopedAddress {
             switch self {
-            case .answered(let question, by: _), .ended(let question, answers: _), .failed(let question): question
+            case .answered(let target, by: _), .ended(let target, answers: _), .failed(let target): target
             }
         }
     }
@@ -104,13 +104,13 @@ public struct Resolver: Sendable {
         switch event {
         case .interfaces(let fresh):
             self.interfaces = fresh
-        case .ask(let question):
-            guard queries[question] == nil else { return [] }
-            guard queries.count < Self.queryLimit else { return [.report(.failed(question))] }
-            queries[question] = Query(nextRequestAt: now, endsAt: now)
+        case .ask(let target):
+            guard queries[target] == nil else { return [] }
+            guard queries.count < Self.queryLimit else { return [.report(.failed(target))] }
+            queries[target] = Query(nextRequestAt: now, endsAt: now)
             sendAndFinishDueQueries(at: now, &directives)
-        case .unsent(let question):
-            queries[question]?.unsentCount += 1
+        case .unsent(let target):
+            queries[target]?.unsentCount += 1
         case .received(let bytes, on: let index):
             handleFrame(bytes, on: index, &directives)
         case .timer:
@@ -125,14 +125,14 @@ public struct Resolver: Sendable {
     private mutating func sendAndFinishDueQueries(at now: Instant, _ directives: inout [Directive]) {
         var reports: [Directive] = []
         defer { directives += reports }
-        for (question, query) in queries.sorted(by: { $0.key < $1.key }) where query.nextDeadline <= now {
+        for (target, query) in queries.sorted(by: { $0.key < $1.key }) where query.nextDeadline <= now {
             if query.nextRequestAt != nil {
-                sendRequest(question, at: now, &directives)
+                sendRequest(target, at: now, &directives)
             } else {
-                queries[question] = nil
+                queries[target] = nil
                 let isAsked = query.sentCount > query.unsentCount
                 reports.append(
-                    .report(isAsked ? .ended(question, answers: query.answers) : .failed(question)))
+                    .report(isAsked ? .ended(target, answers: query.answers) : .failed(target)))
             }
         }
         guard let next = queries.values.map(\.nextDeadline).min(), next != wakeAt else { return }
@@ -140,20 +140,20 @@ public struct Resolver: Sendable {
         directives.append(.wake(at: next))
     }
 
-    private mutating func sendRequest(_ question: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
-        guard var query = queries[question] else { return }
+    private mutating func sendRequest(_ target: ScopedAddress, at now: Instant, _ directives: inout [Directive]) {
+        guard var query = queries[target] else { return }
         query.nextRequestAt = nil
         query.endsAt = now.advanced(by: Self.patience)
-        if let interface = interfaces[question.interfaceIndex],
-            let frame = Frame.request(for: question.address, from: interface)
+        if let interface = interfaces[target.interfaceIndex],
+            let frame = Frame.request(for: target.address, from: interface)
         {
             query.sentCount += 1
             if query.sentCount < Self.requestCount {
                 query.nextRequestAt = now.advanced(by: Self.requestInterval)
             }
-            directives.append(.send(frame, for: question))
+            directives.append(.send(frame, for: target))
         }
-        queries[question] = query
+        queries[target] = query
     }
 
     /// Records a reply, or the sender of an ARP request; any other frame is ignored.
@@ -163,14 +163,14 @@ public struct Resolver: Sendable {
             lastAsker = ScopedAddress(request.senderAddress, on: index)
         }
         guard let (address, sender) = frame.parseUnicastReply(to: own) else { return }
-        let question = ScopedAddress(address, on: index)
-        guard sender != own, sender != .zero, !sender.isMulticast, var query = queries[question],
+        let target = ScopedAddress(address, on: index)
+        guard sender != own, sender != .zero, !sender.isMulticast, var query = queries[target],
             !query.answers.contains(sender), query.answers.count < Self.replyLimit
         else { return }
         query.answers.append(sender)
         // No further request is needed: any other host with the address replies to the same one.
         query.nextRequestAt = nil
-        queries[question] = query
-        directives.append(.report(.answered(question, by: sender)))
+        queries[target] = query
+        directives.append(.report(.answered(target, by: sender)))
     }
 }

@@ -104,7 +104,7 @@ struct Mutant: CustomTestStringConvertible {
         },
         Mutant(name: "of two registers that are equally late each node keeps the one that it heard first") {
             $0.weather?.faults = [.freezeBriefly, .stall, .crash]
-            $0.mutations.balancer = .prefersFirstHeard
+            $0.mutations.balancer = .prefersFirstReceived
         },
         Mutant(name: "a node answers for what another has taken") {
             $0.weather = .divided

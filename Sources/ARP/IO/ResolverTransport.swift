@@ -44,8 +44,8 @@ public final class ResolverTransport {
     }
 
     /// Starts to resolve an address to the MAC addresses of the hosts that have it.
-    public func resolve(_ question: ScopedAddress) {
-        handle(.ask(question))
+    public func resolve(_ target: ScopedAddress) {
+        handle(.ask(target))
     }
 
     /// Reads the replies that wait in the sockets.
@@ -56,7 +56,7 @@ public final class ResolverTransport {
     private func handle(_ event: Resolver.Event) {
         for directive in resolver.handle(event, at: loop.now) {
             switch directive {
-            case .send(let frame, for: let question): send(frame, for: question)
+            case .send(let frame, for: let target): send(frame, for: target)
             case .wake(at: let instant): timer?.arm(at: instant)
             case .report(let report):
                 if case .ended(_, answers: []) = report, !isOverhearing, !overheard.isEmpty {
@@ -69,12 +69,12 @@ public final class ResolverTransport {
         }
     }
 
-    private func send(_ frame: Frame, for question: ScopedAddress) {
+    private func send(_ frame: Frame, for target: ScopedAddress) {
         do throws(Errno) {
-            try openPortIfNeeded(PortID(interfaceIndex: question.interfaceIndex, family: question.address.family)).send(
+            try openPortIfNeeded(PortID(interfaceIndex: target.interfaceIndex, family: target.address.family)).send(
                 frame)
         } catch {
-            handle(.unsent(question))
+            handle(.unsent(target))
         }
     }
 

@@ -10,7 +10,7 @@ extension AddressController {
         _ nodes: ClusterMembership
     ) -> Bool {
         let isMetalLBServing = isMetalLBServingResources(state, nodes)
-        return config.setPending(pools, from: source, mistakes: problems, isMetalLBServing: isMetalLBServing)
+        return config.setPending(pools, from: source, problems: problems, isMetalLBServing: isMetalLBServing)
     }
 
     /// Logs that a configuration is not valid, unless another source counts instead.

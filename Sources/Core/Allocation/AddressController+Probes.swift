@@ -54,7 +54,7 @@ extension AddressController {
         let subject = { "\(address) of the pool \"\(pool.name)\"" }
         switch result {
         case .used(by: let host) where host == allocator.conflictDetection.proxyARPHost:
-            let text = "\(AllocationFailure.answeredByOne(host))"
+            let text = "\(AllocationFailure.proxyARP(host))"
             if faults.insert(.conflict(text), at: turn.now) { turn.log(.warning, .addressUsedElsewhere, text) }
         case .used(by: let host) where host != old:
             let effect = state.offlineServices(at: address) == nil ? "no Service gets it" : "no node announces it"

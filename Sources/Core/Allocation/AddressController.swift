@@ -25,7 +25,7 @@ package struct AddressController: Sendable {
             + allocator.leadership.nextDeadlines + allocator.nextDeadlines(with: outbox)
     }
 
-    /// What contradicts itself in the books. Always empty after an event.
+    /// The invariants that its state violates. Always empty after an event.
     package func invariantViolations(at now: Instant) -> [String] { allocator.invariantViolations(at: now) }
 
     // MARK: Changes in the cluster

@@ -24,7 +24,7 @@ struct MetalLBPods {
 
     /// The first node by name whose speaker runs and is not in the gossip group, according to `isHeard`. That speaker
     /// and lbd could both announce an address.
-    func firstSpeakerOutsideGossip(isHeard: (String) -> Bool) -> String? {
+    func firstSpeakerOutsideGossip(isInGossip isHeard: (String) -> Bool) -> String? {
         speakers.values.filter { !isHeard($0) }.min()
     }
 

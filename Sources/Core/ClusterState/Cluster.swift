@@ -104,6 +104,7 @@ package struct Cluster: Sendable {
         return true
     }
 
+    /// Removes the Service `key` and its external IPs. Returns it; nil if it was not known.
     package mutating func removeService(_ key: ObjectKey) -> Service? {
         externalIPs = externalIPs.filter { $0.value != key }
         return services.removeValue(forKey: key)

@@ -46,6 +46,7 @@ package struct HostAddresses: Sendable {
         if let entry = entryByAddress[address], results[entry] == nil { results[entry] = CheckResult(.passes) }
     }
 
+    /// The last result of the check of `address`; nil before the first, or if it is no host address.
     package func checkResult(for address: IPAddress) -> CheckResult? { entryByAddress[address].flatMap { results[$0] } }
 
     /// The verdict of each address's check, which is published to the other nodes.

@@ -41,7 +41,7 @@ package enum Lifecycle: Sendable {
 
     /// Switches between `starting` and `offline` once the API server has been unreachable (`isSilent`), or reachable,
     /// for long enough. Returns whether it switched.
-    mutating func updateOfflineMode(isSilent: Bool, at now: Instant) -> Bool {
+    mutating func updateOfflineMode(isUnreachable isSilent: Bool, at now: Instant) -> Bool {
         let wasOffline = isOffline
         switch self {
         case .starting(let due?) where isSilent && due <= now: self = .offline(until: nil)

@@ -70,7 +70,7 @@ package struct ObservedState: Sendable {
         let count = lastKnown.remembered.count
         guard !lifecycle.isCurrent, count > 0,
             lifecycle.updateOfflineMode(
-                isSilent: cluster.isServerUnreachable || cluster.isEssentialKindForbidden, at: turn.now)
+                isUnreachable: cluster.isServerUnreachable || cluster.isEssentialKindForbidden, at: turn.now)
         else { return false }
         if lifecycle.isOffline {
             turn.log(

@@ -1,8 +1,8 @@
 import KubeWatch
 import Wire
 
-/// One call of `Instance.handle`: the time and the randomness that it was given, the directives that it collects, and
-/// what has to be judged anew because of the event.
+/// One call of `LoadBalancer.handle`: its time and randomness, the directives that it collects, and what has to be
+/// reconciled because of the event.
 package struct Turn {
     package let now: Instant
     package var rng: PRNG
@@ -19,8 +19,9 @@ package struct Turn {
         self.rng = rng
     }
 
-    // MARK: What to do
+    // MARK: Output
 
+    /// Queues a directive for the shell, which executes them in order.
     package mutating func emit(_ directive: Directive) {
         directives.append(directive)
     }
@@ -37,10 +38,10 @@ package struct Turn {
                     interface: interface)))
     }
 
-    /// Has a Kubernetes Event written.
+    /// Queues a Kubernetes Event.
     package mutating func recordEvent(_ event: EventRecord) { events.append(event) }
 
-    /// Has a Kubernetes Event about `service` written.
+    /// Queues a Kubernetes Event about `service`.
     package mutating func recordEvent(
         for service: Service, _ level: EventRecord.Level, _ reason: String, _ message: String
     ) {
@@ -62,9 +63,9 @@ package struct Turn {
         return events
     }
 
-    // MARK: What to judge anew
+    // MARK: What to reconcile
 
-    /// Has it judged anew which node answers for `address`, and how.
+    /// Marks `address` for reconciling: which node announces it, and how.
     package mutating func markAddress(_ address: IPAddress) { marked.insert(address) }
 
     package mutating func markAddresses(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
@@ -72,10 +73,10 @@ package struct Turn {
     /// Marks every address.
     package mutating func markAllAddresses() { areAllMarked = true }
 
-    /// Has it judged anew which nodes can answer: a Node, a daemon or its network may have changed.
+    /// Marks the eligible nodes for recomputing: a Node, a daemon or its network may have changed.
     package mutating func markNodes() { areNodesMarked = true }
 
-    /// The addresses to judge. `all` are those that this node knows.
+    /// Removes and returns the marked addresses. `all` are those that this node knows.
     package mutating func drainMarkedAddresses(of all: () -> Set<IPAddress>) -> Set<IPAddress> {
         if areAllMarked { marked.formUnion(all()) }
         areAllMarked = false
@@ -83,7 +84,7 @@ package struct Turn {
         return marked
     }
 
-    /// Whether to judge the nodes.
+    /// Returns whether the nodes were marked, and clears the mark.
     package mutating func popNodesMark() -> Bool {
         defer { areNodesMarked = false }
         return areNodesMarked

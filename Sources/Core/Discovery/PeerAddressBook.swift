@@ -6,7 +6,7 @@ import Wire
 struct PeerAddressBook {
     /// The most members that are remembered.
     static let maximumRemembered = 64
-    /// How long a dead member still gets heartbeats, so that it is heard at once if it was only cut off.
+    /// How long a dead member still gets heartbeats, so that it is found at once if it was only cut off.
     static let deadMemberRetention = Duration.seconds(3600)
     /// The most addresses at which missing members are looked for.
     static let maximumSeeds = 512

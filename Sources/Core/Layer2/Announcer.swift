@@ -2,23 +2,23 @@ import ARP
 import KubeWatch
 import Wire
 
-/// The addresses that this node answers for.
+/// The addresses that this node announces.
 struct Announcer {
     private(set) var current: [IPAddress: Announcement] = [:]
     var backlog = AddressBacklog()
     var shares = Shares()
-    /// The addresses of stalled owners that this node answers ARP or NDP for.
+    /// The addresses of stalled owners that this node replies to ARP or NDP for.
     var proxies: [IPAddress: Proxy] = [:]
-    /// How many addresses this node answers for, and for how many it carries clients.
+    /// How many addresses this node announces, or serves as a share node.
     var servedCount: Int { current.count + shares.localShareInterfaces.count }
     private var tally = ServiceTally()
     /// The number of Services that are announced.
     var serviceCount: Int { tally.count }
-    /// The number of addresses answered for on each interface.
+    /// The number of addresses announced on each interface.
     private(set) var countByInterface: [UInt32: Int] = [:]
-    /// The interfaces on which beats are sent.
+    /// The interfaces on which heartbeats are sent.
     private var heartbeatInterfaces: [UInt32] = []
-    /// Since when each address is answered for.
+    /// Since when each address is announced.
     private(set) var since: [IPAddress: Instant] = [:]
 
     /// Sets the announcement of `address`; nil for none. Returns the interfaces on which to release and to take it.
@@ -40,8 +40,8 @@ struct Announcer {
         return (released, taken)
     }
 
-    /// Sends beats on the interfaces on which addresses are answered for. After the last address is released they go on
-    /// where it was: they tell the others that none is left. `others` are further interfaces.
+    /// Sends heartbeats on the interfaces with announced addresses, and on `others`. After the last address is released
+    /// they continue on its interface, to show the other nodes that none is left.
     mutating func updateHeartbeatInterfaces(adding others: [UInt32], in turn: inout Turn) {
         let interfaces = Set(shares.localShareInterfaces + others).union(countByInterface.keys).sorted()
         guard !interfaces.isEmpty, interfaces != heartbeatInterfaces else { return }
@@ -51,7 +51,7 @@ struct Announcer {
 }
 
 extension Announcer {
-    /// Whatever was counted step by step and is not what a fresh count gives. Always empty.
+    /// The incremental counts that differ from a fresh count. Always empty.
     var violations: [String] {
         let interfaces = current.values.flatMap(\.interfaces)
         let counts = Dictionary(interfaces.map { ($0, 1) }, uniquingKeysWith: +)

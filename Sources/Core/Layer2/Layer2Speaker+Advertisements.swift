@@ -47,8 +47,7 @@ extension Layer2Speaker {
             })
     }
 
-    /// The interfaces that they select for `address` of the Service `key` on the node `name`; empty if they leave the
-    /// choice to the node.
+    /// The interfaces selected for `address` of the Service `key` on the node `name`; empty if the node may choose.
     package func selectedInterfaceNames(
         for address: IPAddress, of key: ObjectKey, on name: String, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController

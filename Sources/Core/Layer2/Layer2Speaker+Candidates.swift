@@ -110,7 +110,7 @@ extension Layer2Speaker {
         {
             candidates.nodes.removeAll { nodes.live.stalled.contains($0.name) }
         }
-        if selected != .everywhere, case .noNeighbour = candidates.unservedReason {
+        if selected != .everywhere, case .noNodeInSubnet = candidates.unservedReason {
             candidates.unservedReason = .notAdvertised
         }
         return candidates

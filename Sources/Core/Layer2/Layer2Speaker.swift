@@ -33,7 +33,7 @@ package struct Layer2Speaker: Sendable {
         ]
     }
 
-    /// What contradicts itself in its state. Always empty after an event.
+    /// The invariants that its state violates. Always empty after an event.
     package var invariantViolations: [String] { announcer.violations + ownership.records.violations }
 
     // MARK: What this node announces
@@ -44,7 +44,7 @@ package struct Layer2Speaker: Sendable {
     /// Whether this node announces `address`.
     package func isAnnouncing(_ address: IPAddress) -> Bool { announcer.current[address] != nil }
 
-    /// Since when it has.
+    /// Since when this node has announced `address`.
     package func announcementStart(of address: IPAddress) -> Instant? { announcer.since[address] }
 
     /// How many Services it announces.

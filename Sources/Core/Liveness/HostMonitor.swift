@@ -3,8 +3,7 @@ import KubeWatch
 import Model
 import Wire
 
-/// Decides the state of each other host, and whether this node reaches the clients' network. Nothing else in the daemon
-/// probes a host.
+/// Decides the state of each other host, and whether this node reaches the clients' network.
 ///
 /// Pass it what happens, then call `probeAndUpdateStates` and read `states`.
 package struct HostMonitor: Sendable {

@@ -59,7 +59,7 @@ package struct IsolationDetector: Sendable {
     private var gateways: [Gateway] = []
     /// The gateways that have replied since the start, and those that did not while another node was reachable. A
     /// missing reply from the latter means nothing.
-    private var known: (heard: Set<IPv4Address>, mute: Set<IPv4Address>) = ([], [])
+    private var known: (responsive: Set<IPv4Address>, unresponsive: Set<IPv4Address>) = ([], [])
     private var nextProbeAt: Instant?
     private var heldUntil: Instant?
     private var earlyHoldEnd: Instant?
@@ -92,7 +92,7 @@ package struct IsolationDetector: Sendable {
 
     /// Whether `gateway` has never replied, although other nodes did.
     func isUnresponsiveGateway(_ gateway: IPAddress) -> Bool {
-        if case .v4(let address) = gateway { known.mute.contains(address) } else { false }
+        if case .v4(let address) = gateway { known.unresponsive.contains(address) } else { false }
     }
 
     /// Whether this node is to take nothing over for now.
@@ -129,11 +129,11 @@ package struct IsolationDetector: Sendable {
     package mutating func startGatewayProbes(
         _ gateways: [Gateway], hosts: [ScopedAddress] = [], nodes: [ScopedAddress] = [], hasInterfaces: Bool,
         at now: Instant
-    ) -> (questions: [ScopedAddress], consequence: Transition) {
+    ) -> (requests: [ScopedAddress], transition: Transition) {
         guard isCheckingOrCutOff else { return ([], .unchanged) }
         lastProbe = (now, true)
         guard hasInterfaces else { return ([], handleNoProbeReply(at: now)) }
-        let gateways = gateways.filter { !known.mute.contains($0.address) }
+        let gateways = gateways.filter { !known.unresponsive.contains($0.address) }
         self.gateways = gateways.isEmpty ? self.gateways : gateways
         lastProbe.hasGateway = !gateways.isEmpty
         guard lastProbe.hasGateway || !hosts.isEmpty && !mutations.contains(.trustsItself) else {
@@ -149,7 +149,7 @@ package struct IsolationDetector: Sendable {
     /// reachable.
     package func initialGatewayProbes(for gateways: [Gateway]) -> [ScopedAddress] {
         guard state == .peersReachable else { return [] }
-        return gateways.filter { !known.heard.contains($0.address) }
+        return gateways.filter { !known.responsive.contains($0.address) }
             .map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) }
     }
 
@@ -158,14 +158,14 @@ package struct IsolationDetector: Sendable {
         switch report {
         case .answered(let request, by: _):
             guard case .v4(let address) = request.address else { return }
-            known.heard.insert(address)
-            known.mute.remove(address)
+            known.responsive.insert(address)
+            known.unresponsive.remove(address)
         case .ended(let request, answers: let answers):
             // A request from an outage may time out after it.
             guard case .v4(let address) = request.address, answers.isEmpty, state == .peersReachable,
-                openRequests.remove(request) == nil, !known.heard.contains(address)
+                openRequests.remove(request) == nil, !known.responsive.contains(address)
             else { return }
-            known.mute.insert(address)
+            known.unresponsive.insert(address)
         case .failed: return
         }
     }

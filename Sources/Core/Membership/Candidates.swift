@@ -20,6 +20,7 @@ package struct Candidates: Hashable, Sendable {
 
     package func contains(_ node: String) -> Bool { nodes.contains { $0.name == node } }
 
+    /// Whether `node` is a candidate whose daemon is stalled.
     package func isStalled(_ node: String) -> Bool { nodes.contains { $0.name == node && $0.isStalled } }
 
     /// Whether `node` exchanges owner records, and so publishes its claims.

@@ -53,7 +53,7 @@ extension ClusterMembership {
             ? nil : true
     }
 
-    /// The addresses of the other hosts that have more right to this node's name, ascending.
+    /// The addresses of the other hosts that take precedence for this node's name, ascending.
     private func rightfulNameHolders(_ state: ObservedState) -> [IPAddress] {
         state.networks.addresses.isDisjoint(with: state.nodeAddresses)
             ? duplicateName.rightfulHostAddresses(nodeAddresses: state.nodeAddresses) : []

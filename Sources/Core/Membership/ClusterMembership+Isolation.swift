@@ -9,7 +9,7 @@ import Wire
 package enum IsolationRequest: Sendable {
     /// No other node is reachable: probe the gateways, and the addresses that the others had.
     case probeNetwork
-    /// This node was isolated: announce nothing until another node has told who owns what.
+    /// This node was isolated: announce nothing until another node has sent its owner records.
     case resync
     /// If a resync is running, begin it anew: its request may have reached nobody.
     case restartResync
@@ -53,7 +53,7 @@ extension ClusterMembership {
 
     private var areAllPeersLost: Bool { memberTable.hasPeers && !memberTable.hasReachablePeers }
 
-    /// No other node is reachable: blocks takeovers until probes show whose fault that is.
+    /// No other node is reachable: blocks takeovers until probes show which side has failed.
     mutating func startIsolationCheck(_ state: ObservedState) -> IsolationRequest? {
         let isServing = (state.lifecycle.isParticipating || servesHostAddresses) && !state.lifecycle.isLeaving
         return isServing && isolation.handleAllPeersLost() ? .probeNetwork : nil

@@ -15,7 +15,7 @@ extension ClusterMembership {
         attributes.servesOwnPods =
             !attributes.canDeliver && dataPath.servesOwnPods && hasRoute && !state.mutations.contains(.ignoresOnlyPods)
         if state.settings.hasCluster { attributes.view = freshness.isCurrent ? .current : .stale }
-        attributes.unheardNodes = publishedUnreachable
+        attributes.unreachableNodes = publishedUnreachable
         return attributes
     }
 
@@ -73,7 +73,7 @@ extension ClusterMembership {
         var attributes = attributes
         // These will no longer be true when the Lease is read. The host addresses are listed all the same, so that no
         // Service gets one of them while this node is switched off.
-        (attributes.isReturning, attributes.unheardNodes) = (false, [])
+        (attributes.isReturning, attributes.unreachableNodes) = (false, [])
         attributes.hostAddresses = state.hostAddresses.checkVerdicts.mapValues { _ in .passes }
         // These only matter among nodes that the gossip reaches.
         (attributes.view, attributes.followsPods, attributes.supportsHandover) = (nil, false, false)

@@ -1,5 +1,4 @@
-/// Messages for operators about gossip that is blocked in one or both directions. `LiveNodes` has the consequences for
-/// the addresses.
+/// Messages about gossip that is blocked in one or both directions. `LiveNodes` has the consequences for addresses.
 extension ClusterMembership {
     /// The live nodes from which no gossip arrives here.
     private var gossipUnreachable: Set<String> { live.gossipUnreachable.union(blockedNodeAttributes.keys) }
@@ -30,7 +29,7 @@ extension ClusterMembership {
         for (name, attributes) in memberTable.reachableAttributes.sorted(by: { $0.key < $1.key })
         where !attributes.receivesGossip(from: ownName) {
             problems.append(
-                attributes.unheardNodes == NodeAttributes.allNodes
+                attributes.unreachableNodes == NodeAttributes.allNodes
                     ? "no packets from other nodes reach \"\(name)\" on \(port): check that node's firewall"
                     : "no packets from this node reach \"\(name)\" on \(port): check the firewall on both nodes")
         }

@@ -69,7 +69,7 @@ package struct ClusterMembership: Sendable {
         ]
     }
 
-    // MARK: Which are alive
+    // MARK: Live nodes
 
     /// Whether the others count this node as alive.
     package var isAlive: Bool { live.byName[ownName] != nil }
@@ -92,7 +92,7 @@ package struct ClusterMembership: Sendable {
 
     /// The attributes of all known nodes, alive or not: a node that is switched off keeps its address.
     package func allAttributes(_ state: ObservedState) -> [String: NodeAttributes] {
-        var all = Dictionary(daemonsWithLease(in: state.cluster).map { ($0.node, $0.presence) }) { $1 }
+        var all = Dictionary(daemonsWithLease(in: state.cluster).map { ($0.node, $0.attributes) }) { $1 }
         all.merge(live.byName) { $1 }
         all[ownName] = state.networks.nodeAttributes
         all[ownName]?.hostAddresses = state.hostAddresses.checkVerdicts
@@ -114,8 +114,7 @@ package struct ClusterMembership: Sendable {
         reported = fresh
     }
 
-    /// The participants that have only just returned. An owner that has failed since may not have fetched their
-    /// connections.
+    /// The participants that have just returned. An owner that has failed since may not have fetched their connections.
     package func recentHandoverParticipants(at now: Instant) -> Set<String> {
         Set(joinedAt.filter { $0.value.duration(to: now) < HostMonitor.graceLimit + HostState.graceTime }.keys)
     }
@@ -126,7 +125,7 @@ package struct ClusterMembership: Sendable {
     /// The last attributes of the nodes that reply by TCP, ARP or NDP but whose datagrams are blocked.
     var blockedNodeAttributes: [String: NodeAttributes] {
         var attributes: [String: NodeAttributes] = memberTable.replyOnlyAttributes
-        // A loop, since a closure would copy all of Nodes several times for each event.
+        // A loop, since a closure would copy this whole value several times for each event.
         for name in attributes.keys where hosts.states[name]?.daemon != .blocked { attributes[name] = nil }
         return attributes
     }
@@ -141,7 +140,7 @@ package struct ClusterMembership: Sendable {
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
-    func daemonsWithLease(in cluster: Cluster) -> [(node: String, isAlive: Bool, presence: NodeAttributes)] {
+    func daemonsWithLease(in cluster: Cluster) -> [(node: String, isAlive: Bool, attributes: NodeAttributes)] {
         daemonLeases.all.filter { $0.isAlive || !cluster.isListed(.node) || cluster.nodes[$0.node] != nil }
     }
 
@@ -151,7 +150,7 @@ package struct ClusterMembership: Sendable {
             && owners.allSatisfy { $0 == ownName || live.byName[$0] != nil }
     }
 
-    // MARK: Which may announce
+    // MARK: Eligible nodes
 
     /// Finds out which live nodes may announce, by their Node objects. Marks all addresses if the result is new.
     package mutating func updateEligibleNodes(_ state: ObservedState, hasSpeakers: Bool, in turn: inout Turn) {
@@ -255,11 +254,11 @@ package struct ClusterMembership: Sendable {
         daemonsWithLease(in: cluster).map { member in
             // The gossip knows sooner than the Lease that a node has died.
             let isDead = live.byName[member.node] == nil && memberTable.state(of: member.node).isDead
-            let latest = isDead ? nil : live.byName[member.node] ?? member.presence
+            let latest = isDead ? nil : live.byName[member.node] ?? member.attributes
             let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,
-                addresses: member.presence.prefixes.sorted().map(\.description),
+                addresses: member.attributes.prefixes.sorted().map(\.description),
                 kubeProxy: latest?.kubeProxy?.rawValue,
                 problem: stall ?? ineligibleReason(for: cluster.nodes[member.node])?.description
                     ?? latest?.defect?.description)

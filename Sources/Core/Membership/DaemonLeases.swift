@@ -59,7 +59,7 @@ struct DaemonLeases {
     }
 
     /// Every daemon that has a Lease, expired or not, with its attributes. Ascending by node.
-    var all: [(node: String, isAlive: Bool, presence: NodeAttributes)] {
+    var all: [(node: String, isAlive: Bool, attributes: NodeAttributes)] {
         members.sorted { $0.key < $1.key }.map { ($0.key, !$0.value.isExpired, $0.value.attributes) }
     }
 

@@ -16,7 +16,7 @@ package struct DirectMessage: Hashable, Sendable {
         /// The last part of the owner records that the request with this number asked for.
         case syncReply([UInt8], to: UInt32)
         /// A request for all owner records of the recipient. The reply repeats the number.
-        case syncRequest(question: UInt32)
+        case syncRequest(id: UInt32)
         /// The sender's `GossipMetadata`, which arrive sooner than by the gossip.
         case metadata([UInt8])
         /// The result of the sender's ARP or NDP probe for an address of the recipient: an encoded `ReplyCheckReport`.
@@ -30,12 +30,12 @@ package struct DirectMessage: Hashable, Sendable {
 
     /// Each is one of `Transport.directKinds` that no other message has.
     private enum Kind: UInt8 {
-        case registers = 4
-        case answer = 5
-        case wanted = 6
+        case ownerRecords = 4
+        case syncReply = 5
+        case syncRequest = 6
         case metadata = 7
-        case finding = 8
-        case doubted = 9
+        case replyCheckReport = 8
+        case replyCheckRequest = 9
         case offer = 13
     }
 
@@ -63,14 +63,14 @@ package struct DirectMessage: Hashable, Sendable {
         sender = try reader.readNodeName()
         let rest = Array(try reader.read(reader.remaining))
         switch kind {
-        case .registers: body = .ownerRecords(rest)
-        case .answer:
+        case .ownerRecords: body = .ownerRecords(rest)
+        case .syncReply:
             var reply = ByteReader(rest)
             let requestID = try reply.read(UInt32.self)
             body = .syncReply(Array(try reply.read(reply.remaining)), to: requestID)
         case .metadata: body = .metadata(rest)
-        case .finding: body = .replyCheckReport(rest)
-        case .doubted:
+        case .replyCheckReport: body = .replyCheckReport(rest)
+        case .replyCheckRequest:
             var address = ByteReader(rest)
             body = .replyCheckRequest(try address.readIPAddress())
             guard address.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
@@ -78,10 +78,10 @@ package struct DirectMessage: Hashable, Sendable {
             var offer = ByteReader(rest)
             body = .offer(try offer.readIPAddress(), to: try offer.readNodeName())
             guard offer.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
-        case .wanted:
+        case .syncRequest:
             guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
             var request = ByteReader(rest)
-            body = .syncRequest(question: try request.read(UInt32.self))
+            body = .syncRequest(id: try request.read(UInt32.self))
         }
     }
 
@@ -107,12 +107,12 @@ package struct DirectMessage: Hashable, Sendable {
 
     private var kind: Kind {
         switch body {
-        case .ownerRecords: .registers
-        case .syncReply: .answer
-        case .syncRequest: .wanted
+        case .ownerRecords: .ownerRecords
+        case .syncReply: .syncReply
+        case .syncRequest: .syncRequest
         case .metadata: .metadata
-        case .replyCheckReport: .finding
-        case .replyCheckRequest: .doubted
+        case .replyCheckReport: .replyCheckReport
+        case .replyCheckRequest: .replyCheckRequest
         case .offer: .offer
         }
     }

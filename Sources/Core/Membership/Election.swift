@@ -122,7 +122,7 @@ package struct Election: Hashable, Sendable {
             let others = Self.nodesInSubnet(of: subject, among: ineligibleNodes.filter { serve.includes($0.name) })
             return Candidates(
                 nodes: [], usesOwnerRecords: !usesMetalLBRule,
-                unservedReason: unservedReason(forIneligible: others) ?? .noNeighbour(among: serve))
+                unservedReason: unservedReason(forIneligible: others) ?? .noNodeInSubnet(among: serve))
         }
         guard !usesMetalLBRule else {
             return Candidates(
@@ -174,14 +174,14 @@ package struct Election: Hashable, Sendable {
         let speakers = Self.nodesThatCanForward(among: fit, onlyPodNode: onlyPodNode)
         guard speakers.isEmpty else { return Self.preferredNodesOrAll(speakers, preferred: ready).map(\.name) }
         throw unservedReason(forIneligible: ineligibleNodes.filter { nodes.includes($0.name) && isFit($0.name) })
-            ?? .noSpeaker(among: nodes)
+            ?? .noNodeWithBGPPeer(among: nodes)
     }
 
     private func unservedReason(forIneligible nodes: [LiveNode]) -> UnservedReason? {
         let found = nodes.compactMap { node in
             ineligibleReasons[node.name].map { UnservedReason.IneligibleNode(node: node.name, reason: $0) }
         }
-        return found.isEmpty ? nil : .barred(found)
+        return found.isEmpty ? nil : .allIneligible(found)
     }
 
     /// The nodes among which the hash order decides while MetalLB speakers run. A speaker leaves an address to the

@@ -64,13 +64,13 @@ package struct LiveNodes: Hashable, Sendable {
             switch gossip.state(of: name) {
             case .alive where host?.reachability == .unreachable && gossip.hasMissedIdleHeartbeats(name):
                 byName[name] = nil
-            case .alive(let attributes, let knowsRegisters):
+            case .alive(let attributes, let exchangesRecords):
                 // A node that has lost its network reports that in its Lease, if it can. The Lease is then newer than
                 // the gossip.
                 let isOld =
                     leases.attributesVersion(of: name).map { gossip.hasMetadataOlder(than: $0, for: name) } ?? false
                 if !isOld || byName[name] == nil { byName[name] = attributes }
-                guard knowsRegisters else {
+                guard exchangesRecords else {
                     metalLBSpeakers.insert(name)
                     continue
                 }

@@ -71,7 +71,7 @@ struct MemberTable {
     /// The state of a node, according to the gossip and the heartbeats.
     enum NodeState: Hashable {
         /// The member is reachable and ready to announce. MetalLB's speakers exchange no owner records.
-        case alive(NodeAttributes, knowsRegisters: Bool)
+        case alive(NodeAttributes, exchangesRecords: Bool)
         /// The member is reachable but announces nothing: it has just started, or is about to leave.
         case notReady
         /// The member has been unreachable since this instant.
@@ -147,9 +147,9 @@ struct MemberTable {
             isLeaving = false
         case .answeredByStreamAlone(let name):
             if members[name]?.isReachable == false { members[name]?.repliesOnlyByTCP = true }
-        case .heard(let name, let isHeard):
-            members[name]?.lacksDatagrams = !isHeard
-            members[name]?.repliesOnlyByTCP = !isHeard
+        case .heard(let name, let receivesDatagrams):
+            members[name]?.lacksDatagrams = !receivesDatagrams
+            members[name]?.repliesOnlyByTCP = !receivesDatagrams
         case .told, .merged: break
         }
     }
@@ -406,7 +406,7 @@ struct MemberTable {
     }
 
     /// Whether a member reports that it receives no gossip from some other.
-    var hasOneWayLinks: Bool { members.values.contains { $0.metadata?.attributes.unheardNodes.isEmpty == false } }
+    var hasOneWayLinks: Bool { members.values.contains { $0.metadata?.attributes.unreachableNodes.isEmpty == false } }
 
     /// Whether another lbd daemon is a member, alive or not.
     var hasPeers: Bool {
@@ -438,9 +438,9 @@ struct MemberTable {
             return known.member.status == .left && known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
         }
         if let metadata = known.metadata {
-            return metadata.isParticipating ? .alive(metadata.attributes, knowsRegisters: true) : .notReady
+            return metadata.isParticipating ? .alive(metadata.attributes, exchangesRecords: true) : .notReady
         }
-        if known.member.metadata.isEmpty { return .alive(.unknownNetworks, knowsRegisters: false) }
+        if known.member.metadata.isEmpty { return .alive(.unknownNetworks, exchangesRecords: false) }
         return GossipMetadata.isStartupPlaceholder(known.member.metadata) ? .notReady : .unknown
     }
 

@@ -25,7 +25,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     /// Of two owner records the earlier one wins.
     package static let prefersEarlier = Mutation(rawValue: 128)
     /// Of two equally recent owner records each node keeps the one that it received first.
-    package static let prefersFirstHeard = Mutation(rawValue: 256)
+    package static let prefersFirstReceived = Mutation(rawValue: 256)
     /// A node keeps announcing an address that another has taken over.
     package static let neverConcedes = Mutation(rawValue: 512)
     /// A node that was away announces at once, without a resync.

@@ -193,7 +193,7 @@ package final class Daemon: FeatureHost {
     private var metricsBuilder: @Sendable () -> Figures {
         let (account, balancer, counts) = (fullStatusBuilder, balancer, monitor.counts)
         let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
-        let (bgpUpdates, missedBeats) = (bgpSessions?.updates ?? [:], gossip?.missedHeartbeats ?? 0)
+        let (bgpUpdates, missedCount) = (bgpSessions?.updates ?? [:], gossip?.missedHeartbeats ?? 0)
         let dropped = [
             "arp": network?.announcer.droppedCount, "bfd": bgpSessions?.droppedCount, "gossip": gossip?.droppedCount,
             "kubernetes": cluster?.droppedCount,
@@ -206,7 +206,7 @@ package final class Daemon: FeatureHost {
             (figures.pools, figures.shortage) = (balancer.poolStatuses, balancer.shortage)
             (figures.isConfigured, figures.isStale) = (balancer.hasPools, balancer.hasRefusedPools)
             (figures.counts, figures.tallies, figures.conflicts) = (counts, tallies, conflicts)
-            (figures.bgpUpdates, figures.missedHeartbeats, figures.dropped) = (bgpUpdates, missedBeats, dropped)
+            (figures.bgpUpdates, figures.missedHeartbeats, figures.dropped) = (bgpUpdates, missedCount, dropped)
             (figures.availability, figures.rescheduling) = (past, rescheduling)
             return figures
         }

@@ -153,7 +153,7 @@ final class LocalNetwork {
         case .announceAll: announcer.announceAll()
         case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
         case .findGateways(on: let interfaces): findGateways(on: interfaces)
-        case .ask(let question): resolver.resolve(question)
+        case .ask(let target): resolver.resolve(target)
         case .connect(let address): startTCPProbe(to: address)
         case .probe(let probe): prober.probe(probe)
         case .watch(on: let interfaces): prober.watched = Set(interfaces)

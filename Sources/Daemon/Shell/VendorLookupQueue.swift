@@ -17,7 +17,7 @@ final class VendorLookupQueue {
     private var timer: EventLoop.Timer?
     private var known: Set<MACAddress> = []
     /// The reports that are held back, in the order in which they came.
-    private var waiting: [(station: MACAddress, report: Prober.Report)] = []
+    private var waiting: [(macAddress: MACAddress, report: Prober.Report)] = []
 
     /// Vendors go to `onVendor`, and reports to `deliver`. The database of vendors is at `path`, or where the machine
     /// has it.
@@ -42,7 +42,7 @@ final class VendorLookupQueue {
 
     private func enqueueIfLookupNeeded(_ report: Prober.Report) -> Bool {
         // A locally administered MAC address has no vendor.
-        guard let mac = report.station, !mac.isLocal, !known.contains(mac) || isWaiting(for: mac) else {
+        guard let mac = report.macAddress, !mac.isLocal, !known.contains(mac) || isWaiting(for: mac) else {
             return false
         }
         waiting.append((mac, report))
@@ -54,18 +54,18 @@ final class VendorLookupQueue {
         return true
     }
 
-    private func isWaiting(for mac: MACAddress) -> Bool { waiting.contains { $0.station == mac } }
+    private func isWaiting(for mac: MACAddress) -> Bool { waiting.contains { $0.macAddress == mac } }
 
     private func deliverQueuedReports(where isFree: (MACAddress) -> Bool) {
-        let free = waiting.filter { isFree($0.station) }.map(\.report)
-        waiting.removeAll { isFree($0.station) }
+        let free = waiting.filter { isFree($0.macAddress) }.map(\.report)
+        waiting.removeAll { isFree($0.macAddress) }
         if !free.isEmpty { deliver(free) }
     }
 }
 
 extension Prober.Report {
     /// The MAC address of the host that was seen.
-    fileprivate var station: MACAddress? {
+    fileprivate var macAddress: MACAddress? {
         switch self {
         case .used(_, by: let mac), .seen(_, by: let mac): mac
         case .free, .failed: nil

@@ -11,7 +11,7 @@ public enum Event: Hashable, Sendable {
     case members([String: UInt64])
     /// A packet has come. `age` is how long it waited to be read.
     case received(Packet, age: Duration = .zero)
-    /// This daemon ends now, and another one follows within this time. The other nodes are told.
+    /// This daemon ends now, and another one follows within this time. The other nodes are notified.
     case pause(Duration)
     /// The instant of the last `Directive.wake` has come. Harmless at any other time.
     case timer

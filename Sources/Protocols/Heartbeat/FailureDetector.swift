@@ -5,7 +5,7 @@ public import Wire
 ///
 /// Heartbeats go to the whole network at once. They take the same path as the packets of clients, and cost the same for
 /// one address as for a thousand. If an owner's heartbeats stop, this node probes it directly and through other nodes.
-/// The owner counts as unreachable only if none of them has heard it, so two lost heartbeats cost a probe and not a
+/// The owner counts as unreachable only if none has heard from it, so two lost heartbeats cost a probe and not a
 /// failover. A process that was itself stopped or starved declares no node unreachable: it restarts its timeouts, and
 /// reports the stall.
 public struct FailureDetector: Sendable {
@@ -13,12 +13,12 @@ public struct FailureDetector: Sendable {
     private static let shortestInterval = Duration.milliseconds(15)
     /// How often an unreachable node is probed. When it is back, it may have no reason to send heartbeats.
     private static let reprobeInterval = Duration.seconds(1)
-    /// How often an unknown sender, a node that the gossip does not call alive, is reported as heard.
+    /// How often an unknown sender, a node that the gossip does not call alive, is reported as reachable.
     private static let unknownSenderInterval = Duration.seconds(1)
     /// The most unknown senders that are remembered.
     private static let unknownSenderLimit = 128
 
-    /// How long a node must hear no other, despite its probes, to count as cut off itself.
+    /// How long a node must receive nothing, despite its probes, to count as cut off itself.
     private static let isolationTimeout = Duration.milliseconds(400)
 
     /// How often a digest mismatch is reported: a node announces other addresses than this one believes. When a
@@ -51,9 +51,9 @@ public struct FailureDetector: Sendable {
     /// When the digest mismatch of each node was last reported.
     private var mismatchReportedAt: [String: Instant] = [:]
     private var peers: [String: Peer] = [:]
-    /// When any other node was heard last.
-    private var lastHeardAt: Instant?
-    /// Since when no other node is heard, although one should be.
+    /// When the last packet of any other node arrived.
+    private var lastPacketAt: Instant?
+    /// Since when no packet has arrived from any other node, although one should have.
     private var aloneSince: Instant?
     private var probeNumber: UInt32 = 0
     private var unknownSenders: [String: UnknownSender] = [:]
@@ -123,7 +123,7 @@ public struct FailureDetector: Sendable {
             peers[name]?.restartTimeout(at: now)
             peers[name]?.excludeGapFromJitter()
         }
-        lastHeardAt = now
+        lastPacketAt = now
         directives.append(.report(.late(by: due.duration(to: now))))
     }
 
@@ -204,7 +204,7 @@ public struct FailureDetector: Sendable {
         peer.probeRound = nil
         peer.reprobeAt = nil
         peers[packet.sender] = peer
-        lastHeardAt = max(lastHeardAt ?? heardAt, heardAt)
+        lastPacketAt = max(lastPacketAt ?? heardAt, heardAt)
         if aloneSince != nil {
             aloneSince = nil
             directives.append(.report(.alone(false)))
@@ -223,7 +223,7 @@ public struct FailureDetector: Sendable {
             if claimCount > 0 || isSteady { unicastFallback.recordProbe(number, from: packet.sender, at: now) }
             directives.append(makeHeartbeat(to: .member(packet.sender)))
         case .inquiry(let number, let node):
-            let silence = peers[node].map { $0.heardAt.duration(to: now).nanoseconds / 1_000_000 }
+            let silence = peers[node].map { $0.lastSeenAt.duration(to: now).nanoseconds / 1_000_000 }
             let milliseconds = silence.map { UInt32(clamping: $0) } ?? .max
             directives.append(
                 makeSendDirective(
@@ -234,7 +234,7 @@ public struct FailureDetector: Sendable {
         }
     }
 
-    /// Monitors the members that are believed to announce addresses but were not heard yet: one of them may fail before
+    /// Monitors the members that are believed to announce addresses but have sent nothing yet: one may fail before
     /// its first heartbeat.
     private mutating func monitorAddressOwners(at now: Instant) {
         for (name, peer) in peers where peer.awaitsFirstHeartbeat && !isKnownAddressOwner(name) { peers[name] = nil }
@@ -251,8 +251,8 @@ public struct FailureDetector: Sendable {
 
     /// Reports a heartbeat whose sender announces other addresses than this node believes.
     private mutating func reportIfDigestDiffers(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
-        guard case .beat(let beat) = packet.body else { return }
-        guard beat.digest != digests[packet.sender] ?? 0 else {
+        guard case .beat(let payload) = packet.body else { return }
+        guard payload.digest != digests[packet.sender] ?? 0 else {
             mismatchReportedAt[packet.sender] = nil
             return
         }
@@ -280,7 +280,7 @@ public struct FailureDetector: Sendable {
         unknown.reportedAt = now
         if members[sender] != nil { directives.append(.report(.replaced(sender))) }
         directives.append(.report(.heard(sender)))
-        guard members[sender] == nil, case .beat(let beat) = packet.body, beat.claimCount > 0 else { return }
+        guard members[sender] == nil, case .beat(let payload) = packet.body, payload.claimCount > 0 else { return }
         unknown.isReportedAnnouncing = true
         directives.append(.report(.answering(sender, true)))
     }
@@ -298,7 +298,7 @@ public struct FailureDetector: Sendable {
     }
 
     /// Retracts the report that an unknown sender announces addresses, if the gossip now names another daemon on that
-    /// node, which was not heard.
+    /// node, from which nothing arrived.
     private mutating func retractStaleAnnouncingReports(_ directives: inout [Directive]) {
         for (name, unknown) in unknownSenders.sorted(by: { $0.key < $1.key }) where unknown.isReportedAnnouncing {
             guard let known = members[name] else { continue }
@@ -347,8 +347,9 @@ public struct FailureDetector: Sendable {
         guard let peer = peers[node] else { return }
         probeNumber &+= 1
         inquiryCount += 1
-        // If no node at all was heard lately, this node is cut off, or all the others are.
-        if aloneSince == nil, mayOwnAddresses(node), lastHeardAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true {
+        // If no packet at all arrived lately, this node is cut off, or all the others are.
+        if aloneSince == nil, mayOwnAddresses(node), lastPacketAt.map({ $0.advanced(by: timing.limit) <= now }) ?? true
+        {
             aloneSince = now
             directives.append(.report(.alone(true)))
         }
@@ -378,9 +379,9 @@ public struct FailureDetector: Sendable {
         guard var peer = peers[node], var round = peer.probeRound, round.includesProbeNumber(number) else { return }
         let silence = Duration.milliseconds(Int64(silenceMilliseconds))
         if silence < peer.heartbeatTimeout(timing) - timing.inquiryTimeout / 2 {
-            // The other node has heard it since this one did.
+            // The other node has heard from it since this one did.
             peer.probeRound = nil
-            peer.heardAt = max(peer.heardAt, now.advanced(by: .zero - silence))
+            peer.lastSeenAt = max(peer.lastSeenAt, now.advanced(by: .zero - silence))
             peers[node] = peer
         } else {
             round.confirmationCount += 1
@@ -389,7 +390,7 @@ public struct FailureDetector: Sendable {
     }
 
     private mutating func declareUnreachable(_ node: String, at now: Instant, _ directives: inout [Directive]) {
-        guard let heardAt = peers[node]?.heardAt else { return }
+        guard let heardAt = peers[node]?.lastSeenAt else { return }
         peers[node]?.reprobeAt = now.advanced(by: Self.reprobeInterval)
         peers[node]?.probeRound = nil
         directives.append(.report(mayOwnAddresses(node) ? .silent(node, for: heardAt.duration(to: now)) : .lost(node)))

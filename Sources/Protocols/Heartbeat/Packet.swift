@@ -35,9 +35,9 @@ public struct Packet: Hashable, Sendable {
 
 extension Packet {
     private enum Kind: UInt8 {
-        case beat = 1
-        case inquiry = 2
-        case finding = 3
+        case heartbeat = 1
+        case probe = 2
+        case probeReply = 3
     }
 
     /// Reads all of a packet.
@@ -53,11 +53,11 @@ extension Packet {
         counter = try reader.read()
         sender = try reader.readNodeName()
         switch kind {
-        case .beat:
+        case .heartbeat:
             body = .beat(try HeartbeatPayload(from: &reader))
-        case .inquiry:
+        case .probe:
             body = .inquiry(number: try reader.read(), node: try reader.readNodeName())
-        case .finding:
+        case .probeReply:
             let (number, node) = (try reader.read(UInt32.self), try reader.readNodeName())
             body = .finding(number: number, node: node, silenceMilliseconds: try reader.read())
         }
@@ -73,8 +73,8 @@ extension Packet {
         writer.write(counter)
         writer.write(nodeName: sender)
         switch body {
-        case .beat(let beat):
-            beat.write(to: &writer)
+        case .beat(let payload):
+            payload.write(to: &writer)
         case .inquiry(let number, let node):
             writer.write(number)
             writer.write(nodeName: node)
@@ -88,9 +88,9 @@ extension Packet {
 
     private var kind: Kind {
         switch body {
-        case .beat: .beat
-        case .inquiry: .inquiry
-        case .finding: .finding
+        case .beat: .heartbeat
+        case .inquiry: .probe
+        case .finding: .probeReply
         }
     }
 }

@@ -12,8 +12,8 @@ struct Peer: Hashable {
     let instance: UInt64
     private(set) var counter: UInt64
     private(set) var lastHeartbeat: HeartbeatPayload?
-    /// When it was heard last; later if another node has heard it since.
-    var heardAt: Instant
+    /// When its last packet arrived; later if another node has received one since.
+    var lastSeenAt: Instant
     private var lastHeartbeatAt: Instant?
     /// The jitter: the mean deviation of the gaps between heartbeats from the interval.
     private var deviation = Duration.zero
@@ -23,27 +23,27 @@ struct Peer: Hashable {
     var reprobeAt: Instant?
     var probeRound: ProbeRound?
 
-    /// A node whose daemon is known to be there, but was not heard yet, or not lately. `former` is its last packet from
+    /// A node whose daemon is known to run, but has sent nothing yet, or not lately. `former` is its last packet from
     /// before.
     init(instance: UInt64, former: UnknownSender?, at now: Instant) {
         self.instance = instance
         counter = former.map { $0.instance == instance ? $0.counter : 0 } ?? 0
-        heardAt = now
+        lastSeenAt = now
     }
 
     init(_ packet: Packet, at now: Instant) {
         instance = packet.instance
         counter = packet.counter
-        heardAt = now
-        if case .beat(let beat) = packet.body { recordHeartbeat(beat, at: now) }
+        lastSeenAt = now
+        if case .beat(let payload) = packet.body { recordHeartbeat(payload, at: now) }
     }
 
     /// Records a packet of the same daemon. Returns false if it is not newer than all before.
     mutating func recordPacketIfNewer(_ packet: Packet, at now: Instant) -> Bool {
         guard packet.counter > counter else { return false }
         counter = packet.counter
-        if case .beat(let beat) = packet.body { recordHeartbeat(beat, at: now) }
-        heardAt = max(heardAt, min(now, nextHeartbeatAt ?? now))
+        if case .beat(let payload) = packet.body { recordHeartbeat(payload, at: now) }
+        lastSeenAt = max(lastSeenAt, min(now, nextHeartbeatAt ?? now))
         return true
     }
 
@@ -87,7 +87,7 @@ struct Peer: Hashable {
     /// `isOwner`, as others say.
     func heartbeatDeadline(_ timing: Timing, isOwner: @autoclosure () -> Bool) -> Instant? {
         guard isAnnouncing || !isUnreachable && (isSteady || lastHeartbeat == nil && isOwner()) else { return nil }
-        let due = heardAt.advanced(by: heartbeatTimeout(timing))
+        let due = lastSeenAt.advanced(by: heartbeatTimeout(timing))
         return pausedUntil.map { max($0, due) } ?? due
     }
 
@@ -103,7 +103,7 @@ struct Peer: Hashable {
 
     /// Restarts the timeout and cancels the probes, because this node may have been unable to receive.
     mutating func restartTimeout(at now: Instant) {
-        heardAt = now
+        lastSeenAt = now
         probeRound = nil
     }
 }

@@ -1,11 +1,11 @@
 internal import Wire
 
-/// One round of probes for an overdue node: it is probed directly, and other nodes are asked if they have heard it.
+/// One round of probes for an overdue node: it is probed directly, and other nodes are asked if they still reach it.
 struct ProbeRound: Hashable {
     let number: UInt32
     /// The number of the first round for the same outage. On a slow link, a reply to it may come late.
     let firstNumber: UInt32
-    /// How many nodes have replied that they have not heard it either.
+    /// How many nodes have replied that they have not heard from it either.
     var confirmationCount = 0
     /// Whether any node was asked besides the overdue one.
     let hasIndirectProbers: Bool

@@ -3,11 +3,11 @@ public enum Report: Hashable, Sendable {
     /// Two heartbeats of a node with addresses are missing without notice, and it is being probed. Comes with each
     /// probe round.
     case overdue(String)
-    /// A node that announces addresses is unreachable: neither this node, for this time, nor a prober has heard it.
+    /// An address owner is unreachable: neither this node, for this time, nor a prober has heard from it.
     case silent(String, for: Duration)
     /// The same for a node that sent heartbeats without having an address.
     case lost(String)
-    /// A `silent` or `lost` node is heard again, or a node is heard that the gossip does not call alive. The latter is
+    /// A `silent` or `lost` node is reachable again, or one is that the gossip does not call alive. The latter is
     /// reported once a second at most.
     case heard(String)
     /// The node that is `heard` next has another daemon than the one that the gossip knows.
@@ -18,7 +18,7 @@ public enum Report: Hashable, Sendable {
     /// Whether a node's heartbeats say that it keeps sending them without addresses. While they do, `lost` reports when
     /// it is gone.
     case steady(String, Bool)
-    /// Whether no other node is heard any more, although one should be. True comes before any node is reported `silent`
+    /// Whether no other node is reachable now, although one should be. True comes before any node is reported `silent`
     /// for this reason; false comes with the next packet of any node.
     case alone(Bool)
     /// A node announces other addresses than this one believes. Reported every 50 ms at most.

@@ -1,6 +1,6 @@
 /// The heartbeat interval, and the timeouts of failure detection.
 ///
-/// An owner is probed once it has not been heard for `limit`: two of its heartbeats are missing then. It counts as
+/// An owner is probed once it has sent nothing for `limit`: two of its heartbeats are missing then. It counts as
 /// unreachable when the probes time out, before the third heartbeat would have come. The last one came up to `interval`
 /// before the owner's death, so with the figures below the death is known after 137 to 217 ms. Another node announces
 /// the addresses within the next few milliseconds.

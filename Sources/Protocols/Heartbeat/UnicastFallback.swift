@@ -1,6 +1,6 @@
 internal import Wire
 
-/// Finds the nodes that need heartbeats by unicast. A switch that snoops IGMP and hears no querier drops multicast, and
+/// Finds the nodes that need heartbeats by unicast. A switch that snoops IGMP and sees no querier drops multicast, and
 /// so do many access points. A node behind one is recognized because it probes this node again and again.
 struct UnicastFallback: Hashable {
     /// How many probes within `window` mark such a node. With 5 % of all packets lost, one comes every half minute.

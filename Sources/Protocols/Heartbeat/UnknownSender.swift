@@ -4,7 +4,7 @@ internal import Wire
 struct UnknownSender: Hashable {
     let instance: UInt64
     private(set) var counter: UInt64
-    /// When it was last reported as heard.
+    /// When it was last reported as reachable.
     var reportedAt: Instant?
     /// Whether it was reported to announce addresses.
     var isReportedAnnouncing = false

@@ -49,7 +49,7 @@ import Wire
         let announcements = try begin(address)
         #expect(!announcements.isEmpty && announcements.allSatisfy { $0 == $0.withEthernetSource(Self.own) })
         #expect(
-            try replies(for: address, from: client).map { $0.parseUnicastReply(to: Self.asker)?.station } == [
+            try replies(for: address, from: client).map { $0.parseUnicastReply(to: Self.asker)?.macAddress } == [
                 Self.owner
             ])
         #expect(try replies(for: address, from: node).isEmpty)

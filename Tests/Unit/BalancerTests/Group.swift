@@ -28,7 +28,7 @@ enum Group {
     static func claims(
         _ addresses: [IPAddress], by owner: String, epoch: UInt64 = 1, replyingTo question: UInt32? = nil
     ) -> Balancer.Event {
-        let entries = addresses.map { (address: $0, register: OwnerRecord(epoch: epoch, owner: owner)) }
+        let entries = addresses.map { (address: $0, record: OwnerRecord(epoch: epoch, owner: owner)) }
         let parts = OwnerRecords.encode(entries, maximumBytes: .max)
         let bytes = parts.first ?? []
         return .posted(
@@ -46,13 +46,13 @@ enum Group {
     /// A direct message from the node `sender`: no Service has this address any more.
     static func freed(_ address: IPAddress, by sender: String, epoch: UInt64) -> Balancer.Event {
         let register = OwnerRecord(epoch: epoch, owner: OwnerRecord.noOwner)
-        let parts = OwnerRecords.encode([(address: address, register: register)], maximumBytes: .max)
+        let parts = OwnerRecords.encode([(address: address, record: register)], maximumBytes: .max)
         return .posted(DirectMessage(sender: sender, .ownerRecords(parts.first ?? [])).bytes)
     }
 
     /// The daemon of the node `sender` requests all owner records.
     static func syncRequest(from sender: String, id question: UInt32 = 5) -> Balancer.Event {
-        .posted(DirectMessage(sender: sender, .syncRequest(question: question)).bytes)
+        .posted(DirectMessage(sender: sender, .syncRequest(id: question)).bytes)
     }
 
     /// A direct message from the node `name`: its daemon is leaving.
@@ -86,7 +86,7 @@ extension Rig {
             case .syncRequest, .metadata, .replyCheckReport, .replyCheckRequest, .offer: return []
             }
         }
-        return Dictionary(entries.map { ($0.address, $0.register) }) { $1 }
+        return Dictionary(entries.map { ($0.address, $0.record) }) { $1 }
     }
 
     /// The ID of the node's latest sync request, which a reply has to repeat.

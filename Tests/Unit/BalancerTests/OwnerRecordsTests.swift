@@ -18,7 +18,7 @@ import Wire
     private func read(_ bytes: [UInt8]) throws(WireError) -> [IPAddress: OwnerRecord] {
         var reader = ByteReader(bytes)
         return Dictionary(
-            uniqueKeysWithValues: try OwnerRecords.decode(from: &reader).map { ($0.address, $0.register) })
+            uniqueKeysWithValues: try OwnerRecords.decode(from: &reader).map { ($0.address, $0.record) })
     }
 
     @Test func ownerRecordsAreDecodedAndEncoded() throws {
@@ -41,7 +41,7 @@ import Wire
 
     @Test func manyRecordsAreSplitIntoPartsThatFitADatagram() throws {
         let addresses = (0..<2_000).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + UInt32($0))) }
-        let entries = addresses.map { (address: $0, register: OwnerRecord(epoch: 1, owner: "pi\($0.rawValue % 3)")) }
+        let entries = addresses.map { (address: $0, record: OwnerRecord(epoch: 1, owner: "pi\($0.rawValue % 3)")) }
         let parts = OwnerRecords.encode(entries, maximumBytes: DirectMessage.maximumRecordBytes)
         #expect(parts.allSatisfy { $0.count <= DirectMessage.maximumRecordBytes })
         let all = try parts.flatMap { try read($0) }
@@ -49,7 +49,7 @@ import Wire
     }
 
     @Test(arguments: [
-        (DirectMessage(sender: "pi1", .syncRequest(question: 0x0102_0304)), [6, 1, 3, 0x70, 0x69, 0x31, 1, 2, 3, 4]),
+        (DirectMessage(sender: "pi1", .syncRequest(id: 0x0102_0304)), [6, 1, 3, 0x70, 0x69, 0x31, 1, 2, 3, 4]),
         (DirectMessage(sender: "a", .ownerRecords([7, 8])), [4, 1, 1, 0x61, 7, 8]),
         (DirectMessage(sender: "a", .syncReply([9], to: 2)), [5, 1, 1, 0x61, 0, 0, 0, 2, 9]),
         (DirectMessage(sender: "a", .metadata([9])), [7, 1, 1, 0x61, 9]),

@@ -112,7 +112,7 @@ import Wire
             rig.send(Group.claims([address], by: "pi2", epoch: epoch))
             rig.pass(.milliseconds(10))
         }
-        let told = rig.posted.filter { $0.to == .group && $0.message.body != .syncRequest(question: rig.syncRequestID) }
+        let told = rig.posted.filter { $0.to == .group && $0.message.body != .syncRequest(id: rig.syncRequestID) }
         #expect(told.count <= 5)
     }
 

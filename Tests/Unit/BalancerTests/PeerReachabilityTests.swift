@@ -108,10 +108,10 @@ import Wire
         rig.send(.heartbeat(.silent("pi2", for: .milliseconds(262))))
         rig.send(.gossip(.answeredByStreamAlone("pi2")))
         rig.pass(.milliseconds(80))
-        #expect(rig.announcedAddresses == Set(addresses) && rig.node.ownAttributes.unheardNodes.isEmpty)
+        #expect(rig.announcedAddresses == Set(addresses) && rig.node.ownAttributes.unreachableNodes.isEmpty)
         rig.send(.heartbeat(.heard("pi2")))
         rig.pass(.seconds(1))
-        #expect(rig.announcedAddresses == Set(addresses) && rig.node.ownAttributes.unheardNodes.isEmpty)
+        #expect(rig.announcedAddresses == Set(addresses) && rig.node.ownAttributes.unreachableNodes.isEmpty)
     }
 
     /// pi2 gets no owner records from this node, so both decide between them by the order alone.
@@ -250,7 +250,7 @@ import Wire
     @Test(arguments: [Set([""]), ["pi2"], ["pi2", "pi3"]])
     func unreachablePeersRoundTripInTheNodeAttributes(unheard: Set<String>) {
         var presence = NodeAttributes("192.168.1.12/24,named")
-        presence.unheardNodes = unheard
+        presence.unreachableNodes = unheard
         #expect(NodeAttributes(presence.text) == presence)
         #expect(!presence.receivesGossip(from: "pi2") && presence.receivesGossip(from: "pi4") == (unheard != [""]))
     }

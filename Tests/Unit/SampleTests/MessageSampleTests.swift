@@ -165,7 +165,7 @@ import Wire
     private func registers(in bytes: [UInt8]) throws -> OwnerRecords.Entries {
         var reader = ByteReader(bytes)
         let entries = try OwnerRecords.decode(from: &reader)
-        #expect(Set(entries.map(\.register.owner)) == ["gooseberry"])
+        #expect(Set(entries.map(\.record.owner)) == ["gooseberry"])
         #expect(OwnerRecords.encode(entries, maximumBytes: .max) == [bytes])
         return entries
     }
@@ -223,7 +223,7 @@ import Wire
         #expect(senders.isSuperset(of: [missed, reported]) && silence < 60_000)
         // Nodes that compute different digests would ask each other for their registers for ever.
         var known = OwnerRecords()
-        for entry in try registers(in: bytes) { _ = known.merge(entry.register, for: entry.address) }
+        for entry in try registers(in: bytes) { _ = known.merge(entry.record, for: entry.address) }
         let digest = try #require(known.digests["gooseberry"])
         // A shared address counts twice: its owner also carries some of its clients.
         let count = release.owned.count + (release.isAtLeast("0.3") ? 1 : 0)

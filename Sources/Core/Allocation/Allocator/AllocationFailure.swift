@@ -9,12 +9,12 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     case notInPool(IPAddress, String)
     case otherNetwork(IPAddress, HostRange)
     case inUse(IPAddress, by: Assignee)
-    case barred(IPAddress, ReservedAddress)
+    case reservedAddress(IPAddress, ReservedAddress)
     case usedElsewhere(IPAddress, by: MACAddress)
     /// The router may forward a port of the Service at this address, for another Service.
     case forwarded(ForwardedPort)
     /// It is not known yet whether other hosts use these addresses.
-    case unproven([IPAddress])
+    case awaitingProbe([IPAddress])
     /// No DHCP server has leased an address of this pool to the Service yet. The leader requests it on this interface.
     case unleased(String, on: String?, isUnanswered: Bool)
     case unknownPool(String)
@@ -27,20 +27,20 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     /// `barred`: why each address of the pool is unusable; empty if Services have some of them.
     case exhausted(String?, [AddressFamily], barred: [AllocationFailure])
     /// One host replies to the probes of all free addresses.
-    case answeredByOne(MACAddress)
+    case proxyARP(MACAddress)
     /// Another Service has the address that this one has in its status, and had it first.
     case duplicate(IPAddress, of: ObjectKey)
     /// Another controller writes the Service's status.
     case foreignStatus
 
     /// How many of a pool's unusable addresses a message lists.
-    private static let barredLimit = 3
+    private static let listedReasonLimit = 3
 
     /// What is wrong and, unless the Service only has to wait, what would help.
     var description: String {
         switch self {
-        case .unproven, .unleased(_, on: _, isUnanswered: false): cause
-        default: "\(cause): \(cure)"
+        case .awaitingProbe, .unleased(_, on: _, isUnanswered: false): cause
+        default: "\(cause): \(remedy)"
         }
     }
 
@@ -55,7 +55,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     /// Whether the failure ends within seconds, so that a Service waits for the address that it prefers.
     var isTransient: Bool {
         switch self {
-        case .unproven: true
+        case .awaitingProbe: true
         case .forwarded(let port): !port.isStuck
         default: false
         }
@@ -73,15 +73,15 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         case .otherNetwork(let address, let hosts):
             hosts.network.map { "\(address) is not in \($0), the current network of \(hosts.interface)" }
                 ?? "\(address) is not in any current network of \(hosts.interface)"
-        case .inUse(let address, let occupant):
-            "\(address) is in use by \(occupant)"
-        case .barred(let address, let obstacle):
-            "\(address) is \(obstacle)"
-        case .usedElsewhere(let address, by: let station):
-            "\(address) is used by another host, \(station)"
+        case .inUse(let address, let assignee):
+            "\(address) is in use by \(assignee)"
+        case .reservedAddress(let address, let reserved):
+            "\(address) is \(reserved)"
+        case .usedElsewhere(let address, by: let mac):
+            "\(address) is used by another host, \(mac)"
         case .forwarded(let port):
             port.cause
-        case .unproven:
+        case .awaitingProbe:
             "lbd is checking whether another host uses the address, which takes some seconds"
         case .unleased(let pool, on: _, isUnanswered: false):
             "waiting for a DHCP lease for the pool \"\(pool)\""
@@ -104,22 +104,22 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "no \(families.words) address of the pool \"\(pool)\" can be used (\(Self.joinedCauses(of: barred)))"
         case .exhausted(nil, let families, _):
             "no free \(families.words) address in any pool with auto-assign"
-        case .answeredByOne(let station):
-            "the host \(station) answers ARP for every free address, probably by proxy ARP"
-        case .duplicate(let address, of: let elder):
-            "\(address) belongs to \"\(elder)\", which had it first"
+        case .proxyARP(let mac):
+            "the host \(mac) answers ARP for every free address, probably by proxy ARP"
+        case .duplicate(let address, of: let firstAssignee):
+            "\(address) belongs to \"\(firstAssignee)\", which had it first"
         case .foreignStatus:
             "another controller writes its status"
         }
     }
 
     private static func joinedCauses(of failures: [AllocationFailure]) -> String {
-        let rest = failures.count > barredLimit ? ["and \(failures.count - barredLimit) more"] : []
-        return (failures.prefix(barredLimit).map(\.cause) + rest).joined(separator: "; ")
+        let rest = failures.count > listedReasonLimit ? ["and \(failures.count - listedReasonLimit) more"] : []
+        return (failures.prefix(listedReasonLimit).map(\.cause) + rest).joined(separator: "; ")
     }
 
     /// What would help.
-    var cure: String {
+    var remedy: String {
         switch self {
         case .invalid(let error):
             error.cure
@@ -132,17 +132,17 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "request only addresses of that pool, or another pool"
         case .otherNetwork:
             "remove the request, so that the address follows the prefix"
-        case .inUse(_, let occupant):
-            occupant.cure
-        case .barred(_, .buggy):
+        case .inUse(_, let assignee):
+            assignee.cure
+        case .reservedAddress(_, .buggy):
             "turn that off, or request another address"
-        case .barred, .duplicate:
+        case .reservedAddress, .duplicate:
             "request another address"
         case .usedElsewhere:
             "give that host another address, or request another one"
         case .forwarded(let port):
             port.cure
-        case .unproven:
+        case .awaitingProbe:
             "check the leader's network link, and its journal"
         case .unleased:
             "check that the router's DHCP server is on and has a free address"
@@ -160,7 +160,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "add addresses, or delete a Service that you no longer need"
         case .exhausted:
             "add unused addresses to the pool"
-        case .answeredByOne:
+        case .proxyARP:
             "disable proxy ARP on that host, or set `addresses: {probe: false}` in lbd.yaml"
         case .foreignStatus:
             "stop the other load balancer, such as k3s's ServiceLB; the Service's Events say how"
@@ -169,16 +169,17 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
 
     /// The `cure` as `lbd doctor` prints it after the `cause`, for the Service `key`.
     func doctorAdvice(for key: ObjectKey) -> Advice {
-        let sentence = cure.prefix(1).uppercased() + cure.dropFirst()
+        let sentence = remedy.prefix(1).uppercased() + remedy.dropFirst()
         return switch self {
-        case .inUse(_, let occupant) where !occupant.finalizers.isEmpty:
+        case .inUse(_, let assignee) where !assignee.finalizers.isEmpty:
             Advice(sentence)
         case .forwarded:
             Advice(sentence)
-        case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .barred, .duplicate, .usedElsewhere, .unknownPool,
+        case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .reservedAddress, .duplicate, .usedElsewhere,
+            .unknownPool,
             .noPool:
             Advice("\(sentence):", key.kubectlServiceCommand("edit"))
-        case .unproven:
+        case .awaitingProbe:
             Advice("\(sentence):", "journalctl -u lbd")
         case .foreignStatus:
             Advice("\(sentence):", key.kubectlServiceCommand("describe"))
@@ -188,7 +189,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             Advice("Turn on IPv6 router advertisements in the router, or give the pool a fixed range.")
         case .notForService, .outOfReach, .exhausted:
             Advice("\(sentence): see man lbd-pools.yaml.")
-        case .answeredByOne:
+        case .proxyARP:
             Advice("\(sentence).")
         }
     }

@@ -15,11 +15,11 @@ extension Allocator {
             do throws(AllocationFailure) {
                 try checkAssignable(address, for: request, of: key)
             } catch {
-                guard case .unproven = error else { throw error }
+                guard case .awaitingProbe = error else { throw error }
                 unproven.append(address)
             }
         }
-        guard unproven.isEmpty else { throw .unproven(unproven) }
+        guard unproven.isEmpty else { throw .awaitingProbe(unproven) }
         let given = kept + request.addresses.filter { asked in !kept.contains { $0.family == asked.family } }
         if let first = given.first, let index = pools.pools.firstIndex(where: { $0.contains(first) }) {
             if let stray = given.first(where: { !pools.pools[index].contains($0) }) {
@@ -60,7 +60,7 @@ extension Allocator {
                 found = try chooseAddresses(inPoolAt: index, for: request, keeping: [], of: key)
             } catch {
                 switch error {
-                case .unproven, .unleased(_, on: _, isUnanswered: false): throw error
+                case .awaitingProbe, .unleased(_, on: _, isUnanswered: false): throw error
                 case .forwarded where error.isTransient: throw error
                 case .unleased, .forwarded: awaited = awaited ?? error
                 case .noNetwork: networkless = networkless ?? error
@@ -85,7 +85,7 @@ extension Allocator {
         if let awaited { throw awaited }
         if let networkless { throw networkless }
         if let outOfReach, !isReached { throw outOfReach }
-        if hasFamilies, let proxy = conflictDetection.proxyARPHost { throw .answeredByOne(proxy) }
+        if hasFamilies, let proxy = conflictDetection.proxyARPHost { throw .proxyARP(proxy) }
         if let unusable, !isFull { throw unusable }
         throw hasFamilies ? .exhausted(nil, request.families, barred: []) : closed ?? .noPool(request.families)
     }
@@ -117,7 +117,7 @@ extension Allocator {
             }
         }
         // If a family that is needed has no address left, a probe for the other family would not help.
-        guard unproven.isEmpty || !lacking.isEmpty && !request.isSecondOptional else { throw .unproven(unproven) }
+        guard unproven.isEmpty || !lacking.isEmpty && !request.isSecondOptional else { throw .awaitingProbe(unproven) }
         guard lacking.isEmpty || request.isSecondOptional && !found.isEmpty else {
             let pool = pools.pools[index]
             if lacking.contains(.ipv6), let hosts = pool.hosts.first(where: { $0.network == nil }) {
@@ -128,7 +128,7 @@ extension Allocator {
             }) {
                 throw .outOfReach(range.description, pool: pool.name)
             }
-            if let proxy = conflictDetection.proxyARPHost { throw .answeredByOne(proxy) }
+            if let proxy = conflictDetection.proxyARPHost { throw .proxyARP(proxy) }
             for family in lacking {
                 let reasons = unusableAddressReasons(inPoolAt: index, of: family)
                 guard reasons.isEmpty else { throw .exhausted(pool.name, [family], barred: reasons) }
@@ -142,16 +142,18 @@ extension Allocator {
     private func unusableAddressReasons(inPoolAt index: Int, of family: AddressFamily) -> [AllocationFailure] {
         let pool = pools.pools[index]
         let reserved = book.reservedAddresses.entries(in: pool).filter { $0.address.family == family }
-        let held = reserved.count { $0.obstacle.forcesReassignment && !book.assignees(of: $0.address).isEmpty }
+        let held = reserved.count { $0.reason.forcesReassignment && !book.assignees(of: $0.address).isEmpty }
         guard book.usedCounts[index][family] == held else { return [] }
         let used = conflictDetection.usedByOtherHosts.filter {
             $0.address.family == family && pool.contains($0.address) && book.reservedAddresses[$0.address] == nil
         }
         // Only the ends are checked for .0 and .255: a range with one in its middle has enough other reasons.
         let ends = pool.ranges.filter { $0.family == family }.flatMap { [$0.first, $0.last] }
-        var reasons: [AllocationFailure] = reserved.map { .barred($0.address, $0.obstacle) }
-        reasons += used.map { .usedElsewhere($0.address, by: $0.station) }
-        reasons += Set(ends).filter { !pool.canAssign($0) }.sorted().map { .barred($0, .buggy(pool: pool.name)) }
+        var reasons: [AllocationFailure] = reserved.map { .reservedAddress($0.address, $0.reason) }
+        reasons += used.map { .usedElsewhere($0.address, by: $0.macAddress) }
+        reasons += Set(ends).filter { !pool.canAssign($0) }.sorted().map {
+            .reservedAddress($0, .buggy(pool: pool.name))
+        }
         return reasons
     }
 
@@ -160,7 +162,7 @@ extension Allocator {
         if let hosts = pools.hostRangeIfDeprecated(for: address) { throw .otherNetwork(address, hosts) }
         let pool: Pool = try request.pool(for: address, in: pools)
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
-        if let reserved = book.reservedAddresses[address] { throw .barred(address, reserved) }
+        if let reserved = book.reservedAddresses[address] { throw .reservedAddress(address, reserved) }
         if let assignee = book.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
             ?? assignments.swaps.reservations.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
         {
@@ -178,7 +180,7 @@ extension Allocator {
         if let macAddress = conflictDetection.conflictingHost(of: address) {
             throw .usedElsewhere(address, by: macAddress)
         }
-        throw .unproven([address])
+        throw .awaitingProbe([address])
     }
 
     /// The addresses that the Service `key` had before and may have again, for the families of `request` that are not

@@ -167,7 +167,7 @@ extension Allocator {
     /// Returns whether `failure` only means a wait for a DHCP lease or for probes. Such probes get priority.
     private mutating func requestProbesIfWaiting(after failure: AllocationFailure) -> Bool {
         if case .unleased(_, on: _, let isUnanswered) = failure { return !isUnanswered }
-        guard case .unproven(let addresses) = failure else { return false }
+        guard case .awaitingProbe(let addresses) = failure else { return false }
         for address in addresses { conflictDetection.requestPriorityProbe(for: address) }
         return true
     }

@@ -36,7 +36,7 @@ extension Allocator {
         guard request.addresses.isEmpty else { return found }
         let awaited = assignments.awaitingSharers.values.filter { $0.sharing.isCompatible(with: request.sharing) }
             .flatMap(\.addresses).filter { fits($0, kept + found) }
-        guard awaited.isEmpty else { throw .unproven(awaited.sorted()) }
+        guard awaited.isEmpty else { throw .awaitingProbe(awaited.sorted()) }
         return found
     }
 

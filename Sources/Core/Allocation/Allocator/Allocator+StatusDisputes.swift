@@ -56,9 +56,9 @@ extension Allocator {
     /// Reports that `service` gets another address because its own is reserved, such as a node's or the gateway's.
     private mutating func reportReservedAddressConflict(of service: Service, in turn: inout Turn) {
         for address in service.ingressAddresses {
-            guard let obstacle = book.reservedAddresses[address], obstacle.forcesReassignment else { continue }
+            guard let reserved = book.reservedAddresses[address], reserved.forcesReassignment else { continue }
             let key = service.metadata.key
-            let text = "\(address) is \(obstacle): \"\(key)\" gets another address"
+            let text = "\(address) is \(reserved): \"\(key)\" gets another address"
             guard assignments.failures.updateValue(text, forKey: key) != text else { return }
             turn.log(.warning, .addressBarred, text, service: key, address: address)
             return turn.recordEvent(for: service, .warning, "AddressConflict", text)

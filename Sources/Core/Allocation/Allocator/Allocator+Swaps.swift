@@ -68,7 +68,7 @@ extension Allocator {
 
     /// Stages a status for `service` without `addresses`. It keeps an address of the other family.
     private mutating func releaseForSwap(
-        _ addresses: [IPAddress], of service: Service, to heir: ObjectKey, in turn: inout Turn
+        _ addresses: [IPAddress], of service: Service, to successor: ObjectKey, in turn: inout Turn
     ) {
         let key = service.metadata.key
         let held = assignmentState(of: service).addresses
@@ -76,7 +76,7 @@ extension Allocator {
         assignments.swaps.removeWaitingService(key)
         stageStatusWrite(held.filter { !addresses.contains($0) }, news: [], to: service)
         let released = held.filter(addresses.contains).map(\.description).joined(separator: ", ")
-        let text = "\"\(key)\" releases \(released) to \"\(heir)\", so that they can swap addresses"
+        let text = "\"\(key)\" releases \(released) to \"\(successor)\", so that they can swap addresses"
         turn.log(.info, .addressFreed, text, service: key)
         turn.recordEvent(for: service, .normal, "SwappingAddresses", text)
     }
@@ -183,7 +183,7 @@ extension Allocator {
                 _ = book.reserve(move.target, for: move.key, sharing: move.request.sharing)
                 return move
             } catch {
-                guard case .unproven(let addresses) = error else { return nil }
+                guard case .awaitingProbe(let addresses) = error else { return nil }
                 move.unproven += addresses
                 for address in addresses { conflictDetection.markReleasedAsFree(address, at: .zero) }
             }

@@ -84,7 +84,7 @@ package struct ConflictDetection: Sendable {
     }
 
     /// All addresses that other hosts have, ascending.
-    var usedByOtherHosts: [(address: IPAddress, station: MACAddress)] {
+    var usedByOtherHosts: [(address: IPAddress, macAddress: MACAddress)] {
         results.keys.sorted().compactMap { address in conflictingHost(of: address).map { (address, $0) } }
     }
 

@@ -7,7 +7,7 @@ extension Request {
     func pool(for address: IPAddress, in pools: Pools) throws(AllocationFailure) -> Pool {
         guard let holder = pools.pool(holding: address) else {
             if let pool = pools.pools.first(where: { $0.ranges.contains { $0.contains(address) } }) {
-                throw .barred(address, .buggy(pool: pool.name))
+                throw .reservedAddress(address, .buggy(pool: pool.name))
             }
             throw .inNoPool(address, isLeasing: address.family == .ipv4 && pools.pools.contains(where: \.isLeased))
         }

@@ -3,7 +3,7 @@ import Wire
 
 /// Why a Service's request is not valid.
 enum RequestError: Error, Hashable {
-    case twoWishes(String, String)
+    case fieldAndAnnotation(String, String)
     case badAddress(String)
     case tooManyAddresses(String)
     case wrongFamily(String, [AddressFamily])
@@ -11,7 +11,7 @@ enum RequestError: Error, Hashable {
     /// What is wrong.
     var cause: String {
         switch self {
-        case .twoWishes(let field, let annotation):
+        case .fieldAndAnnotation(let field, let annotation):
             "spec.loadBalancerIP asks for \(field) and the annotation loadBalancerIPs for \(annotation)"
         case .badAddress(let text):
             "\"\(text)\" is not an IP address"
@@ -25,7 +25,7 @@ enum RequestError: Error, Hashable {
     /// What would help.
     var cure: String {
         switch self {
-        case .twoWishes: "use one of them"
+        case .fieldAndAnnotation: "use one of them"
         case .badAddress: "correct spec.loadBalancerIP or the annotation loadBalancerIPs"
         case .tooManyAddresses: "keep one of each family, and create a Service for each other address"
         case .wrongFamily: "check the Service's spec.ipFamilies"
@@ -100,7 +100,7 @@ struct Request: Hashable {
         for text in [field, annotation].compactMap({ $0 }) {
             let named = try parseAddresses(text)
             guard addresses.allSatisfy({ old in named.allSatisfy { $0.family != old.family || $0 == old } }) else {
-                throw .twoWishes(field ?? "", annotation ?? "")
+                throw .fieldAndAnnotation(field ?? "", annotation ?? "")
             }
             addresses += named.filter { !addresses.contains($0) }
         }

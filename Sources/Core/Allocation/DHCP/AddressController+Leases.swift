@@ -3,7 +3,7 @@ import DHCP
 import KubeWatch
 import Wire
 
-/// What the DHCP server's word means for an address that another host uses too.
+/// What the DHCP server's reply means for an address that another host uses too.
 package enum LeaseVerdict: Sendable {
     /// It is ours, or not leased at all: layer 2 may defend it.
     case ours
@@ -23,8 +23,8 @@ package enum LeaseRequest: Sendable {
 
 /// Which DHCP leases this node renews, and what follows if other hosts use their addresses: see `DHCPLeases`.
 extension AddressController {
-    /// A leased address about which the DHCP server has answered, or has not in time.
-    package typealias EndedDispute = (address: IPAddress, station: MACAddress?, isConfirmed: Bool)
+    /// A leased address about which the DHCP server has replied, or has not in time.
+    package typealias EndedDispute = (address: IPAddress, macAddress: MACAddress?, isConfirmed: Bool)
 
     /// The Service that every cluster has from its first hour. Its uid tells one cluster from another.
     private static let apiService = ObjectKey(namespace: "default", name: "kubernetes")
@@ -188,7 +188,7 @@ extension AddressController {
     ) -> LeaseRequest? {
         let address = dispute.address
         guard !allocator.dhcpLeases.isRefusedOrReplaced(address) else { return nil }
-        guard isWithdrawn else { return dispute.station.map(LeaseRequest.defend) }
+        guard isWithdrawn else { return dispute.macAddress.map(LeaseRequest.defend) }
         guard dispute.isConfirmed, allocator.isLeader, let pool = dhcpPool(of: address) else { return nil }
         guard state.settings.withdraws else {
             let text = "the DHCP server confirms the lease of \(address): it is announced again"

@@ -57,7 +57,7 @@ struct LeaseDisputes {
 
     /// Returns, once each and ascending, the addresses that the router has confirmed or not replied about in time.
     mutating func drainResolvedDisputes(at now: Instant) -> [(
-        address: IPAddress, station: MACAddress?, isConfirmed: Bool
+        address: IPAddress, macAddress: MACAddress?, isConfirmed: Bool
     )] {
         guard !disputes.isEmpty else { return [] }
         let settled = disputes.filter { $0.value.openUntil.map { $0 <= now } ?? false }.sorted { $0.key < $1.key }

@@ -99,7 +99,7 @@ struct ActivePools {
     /// Stores a configuration that was read. Returns whether to call `adoptOrRefusePending` now. Custom resources wait
     /// while MetalLB serves them without lbd, unless they were taken over before.
     mutating func setPending(
-        _ pools: Pools, from source: PoolsSource, mistakes: [PoolsProblem] = [], isMetalLBServing: Bool = false
+        _ pools: Pools, from source: PoolsSource, problems mistakes: [PoolsProblem] = [], isMetalLBServing: Bool = false
     ) -> Bool {
         let new = PoolsConfig(pools: pools, source: source, problems: mistakes)
         switch source {
@@ -140,7 +140,7 @@ struct ActivePools {
         let until = deferredUntil
         self.deferredResources = nil
         deferredUntil = nil
-        guard let until else { return setPending(deferred.pools, from: deferred.source, mistakes: deferred.problems) }
+        guard let until else { return setPending(deferred.pools, from: deferred.source, problems: deferred.problems) }
         guard now < until else { return false }
         pending = deferred
         blockingService = nil

@@ -24,7 +24,7 @@ extension AddressController {
     private static let takeoverTime = Duration.seconds(60)
 
     /// A Service, what it has, and what it asks for; nil if that is not valid.
-    private typealias Case = (service: Service, standing: AssignmentState, request: Request?)
+    private typealias Case = (service: Service, assignment: AssignmentState, request: Request?)
 
     /// The status of each Service that lbd serves, ascending. `waitTime` says how long one has been without an address.
     package func assignmentStatuses(
@@ -44,24 +44,24 @@ extension AddressController {
             // Only the leader knows that it leaves a status to another controller. On the other nodes the trial ends
             // with a wait for a lease or a probe.
             switch failure {
-            case .unproven, .unleased(_, on: _, isUnanswered: false):
-                if one.standing == .foreign, !isNew { failure = nil }
+            case .awaitingProbe, .unleased(_, on: _, isUnanswered: false):
+                if one.assignment == .foreign, !isNew { failure = nil }
             default: break
             }
             let problem = reservedAddressProblem(of: one.service) ?? assignmentProblem(of: one, failure)
-            let outage = (one.standing.addresses.isEmpty ? problem : nil).flatMap {
+            let outage = (one.assignment.addresses.isEmpty ? problem : nil).flatMap {
                 unassignedOutage(
                     of: one.service, failure, problem: $0, isNew: isNew, isMetalLBAnnouncing: isMetalLBAnnouncing)
             }
             return AssignmentStatus(
-                service: one.service, assigned: one.standing.assigned, problem: problem, outage: outage,
+                service: one.service, assigned: one.assignment.assigned, problem: problem, outage: outage,
                 warning: one.service.ignoredSettingWarnings(for: one.request).first)
         }
     }
 
     /// Whether the Service has what it asks for, and has it alone.
     private func isSatisfied(_ one: Case) -> Bool {
-        guard case .holds(let holdings) = one.standing, holdings.former.isEmpty, holdings.gone.isEmpty,
+        guard case .holds(let holdings) = one.assignment, holdings.former.isEmpty, holdings.gone.isEmpty,
             one.request?.isSatisfied(by: holdings.current, in: allocator.pools) == true
         else { return false }
         return holdings.current.allSatisfy {
@@ -72,8 +72,8 @@ extension AddressController {
     /// Says that a node or a gateway has an address of `service` too.
     private func reservedAddressProblem(of service: Service) -> String? {
         for address in service.ingressAddresses {
-            if let obstacle = allocator.book.reservedAddresses[address], obstacle.isMisconfiguration {
-                return "\(address) is \(obstacle)"
+            if let reserved = allocator.book.reservedAddresses[address], reserved.isMisconfiguration {
+                return "\(address) is \(reserved)"
             }
         }
         return nil
@@ -82,15 +82,15 @@ extension AddressController {
     /// Why the Service has no address, or not what it asks for; `reason` is that of the last decision about it.
     private func assignmentProblem(of one: Case, _ reason: AllocationFailure?) -> String? {
         guard allocator.hasPools else { return "there are no pools yet" }
-        let (service, standing) = (one.service, one.standing)
+        let (service, assignment) = (one.service, one.assignment)
         // Another node is in the address's network, though this one is not.
-        if standing.assigned.gone.contains(where: allocator.hasLiveNodeInNetwork) { return nil }
-        if standing == .vacant, service.isBeingDeleted { return "it is being deleted" }
+        if assignment.assigned.gone.contains(where: allocator.hasLiveNodeInNetwork) { return nil }
+        if assignment == .vacant, service.isBeingDeleted { return "it is being deleted" }
         if let reason { return reason.description }
-        if standing == .foreign {
+        if assignment == .foreign {
             return "lbd did not assign its address: another controller did, or its pool was removed"
         }
-        if let request = one.request, request.isSatisfied(by: standing.assigned.current, in: allocator.pools) {
+        if let request = one.request, request.isSatisfied(by: assignment.assigned.current, in: allocator.pools) {
             return nil
         }
         if allocator.isYielding, let controller = allocator.metalLB.controller {
@@ -107,7 +107,7 @@ extension AddressController {
         of service: Service, _ reason: AllocationFailure?, problem: String, isNew: Bool, isMetalLBAnnouncing: Bool
     ) -> Overview.Outage? {
         let key = service.metadata.key
-        // The advice has the cure.
+        // The advice has the remedy.
         let cause = reason.flatMap { $0.description == problem ? $0.cause : nil } ?? problem
         if !service.ingress.isEmpty {
             guard !allocator.isYielding, !isMetalLBAnnouncing else { return nil }

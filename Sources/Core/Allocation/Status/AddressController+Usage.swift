@@ -37,8 +37,7 @@ extension AddressController {
         return problems + allocator.problems
     }
 
-    /// How full the pools are, in the order of the configuration. Empty unless this node is the leader, so that
-    /// only one node reports it.
+    /// How full the pools are, in configuration order. Empty except on the leader, so that only one node reports it.
     package var poolStatuses: [(name: String, status: PoolStatus)] {
         guard allocator.isLeader else { return [] }
         let book = allocator.book

@@ -44,9 +44,9 @@ extension StatusReporter {
     /// node knows. `down` are the `downNodes`.
     func unservedReason(of service: Service, at shown: Overview.Address, down: Set<String>) -> UnservedReason? {
         let isAnnounced = shown.owner != nil || !shown.advertisers.isEmpty
-        guard state.lifecycle.isCurrent else { return isAnnounced ? nil : .unheard }
+        guard state.lifecycle.isCurrent else { return isAnnounced ? nil : .clusterNotLoaded }
         guard let address = IPAddress(shown.address) else { return nil }
-        guard !layer2.isWithdrawn(address) else { return .contested }
+        guard !layer2.isWithdrawn(address) else { return .addressConflict }
         let key = service.metadata.key
         let own: TrafficNodes
         do throws(UnservedReason) {

@@ -63,7 +63,7 @@ extension StatusReporter {
             return Overview.Service(
                 namespace: key.namespace, name: key.name,
                 addresses: addresses.sorted().map { addressOverview($0, at: now) }, readyEndpoints: 0,
-                problem: isWithdrawn ? UnservedReason.contested.description : nil)
+                problem: isWithdrawn ? UnservedReason.addressConflict.description : nil)
         }
     }
 

@@ -7,9 +7,9 @@ extension UnservedReason {
         let anyNode = key.kubectlServiceCommand("patch") + #" -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'"#
         let selector = service.selector.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: ",")
         return switch self {
-        case .unheard:
+        case .clusterNotLoaded:
             Advice("Check the connection to the API server.")
-        case .contested:
+        case .addressConflict:
             Advice("Give the other host another address. The history has its MAC address:", "sudo lbd status --history")
         case .noEndpoint where selector.isEmpty:
             Advice(
@@ -33,13 +33,13 @@ extension UnservedReason {
             Advice("Create an L2Advertisement or a BGPAdvertisement for the pool: see man lbd-pools.yaml.")
         case .notAdvertised:
             Advice("Correct the advertisement. To list them:", "kubectl get l2advertisements -A -o yaml")
-        case .noNeighbour(among: .everywhere):
+        case .noNodeInSubnet(among: .everywhere):
             Advice("Use a pool in the nodes' subnet, or name an interface under interfaces.include in lbd.yaml.")
-        case .noSpeaker(among: .everywhere):
+        case .noNodeWithBGPPeer(among: .everywhere):
             Advice("Check the selectors of the BGP peers and advertisements: see man lbd-pools.yaml.")
-        case .noNeighbour, .noSpeaker, .ownerWithoutEndpoint:
+        case .noNodeInSubnet, .noNodeWithBGPPeer, .ownerWithoutEndpoint:
             Advice("Run a pod on a node that can announce the address, or let any node announce the Service:", anyNode)
-        case .barred(let nodes):
+        case .allIneligible(let nodes):
             nodes.first.map { $0.reason.advice(for: $0.node) } ?? Advice("Check the nodes:", "kubectl get nodes")
         }
     }

@@ -27,16 +27,16 @@ package struct APIClient: Sendable {
         case .deleted(.lease, let key): featureLeases.updateCachedLease(nil, at: key, in: &turn)
         case .upserted(.secret): gossipSecret.markPresent()
         case .deleted(.secret, _): gossipSecret.handleDeletion(at: turn.now)
-        case .synced(let kind): handleWatchSynced(kind, isAnswered: cluster.areNeededKindsAnswered, in: &turn)
+        case .synced(let kind): handleWatchSynced(kind, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
         case .interrupted(let kind, let reason): handleWatchInterrupted(kind, reason: reason, at: turn.now)
         case .forbidden(let kind, let message):
-            handleReadForbidden(kind, message: message, isAnswered: cluster.areNeededKindsAnswered, in: &turn)
+            handleReadForbidden(kind, message: message, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
         case .upserted, .deleted: break
         }
     }
 
     /// Handles a complete list of `kind`. `isAnswered` says whether the server has responded for every needed kind.
-    mutating func handleWatchSynced(_ kind: Kind, isAnswered: Bool, in turn: inout Turn) {
+    mutating func handleWatchSynced(_ kind: Kind, haveAllResponded isAnswered: Bool, in turn: inout Turn) {
         if kind == .secret { gossipSecret.scheduleCreationIfMissing(at: turn.now) }
         refusals.clearReadRefusal(of: kind, at: turn.now)
         if isAnswered { markServerReachable(in: &turn) }
@@ -56,7 +56,9 @@ package struct APIClient: Sendable {
     }
 
     /// Handles a refusal to let this daemon read `kind`, which also shows that the server is reachable.
-    mutating func handleReadForbidden(_ kind: Kind, message: String, isAnswered: Bool, in turn: inout Turn) {
+    mutating func handleReadForbidden(
+        _ kind: Kind, message: String, haveAllResponded isAnswered: Bool, in turn: inout Turn
+    ) {
         serverStartup.recordRefusal(at: turn.now)
         if isAnswered { markServerReachable(in: &turn) }
         // lbd can do without routes.

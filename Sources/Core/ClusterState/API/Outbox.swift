@@ -70,6 +70,7 @@ package struct Outbox: Sendable {
         return oldest.map { ($0.key, $0.sentAt) }
     }
 
+    /// Emits `write`, and tracks it as in flight until its outcome arrives.
     package mutating func send(_ write: Write, for purpose: RequestPurpose, in turn: inout Turn) {
         turn.emit(.write(addInFlightWrite(purpose, write, at: turn.now), write))
     }
@@ -122,6 +123,7 @@ extension Outbox {
 }
 
 extension Outcome {
+    /// Whether the write has succeeded.
     package var isDone: Bool {
         if case .done = self { true } else { false }
     }

@@ -7,7 +7,7 @@ public struct PeerPaths: Hashable, Sendable {
     /// What certain BGPPeers get, by their names.
     public var named: [String: Path]
 
-    /// These paths.
+    /// The paths for the `named` peers, and one for all `others`.
     public init(_ others: Path?, named: [String: Path] = [:]) {
         self.others = others
         self.named = named
@@ -16,6 +16,6 @@ public struct PeerPaths: Hashable, Sendable {
     /// What `peer` gets; nil for nothing.
     public func path(for peer: Peer) -> Path? { peer.resourceName.flatMap { named[$0] } ?? others }
 
-    /// The same while the node drains.
+    /// The paths to advertise while the node drains.
     package var draining: PeerPaths { PeerPaths(others?.draining, named: named.mapValues(\.draining)) }
 }

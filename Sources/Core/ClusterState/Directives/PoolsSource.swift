@@ -4,10 +4,10 @@ public import KubeWatch
 public enum PoolsSource: Hashable, Sendable {
     /// `pools.yaml` on this node.
     case file
-    /// The cluster's ConfigMap: its metadata, and the text of its `config` key as it stands.
+    /// The cluster's ConfigMap: its metadata, and the text of its `config` key, unchanged.
     case configMap(ObjectMeta, text: String)
     /// MetalLB's custom resources in the cluster, and the text of their mirror. `about` are the IPAddressPools; if the
-    /// resources are not valid, the first that is not. In `Directive.mirror`, `beside` are the other pools in force.
+    /// resources are not valid, the first that is not. In `Directive.mirror`, `beside` are the other active pools.
     case resources(text: String, about: [ResourceReference] = [], beside: [Pool] = [])
 
     /// The text for the mirror; nil for the file.

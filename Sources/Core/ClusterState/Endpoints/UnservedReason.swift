@@ -1,9 +1,9 @@
 /// Why no node announces an address of a Service, as the election has found.
 package enum UnservedReason: Error, Hashable, CustomStringConvertible {
     /// The lists of the API server are not complete yet.
-    case unheard
+    case clusterNotLoaded
     /// Another host uses the address too.
-    case contested
+    case addressConflict
     /// No endpoint serves.
     case noEndpoint
     /// Only the endpoints' nodes may announce, and no endpoint names its node.
@@ -24,11 +24,11 @@ package enum UnservedReason: Error, Hashable, CustomStringConvertible {
     case notAdvertised
     /// No live node of these is in the address's network. Where the Service's traffic is local, they are the nodes with
     /// an endpoint.
-    case noNeighbour(among: TrafficNodes)
+    case noNodeInSubnet(among: TrafficNodes)
     /// The same for nodes with a peer.
-    case noSpeaker(among: TrafficNodes)
+    case noNodeWithBGPPeer(among: TrafficNodes)
     /// There are live nodes that could announce it, but all are ineligible. Ascending by name; never empty.
-    case barred([IneligibleNode])
+    case allIneligible([IneligibleNode])
 
     /// A node that may not announce, and why.
     package struct IneligibleNode: Hashable, Sendable {
@@ -44,8 +44,8 @@ package enum UnservedReason: Error, Hashable, CustomStringConvertible {
     /// The reason, as messages give it after the Service's name.
     package var description: String {
         switch self {
-        case .unheard: "lbd is still loading the cluster's state from the API server"
-        case .contested: "another host also uses the address, so no node announces it until the conflict ends"
+        case .clusterNotLoaded: "lbd is still loading the cluster's state from the API server"
+        case .addressConflict: "another host also uses the address, so no node announces it until the conflict ends"
         case .noEndpoint: "it has no ready endpoint"
         case .noEndpointNode: "\(Self.local), but none of its endpoints has a nodeName"
         case .nodesDown(let nodes): Overview.Outage(nodesDown: nodes).cause
@@ -59,13 +59,13 @@ package enum UnservedReason: Error, Hashable, CustomStringConvertible {
         case .notAdvertised:
             "no L2Advertisement of its pool selects both this Service and an eligible node: check nodeSelectors, "
                 + "interfaces and serviceSelectors"
-        case .noNeighbour(among: .everywhere): "no live node is in the address's subnet"
-        case .noNeighbour(among: .only(let nodes)):
+        case .noNodeInSubnet(among: .everywhere): "no live node is in the address's subnet"
+        case .noNodeInSubnet(among: .only(let nodes)):
             "\(Self.local), but no live node in the address's subnet has an endpoint: they are on \(nodes.nodeListText)"
-        case .noSpeaker(among: .everywhere): "no live node has a BGP peer"
-        case .noSpeaker(among: .only(let nodes)):
+        case .noNodeWithBGPPeer(among: .everywhere): "no live node has a BGP peer"
+        case .noNodeWithBGPPeer(among: .only(let nodes)):
             "\(Self.local), but no live node with a BGP peer has an endpoint: they are on \(nodes.nodeListText)"
-        case .barred(let nodes):
+        case .allIneligible(let nodes):
             nodes.prefix(3).map { "node \"\($0.node)\" may not announce it: \($0.reason)" }.joined(separator: "; ")
         }
     }

@@ -130,7 +130,7 @@ struct AddressConflicts {
     }
 
     /// The lowest address that another host announces too.
-    var firstConflict: (address: IPAddress, station: MACAddress)? {
+    var firstConflict: (address: IPAddress, macAddress: MACAddress)? {
         states.keys.compactMap { address in activeConflict(on: address)?.user.map { (address, $0) } }.min {
             $0.0 < $1.0
         }

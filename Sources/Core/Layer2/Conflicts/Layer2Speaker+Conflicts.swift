@@ -77,7 +77,7 @@ extension Layer2Speaker {
         switch report {
         case .seen(_, by: let host):
             if isAnnouncing(address) {
-                announcer.shares.recordConflictingClaim(to: address, by: host, isAnswering: false, in: &turn)
+                announcer.shares.recordConflictingClaim(to: address, by: host, isReplying: false, in: &turn)
             }
             guard state.settings.probes, isAnyRelevant([report], state, allocation) else { return ([], nil) }
             return (identifyHost(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
@@ -104,7 +104,7 @@ extension Layer2Speaker {
         return ([], nil)
     }
 
-    // MARK: Who has claimed an address
+    // MARK: Identifying conflicting hosts
 
     /// Finds out whether a host that has claimed an address is a node of this cluster, by probing the nodes' own
     /// addresses. Returns the conflicts whose hosts are identified by now.

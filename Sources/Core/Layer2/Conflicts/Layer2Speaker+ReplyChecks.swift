@@ -114,7 +114,7 @@ extension Layer2Speaker {
         case .conflict(let host):
             // A node that is not known here yet gets a share node's MAC address, like any client.
             guard !isShared(address) || result.macAddresses.count > 1 else { break }
-            announcer.shares.recordConflictingClaim(to: address, by: host, isAnswering: true, in: &turn)
+            announcer.shares.recordConflictingClaim(to: address, by: host, isReplying: true, in: &turn)
             guard conflicts.recordConflict(on: address, with: host, at: turn.now) else { break }
             return identifyHost(
                 .init(address: address, macAddress: host, isReportedByPeer: true), state, nodes, in: &turn)

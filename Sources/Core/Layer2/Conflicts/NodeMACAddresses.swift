@@ -47,7 +47,7 @@ package struct NodeMACAddresses: Sendable {
     /// send now, ascending, and the results that are known already.
     mutating func startIdentifying(
         _ suspect: Suspect, resolving requests: [ScopedAddress], at now: Instant
-    ) -> (questions: [ScopedAddress], verdicts: [Identification]) {
+    ) -> (requests: [ScopedAddress], results: [Identification]) {
         nodes = nodes.filter { $0.value.at.duration(to: now) <= Self.validity }
         if let node = nodes[suspect.macAddress] { return ([], [Identification(suspect: suspect, node: node.address)]) }
         if !suspects.contains(suspect), suspects.count < Self.limit { suspects.append(suspect) }

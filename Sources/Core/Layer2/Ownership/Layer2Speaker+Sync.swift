@@ -17,7 +17,7 @@ package struct ReceivedOwnerRecords: Sendable {
     }
 
     /// Whether the sender says that it owns an address.
-    package var hasClaimBySender: Bool { entries.contains { $0.register.owner == sender } }
+    package var hasClaimBySender: Bool { entries.contains { $0.record.owner == sender } }
 }
 
 /// How the nodes agree on the owners: they exchange owner records, and a node that may have missed some asks for all.
@@ -48,7 +48,7 @@ extension Layer2Speaker {
         let isContested = ownership.handleReceivedRecords(
             records.entries, from: records.sender, isAnnouncing: { announcer.current[$0] != nil }, in: &turn)
         // The clients must learn the right node. After a partition that is not decided yet.
-        if isContested, !records.entries.contains(where: { nodes.hosts.mayHaveClaimsRejected(by: $0.register.owner) }) {
+        if isContested, !records.entries.contains(where: { nodes.hosts.mayHaveClaimsRejected(by: $0.record.owner) }) {
             turn.emit(.network(.announceAll))
         }
     }

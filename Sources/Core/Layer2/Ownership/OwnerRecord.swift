@@ -26,7 +26,7 @@ struct OwnerRecord: Hashable {
     /// arrives first.
     func wins(over other: OwnerRecord, for address: IPAddress, _ mutations: Mutation = []) -> Bool {
         guard epoch == other.epoch else { return (epoch > other.epoch) != mutations.contains(.prefersEarlier) }
-        guard owner != other.owner, !mutations.contains(.prefersFirstHeard) else { return false }
+        guard owner != other.owner, !mutations.contains(.prefersFirstReceived) else { return false }
         return Election.sortedByHash([owner, other.owner], for: address.description).first == owner
     }
 }

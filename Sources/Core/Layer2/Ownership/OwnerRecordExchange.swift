@@ -97,7 +97,7 @@ struct OwnerRecordExchange {
     /// held nothing new. If it did not reply, the request may have been lost.
     func requestRecords(from name: String, requestID: UInt32, in turn: inout Turn) {
         if let last = lastReplyWithoutNews[name], last.duration(to: turn.now) < Self.requestCooldown { return }
-        sendMessage(.syncRequest(question: requestID), to: .member(name), in: &turn)
+        sendMessage(.syncRequest(id: requestID), to: .member(name), in: &turn)
     }
 
     /// Starts or ends the pause in requests to the node `name`. Only merging its reply shows whether that had news.

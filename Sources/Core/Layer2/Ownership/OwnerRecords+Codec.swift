@@ -10,7 +10,7 @@ import Wire
 /// All numbers in network byte order.
 extension OwnerRecords {
     /// The owner records of some addresses.
-    typealias Entries = [(address: IPAddress, register: OwnerRecord)]
+    typealias Entries = [(address: IPAddress, record: OwnerRecord)]
 
     /// Reads all that is left.
     ///
@@ -33,7 +33,7 @@ extension OwnerRecords {
     /// address fit into that.
     static func encode(_ entries: Entries, maximumBytes: Int) -> [[UInt8]] {
         var parts: [[UInt8]] = []
-        for (owner, group) in Dictionary(grouping: entries, by: \.register.owner).sorted(by: { $0.key < $1.key }) {
+        for (owner, group) in Dictionary(grouping: entries, by: \.record.owner).sorted(by: { $0.key < $1.key }) {
             var rest = group.sorted { $0.address < $1.address }[...]
             while !rest.isEmpty {
                 var writer = ByteWriter(capacity: 64)
@@ -43,7 +43,7 @@ extension OwnerRecords {
                 writer.write(UInt16(counted.count))
                 for entry in counted {
                     writer.write(entry.address)
-                    writer.write(entry.register.epoch)
+                    writer.write(entry.record.epoch)
                 }
                 rest = rest.dropFirst(counted.count)
                 // Small groups share a part.

@@ -5,7 +5,7 @@ import Wire
 extension Ownership {
     /// Asks all other daemons for their owner records.
     func requestRecordsFromAllPeers(in turn: inout Turn) {
-        exchange.sendMessage(.syncRequest(question: sync.requestID), to: .group, in: &turn)
+        exchange.sendMessage(.syncRequest(id: sync.requestID), to: .group, in: &turn)
     }
 
     /// Merges the records of `sender` (nil for the gossip), marks the changed addresses and sends back newer records.
@@ -19,7 +19,7 @@ extension Ownership {
         }
         let (changed, outdated) = mergeRecords(entries, at: turn.now)
         turn.markAddresses(changed)
-        let lost = own.filter { records[$0.address] != $0.register }
+        let lost = own.filter { records[$0.address] != $0.record }
         for case (let owner?, let group) in Dictionary(grouping: lost, by: { records[$0.address]?.owner }) {
             exchange.releaseNotices.enqueue(group, forNewOwner: owner, at: turn.now)
         }

@@ -122,16 +122,16 @@ struct Ownership {
         var outdated: OwnerRecords.Entries = []
         for entry in entries {
             let before = records[entry.address]?.owner
-            switch records.merge(entry.register, for: entry.address) {
+            switch records.merge(entry.record, for: entry.address) {
             case .adopted:
                 changed.append(entry.address)
                 handovers.forgetHandover(of: entry.address)
                 // The records that a new daemon first learns are not changes.
                 if before != nil || sync.serviceHold.isOver {
                     if !mutations.contains(.trustsOwnView) { unconfirmed.insert(entry.address) }
-                    recordOwnerChange(of: entry.address, from: before, to: entry.register.owner)
+                    recordOwnerChange(of: entry.address, from: before, to: entry.record.owner)
                 }
-                let isFree = entry.register.owner == OwnerRecord.noOwner
+                let isFree = entry.record.owner == OwnerRecord.noOwner
                 freedUntil[entry.address] = isFree ? now.advanced(by: Self.freedHoldTime) : nil
             case .unchanged: break
             case .outdated(by: let known): outdated.append((entry.address, known))

@@ -53,7 +53,7 @@ struct ReplyCheck {
     /// owner.
     mutating func handleProbeResult(
         _ report: ARP.Resolver.Report, at now: Instant
-    ) -> (owner: String, question: ScopedAddress, finding: ReplyCheckReport)? {
+    ) -> (owner: String, probed: ScopedAddress, report: ReplyCheckReport)? {
         switch report {
         case .answered:
             lastReplyAt = now
@@ -66,10 +66,10 @@ struct ReplyCheck {
             self.target = nil
             let before = missed.map { $0.address == probed.address ? $0.times : 0 } ?? 0
             missed = answers.isEmpty ? (probed.address, before + 1) : nil
-            let isHearing = lastReplyAt.map { $0.duration(to: now) <= Self.replyValidity } ?? false
+            let receivesReplies = lastReplyAt.map { $0.duration(to: now) <= Self.replyValidity } ?? false
             return (
                 target.owner, probed,
-                ReplyCheckReport(address: probed.address, receivesReplies: isHearing, macAddresses: answers)
+                ReplyCheckReport(address: probed.address, receivesReplies: receivesReplies, macAddresses: answers)
             )
         }
     }

@@ -15,10 +15,10 @@ struct ReplyCheckReport: Hashable {
     /// The MAC addresses that replied; empty if none did.
     var macAddresses: [MACAddress]
 
-    init(address: IPAddress, receivesReplies: Bool, macAddresses stations: [MACAddress]) {
+    init(address: IPAddress, receivesReplies: Bool, macAddresses: [MACAddress]) {
         self.address = address
         self.receivesReplies = receivesReplies
-        self.macAddresses = Array(stations.prefix(Self.maximumMACAddresses))
+        self.macAddresses = Array(macAddresses.prefix(Self.maximumMACAddresses))
     }
 
     /// Reads all that is left.

@@ -30,8 +30,8 @@ struct SyncReplyQueue {
     }
 
     /// Removes and returns the messages to send now, ordered by the requesters' names.
-    mutating func drainDueMessages(at now: Instant) -> [(asker: String, body: DirectMessage.Body)] {
-        var due: [(asker: String, body: DirectMessage.Body)] = []
+    mutating func drainDueMessages(at now: Instant) -> [(requester: String, body: DirectMessage.Body)] {
+        var due: [(requester: String, body: DirectMessage.Body)] = []
         for (name, var reply) in byRequester.sorted(by: { $0.key < $1.key }) where reply.dueAt <= now {
             due += reply.unsent.prefix(Self.burstSize).map { (name, $0) }
             reply.unsent = reply.unsent.dropFirst(Self.burstSize)

@@ -18,7 +18,7 @@ struct ShareConflict {
     var isPersistent: Bool { claimCount >= Self.claimLimit }
 
     /// Records a claim. Corrections cannot help against a host that replies to requests (`isAnswering`).
-    mutating func recordClaim(by mac: MACAddress, isAnswering: Bool, at now: Instant) {
+    mutating func recordClaim(by mac: MACAddress, isReplying isAnswering: Bool, at now: Instant) {
         self.macAddress = mac
         claimCount = isAnswering ? Self.claimLimit : claimCount + 1
         claimedAt = now

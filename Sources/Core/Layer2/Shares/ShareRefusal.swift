@@ -30,7 +30,7 @@ enum ShareRefusal: Error, Hashable, CustomStringConvertible {
         case .tooFewShareNodes:
             "it needs at least two wired nodes with a healthy kube-proxy and, with externalTrafficPolicy: "
                 + "Local, a ready pod"
-        case .claimed(by: let station): "the host at \(station) keeps announcing the address to clients"
+        case .claimed(by: let mac): "the host at \(mac) keeps announcing the address to clients"
         }
     }
 }

@@ -97,10 +97,10 @@ struct Shares {
 
     /// Records that `mac` claims an address of this node's. `isAnswering` says that it replies to requests for it.
     mutating func recordConflictingClaim(
-        to address: IPAddress, by mac: MACAddress, isAnswering: Bool, in turn: inout Turn
+        to address: IPAddress, by mac: MACAddress, isReplying isAnswering: Bool, in turn: inout Turn
     ) {
         guard current[address] != nil || conflicts[address] != nil else { return }
-        conflicts[address, default: ShareConflict()].recordClaim(by: mac, isAnswering: isAnswering, at: turn.now)
+        conflicts[address, default: ShareConflict()].recordClaim(by: mac, isReplying: isAnswering, at: turn.now)
         turn.markAddress(address)
     }
 

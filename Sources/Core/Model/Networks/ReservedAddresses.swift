@@ -54,7 +54,7 @@ package struct ReservedAddresses: Hashable, Sendable {
     }
 
     /// The reserved addresses in `pool`, ascending.
-    package func entries(in pool: Pool) -> [(address: IPAddress, obstacle: ReservedAddress)] {
+    package func entries(in pool: Pool) -> [(address: IPAddress, reason: ReservedAddress)] {
         byAddress.filter { pool.contains($0.key) }.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 }

@@ -30,7 +30,7 @@ package struct HostState: Hashable, Sendable {
     package var daemon: Daemon
     /// Whether its kernel replies. A host without its cable may be unreachable while its daemon is alive on Wi-Fi.
     package var reachability: Reachability
-    /// The random number of its daemon's last known process; nil if another process has been heard since.
+    /// The random number of its daemon's last known process; nil if another process has been seen since.
     package var process: UInt64?
     /// False if `unreachable` may be wrong: this node is isolated or has just been stalled, or only pods fail to reply.
     package var isCertain: Bool

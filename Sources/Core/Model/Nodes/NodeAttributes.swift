@@ -45,7 +45,7 @@ package struct NodeAttributes: Hashable, Sendable {
     private static let defectMark = "defect:"
     private static let unhealthyMark: Character = "!"
     private static let interfaceMark: Character = "@"
-    private static let unheardMark: Character = "-"
+    private static let unreachableMark: Character = "-"
     private static let verdictMarks: [Character: CheckResult.Verdict] = ["=": .passes, "^": .starting, "~": .fails]
 
     /// The addresses with their prefix lengths.
@@ -55,7 +55,7 @@ package struct NodeAttributes: Hashable, Sendable {
     /// The names of its interfaces that L2Advertisements choose.
     package var chosenInterfaces: Set<String> = []
     /// The live nodes from which it receives no gossip.
-    package var unheardNodes: Set<String> = []
+    package var unreachableNodes: Set<String> = []
     /// The addresses in its `hostAddresses`, and the results of their checks.
     package var hostAddresses: [IPAddress: CheckResult.Verdict] = [:]
     /// An interface was named in the settings.
@@ -94,7 +94,7 @@ package struct NodeAttributes: Hashable, Sendable {
     /// Nothing is known of its network: it counts as able to announce any address.
     package var hasUnknownNetworks = false
 
-    /// The `unheardNodes` of a node that receives gossip from no other.
+    /// The `unreachableNodes` of a node that receives gossip from no other.
     package static let allNodes: Set = [""]
 
     /// A node that publishes nothing about its network, like MetalLB's speakers.
@@ -138,8 +138,8 @@ package struct NodeAttributes: Hashable, Sendable {
                 if let address = MACAddress(word.dropFirst()) { macAddresses.append(address) }
                 continue
             }
-            if word.first == Self.unheardMark {
-                unheardNodes.insert(String(word.dropFirst()))
+            if word.first == Self.unreachableMark {
+                unreachableNodes.insert(String(word.dropFirst()))
                 continue
             }
             if word.hasPrefix(Self.defectMark) {
@@ -187,9 +187,10 @@ package struct NodeAttributes: Hashable, Sendable {
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }
-        let unheard = unheardNodes.sorted().map { String(Self.unheardMark) + $0 }
+        let unreachable = unreachableNodes.sorted().map { String(Self.unreachableMark) + $0 }
         let parts: [[String]] = [
-            networks, words.filter(\.0).map(\.1), interfaceWords, chosen, unheard, hostWords, shareOffer?.words ?? [],
+            networks, words.filter(\.0).map(\.1), interfaceWords, chosen, unreachable, hostWords,
+            shareOffer?.words ?? [],
             macAddresses.map { "\(Self.macMark)\($0)" },
         ]
         return parts.joined().joined(separator: ",")
@@ -220,7 +221,7 @@ package struct NodeAttributes: Hashable, Sendable {
 
     /// Whether it receives gossip from the node `name`.
     package func receivesGossip(from name: String) -> Bool {
-        unheardNodes != Self.allNodes && !unheardNodes.contains(name)
+        unreachableNodes != Self.allNodes && !unreachableNodes.contains(name)
     }
 
     /// Nodes with a smaller rank come first.

@@ -40,7 +40,9 @@ package struct ShareOffer: Hashable, Sendable {
             + macAddresses.sorted { $0.key < $1.key }.map { "\(Self.macAddressMark)\($1)@\($0)" }
     }
 
-    private static func attributeWord(for flaw: Problem?) -> String { flaw.map { "\(word)/\($0.rawValue)" } ?? word }
+    private static func attributeWord(for problem: Problem?) -> String {
+        problem.map { "\(word)/\($0.rawValue)" } ?? word
+    }
 }
 
 extension ShareOffer {

@@ -66,7 +66,7 @@ public struct Move: Hashable, Sendable {
     public var reason: Reason
     /// When this node learnt of it.
     public var at: Instant
-    /// How long no node had heard the old owner when the new one took over; nil for any other reason.
+    /// How long no node had heard from the old owner when the new one took over; nil for any other reason.
     public var silence: Duration?
     /// Whether only the daemon of a `silent` owner has failed.
     public var isHostReachable = false

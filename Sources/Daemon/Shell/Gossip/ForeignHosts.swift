@@ -31,7 +31,7 @@ struct ForeignHosts {
     /// A host that uses a node's name.
     private struct Host {
         var name: String
-        var firstHeardAt: Instant
+        var firstSeenAt: Instant
         /// Whether it was alive at the same time as the node.
         var isCertain = false
     }
@@ -44,7 +44,7 @@ struct ForeignHosts {
 
     /// Starts with the hosts that were `kept` from before a boot, and their names.
     init(kept: [IPAddress: String]) {
-        hosts = kept.mapValues { Host(name: $0, firstHeardAt: .zero, isCertain: true) }
+        hosts = kept.mapValues { Host(name: $0, firstSeenAt: .zero, isCertain: true) }
     }
 
     /// The hosts to keep over a boot, after which the API server may be down, and their names.
@@ -98,13 +98,13 @@ struct ForeignHosts {
         guard let host = hosts[address] else {
             guard isLeaseFresh(of: name, at: now) else { return }
             if hosts.count >= Self.limit {
-                let oldest = hosts.min { ($0.value.firstHeardAt, $0.key) < ($1.value.firstHeardAt, $1.key) }
+                let oldest = hosts.min { ($0.value.firstSeenAt, $0.key) < ($1.value.firstSeenAt, $1.key) }
                 if let oldest { hosts[oldest.key] = nil }
             }
-            hosts[address] = Host(name: name, firstHeardAt: now)
+            hosts[address] = Host(name: name, firstSeenAt: now)
             return
         }
-        if let renewedAt = holder.renewedAt, host.firstHeardAt.advanced(by: Self.renewalDelay) <= renewedAt {
+        if let renewedAt = holder.renewedAt, host.firstSeenAt.advanced(by: Self.renewalDelay) <= renewedAt {
             hosts[address]?.isCertain = true
         }
     }

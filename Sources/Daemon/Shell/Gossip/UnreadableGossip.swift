@@ -13,7 +13,7 @@ struct UnreadableGossip {
     /// The host of this group whose gossip cannot be read; nil for none.
     private(set) var member: IPAddress?
     private var lastAt = Instant.zero
-    private var others: [(host: IPAddress, heardAt: Instant)] = []
+    private var others: [(host: IPAddress, lastSeenAt: Instant)] = []
 
     /// The other hosts whose gossip could not be read lately, in the order in which they came.
     var unknownSenders: [IPAddress] { others.map(\.host) }
@@ -21,8 +21,8 @@ struct UnreadableGossip {
     /// Records the hosts that have sent unreadable gossip since the last call. Returns those that are outside this
     /// group and new.
     mutating func recordSenders(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant) -> [IPAddress] {
-        for index in others.indices where hosts.contains(others[index].host) { others[index].heardAt = now }
-        others.removeAll { isOfGroup($0.host) || $0.heardAt.advanced(by: Self.unknownSenderLifetime) <= now }
+        for index in others.indices where hosts.contains(others[index].host) { others[index].lastSeenAt = now }
+        others.removeAll { isOfGroup($0.host) || $0.lastSeenAt.advanced(by: Self.unknownSenderLifetime) <= now }
         let ours = hosts.filter(isOfGroup)
         if let first = ours.first {
             // Only one host is reported at a time; several would alternate in the message.
@@ -34,7 +34,7 @@ struct UnreadableGossip {
         let known = unknownSenders
         let fresh = hosts.filter { !ours.contains($0) && !known.contains($0) }
             .prefix(Self.maximumUnknownSenders - known.count)
-        others += fresh.map { (host: $0, heardAt: now) }
+        others += fresh.map { (host: $0, lastSeenAt: now) }
         return Array(fresh)
     }
 }

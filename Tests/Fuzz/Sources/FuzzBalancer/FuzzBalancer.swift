@@ -70,8 +70,8 @@ private func checkOwnerRecords(_ bytes: [UInt8]) {
     checkDigests(third)
     for entry in entries.prefix(4) {
         let before = third[entry.address]
-        third.setOwnerWithNextEpoch(of: entry.address, to: entry.register.owner)
-        precondition(third[entry.address]?.owner == entry.register.owner, "what was taken is another's")
+        third.setOwnerWithNextEpoch(of: entry.address, to: entry.record.owner)
+        precondition(third[entry.address]?.owner == entry.record.owner, "what was taken is another's")
         let isLater = third[entry.address]?.epoch ?? 0 > before?.epoch ?? 0
         precondition(isLater || before?.epoch == OwnerRecord.maximumEpoch, "who takes an address does not count it up")
     }
@@ -96,7 +96,7 @@ private func merged(_ entries: OwnerRecords.Entries) -> OwnerRecords {
 
 /// How often each owner record occurs.
 private func counts(_ entries: OwnerRecords.Entries) -> [IPAddress: [OwnerRecord: Int]] {
-    entries.reduce(into: [:]) { counts, entry in counts[entry.address, default: [:]][entry.register, default: 0] += 1 }
+    entries.reduce(into: [:]) { counts, entry in counts[entry.address, default: [:]][entry.record, default: 0] += 1 }
 }
 
 /// The incrementally updated digests match the owner records.
