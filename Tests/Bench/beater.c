@@ -1,4 +1,4 @@
-// The least that a process does to beat: wakes each 80 ms, reads what the others have sent, sends as much to all. The floor for
+// The least work for heartbeats: wakes each 80 ms, reads what the others have sent, sends as much to all. The floor for
 // a daemon's idle time.
 // beater INTERFACE
 #include <arpa/inet.h>

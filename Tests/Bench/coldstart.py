@@ -26,7 +26,7 @@ _TIMEOUT_SECONDS = 120
 _AFTERMATH_SECONDS = 10
 """Stalls count for this long after the last address, while the daemons save their state and publish names."""
 _STALL_SECONDS = 0.16
-"""Longer than a daemon takes for an absence, and mostly too short for the others to take over."""
+"""Longer than a daemon takes to begin a resync, and mostly too short for the others to take over."""
 
 
 def cold_start(bed: Bed) -> list[Row]:

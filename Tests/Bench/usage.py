@@ -1,7 +1,7 @@
 """What a daemon costs while nothing happens: memory, and time of a core.
 
 The floor of the memory is one `curl` that holds the same watches open and throws away what they bring: a process with TLS,
-HTTP/2 and nothing to remember. The floor of the time is `beater.c`, the least that a process does to beat as often as lbd, on
+HTTP/2 and nothing to remember. The floor of the time is `beater.c`, the least work that sends heartbeats as often as lbd, on
 the same nodes at the same time.
 """
 
