@@ -71,9 +71,7 @@ struct AnnouncementQueue {
     var addresses: some Sequence<IPAddress> { roundsSent.keys }
 
     /// Whether `address` is claimed.
-    func contains(_ address: IPAddress) -> Bool {
-        roundsSent[address] != nil
-    }
+    func contains(_ address: IPAddress) -> Bool { roundsSent[address] != nil }
 
     /// Whether `address` has had its first round and no other.
     func hasSentOnlyFirstRound(_ address: IPAddress) -> Bool { roundsSent[address] == 1 }
@@ -106,9 +104,7 @@ struct AnnouncementQueue {
 
     /// Returns the addresses to announce now, within the rate limits, and schedules the next round of each. After the
     /// last round comes a refresh every `refreshInterval`, or none if that is zero.
-    mutating func popDueAddresses(
-        at now: Instant, refreshInterval: Duration, using rng: inout PRNG
-    ) -> [IPAddress] {
+    mutating func popDueAddresses(at now: Instant, refreshInterval: Duration, using rng: inout PRNG) -> [IPAddress] {
         var addresses: [IPAddress] = []
         for lane in lanes.indices {
             while let entry = lanes[lane].schedule.first, entry.due <= now,
@@ -148,7 +144,5 @@ struct AnnouncementQueue {
     }
 
     /// The lane of an address that has had `roundsSent` rounds.
-    private func laneIndex(afterRounds roundsSent: Int) -> Int {
-        Stage(roundsSent: roundsSent).rawValue
-    }
+    private func laneIndex(afterRounds roundsSent: Int) -> Int { Stage(roundsSent: roundsSent).rawValue }
 }

@@ -71,9 +71,7 @@ public struct Announcer: Sendable {
     private var wakeAt: Instant?
 
     /// An announcer that refreshes each address about every `refreshInterval`; zero for never.
-    public init(refreshInterval: Duration) {
-        self.refreshInterval = refreshInterval
-    }
+    public init(refreshInterval: Duration) { self.refreshInterval = refreshInterval }
 
     /// Whether any address is claimed on the interface with this index.
     public func hasClaims(on index: UInt32) -> Bool {
@@ -210,8 +208,7 @@ public struct Announcer: Sendable {
                 unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now)
             }
             return sendDueUnicastUpdates(at: now)
-        case .senders(let senders):
-            return moveOrReportIdleClients(senders, at: now)
+        case .senders(let senders): return moveOrReportIdleClients(senders, at: now)
         case .nodes(let addresses):
             clients.nodes = addresses
             return []

@@ -8,9 +8,7 @@ struct DeadlineHeap {
         var due: Instant
         var address: IPAddress
 
-        static func < (left: Entry, right: Entry) -> Bool {
-            (left.due, left.address) < (right.due, right.address)
-        }
+        static func < (left: Entry, right: Entry) -> Bool { (left.due, left.address) < (right.due, right.address) }
     }
 
     private var heap: [Entry] = []
@@ -53,8 +51,7 @@ struct DeadlineHeap {
         while true {
             let left = 2 * position + 1
             let children = left..<max(left, min(left + 2, heap.count))
-            guard !children.isEmpty, let least = children.min(by: { heap[$0] < heap[$1] }),
-                heap[least] < heap[position]
+            guard !children.isEmpty, let least = children.min(by: { heap[$0] < heap[$1] }), heap[least] < heap[position]
             else { return }
             swapEntries(position, least)
             position = least

@@ -18,9 +18,7 @@ extension Filter {
                 Code.loadHalfWord, NeighborOffset.nextHeaderAndHopLimit,
                 UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
             + dropUnlessEqual(Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborAdvertisement.type) << 8)
-            + [
-                BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))
-            ])
+            + [BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))])
 
     private static let replies: Filter = {
         func expect(_ code: UInt16, _ offset: UInt32, _ value: UInt32, dropAfter count: UInt8) -> [BPFInstruction] {

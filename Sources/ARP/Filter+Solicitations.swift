@@ -54,8 +54,7 @@ extension Filter {
             let mask = UInt32(truncatingIfNeeded: UInt64(0xFFFF_FFFF) << UInt64(32 - covered))
             var step = [BPFInstruction(code: Code.loadWord, operand: NeighborOffset.target + UInt32(4 * word))]
             if covered < 32 { step.append(BPFInstruction(code: Code.and, operand: mask)) }
-            step.append(
-                BPFInstruction(code: Code.jumpIfEqual, jumpFalse: UInt8(program.count), operand: bits & mask))
+            step.append(BPFInstruction(code: Code.jumpIfEqual, jumpFalse: UInt8(program.count), operand: bits & mask))
             program = step + program
         }
         return program

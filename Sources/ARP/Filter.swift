@@ -38,9 +38,7 @@ public struct Filter: Hashable, Sendable {
         static let targetProtocolAddress: UInt32 = 38
     }
 
-    init(instructions: [BPFInstruction]) {
-        self.instructions = instructions
-    }
+    init(instructions: [BPFInstruction]) { self.instructions = instructions }
 
     /// A program that accepts ARP requests for addresses in `ranges`, which may be in any order, and replies to them
     /// that are not sent to all hosts; IPv6 ranges are ignored. If more than `maximumRanges` are left after merging,
@@ -52,9 +50,7 @@ public struct Filter: Hashable, Sendable {
         let accept = drop + 1
         var program: [BPFInstruction] = []
         /// The number of instructions between the next one and `index`.
-        func skip(to index: Int) -> UInt8 {
-            UInt8(index - program.count - 1)
-        }
+        func skip(to index: Int) -> UInt8 { UInt8(index - program.count - 1) }
         func expect(_ code: UInt16, _ offset: UInt32, _ value: UInt32) {
             program.append(BPFInstruction(code: code, operand: offset))
             program.append(BPFInstruction(code: Code.jumpIfEqual, jumpFalse: skip(to: drop), operand: value))
@@ -78,8 +74,7 @@ public struct Filter: Hashable, Sendable {
             // The ranges ascend: what is below this one is below all others, and what is above the last falls through
             // to `drop`.
             program.append(
-                BPFInstruction(
-                    code: Code.jumpIfGreaterOrEqual, jumpFalse: skip(to: drop), operand: target.lowerBound))
+                BPFInstruction(code: Code.jumpIfGreaterOrEqual, jumpFalse: skip(to: drop), operand: target.lowerBound))
             program.append(
                 BPFInstruction(code: Code.jumpIfGreater, jumpFalse: skip(to: accept), operand: target.upperBound))
         }

@@ -8,12 +8,10 @@ extension Frame {
         switch (address, own) {
         case (.v4(let address), .v4(let own)?):
             return .arp(.request(for: address, from: own, at: interface.hardwareAddress))
-        case (.v4(let address), _):
-            return .arp(.probe(for: address, from: interface.hardwareAddress))
+        case (.v4(let address), _): return .arp(.probe(for: address, from: interface.hardwareAddress))
         case (.v6(let address), .v6(let own)?):
             return .ndp(.solicitation(for: address, from: own, at: interface.hardwareAddress))
-        case (.v6, _):
-            return nil
+        case (.v6, _): return nil
         }
     }
 

@@ -35,8 +35,7 @@ public enum Frame: Hashable, Sendable {
         switch address {
         case .v4(let address):
             [Packet.Operation.request, .reply].map { .arp(.gratuitous($0, for: address, from: hardwareAddress)) }
-        case .v6(let address):
-            [.ndp(.unsolicitedAdvertisement(for: address, from: hardwareAddress))]
+        case .v6(let address): [.ndp(.unsolicitedAdvertisement(for: address, from: hardwareAddress))]
         }
     }
 }

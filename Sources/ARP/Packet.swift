@@ -8,9 +8,7 @@ public struct Packet: Hashable, Sendable {
         public let rawValue: UInt16
 
         /// The operation with this number.
-        public init(rawValue: UInt16) {
-            self.rawValue = rawValue
-        }
+        public init(rawValue: UInt16) { self.rawValue = rawValue }
 
         /// REQUEST: who has the target's protocol address?
         public static let request = Operation(rawValue: 1)
@@ -43,9 +41,7 @@ extension Packet {
         let kinds: UInt32 = try reader.read()
         guard kinds == Self.ethernetAndIPv4 else { throw .invalid(field: "ar$hrd and ar$pro", value: UInt64(kinds)) }
         let lengths: UInt16 = try reader.read()
-        guard lengths == Self.addressLengths else {
-            throw .invalid(field: "ar$hln and ar$pln", value: UInt64(lengths))
-        }
+        guard lengths == Self.addressLengths else { throw .invalid(field: "ar$hln and ar$pln", value: UInt64(lengths)) }
         operation = Operation(rawValue: try reader.read())
         senderHardwareAddress = try reader.readMACAddress()
         senderProtocolAddress = try reader.readIPv4Address()

@@ -120,8 +120,7 @@ public struct Prober: Sendable {
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var directives: [Directive] = []
         switch event {
-        case .interfaces(let macs):
-            self.interfaceMACs = macs
+        case .interfaces(let macs): self.interfaceMACs = macs
         case .probe(let probe):
             guard activeProbes[probe] == nil else { return [] }
             guard activeProbes.count < Self.probeLimit, interfaceMACs[probe.interfaceIndex] != nil else {
@@ -132,13 +131,11 @@ public struct Prober: Sendable {
             if activeProbes.count > Self.calmLimit { burstLimit = Self.hurriedBurst }
             queues[0].append(probe)
             sendAndFinishDueProbes(at: now, &directives)
-        case .unsent(let probe):
-            finishProbe(probe, .failed(probe), &directives)
+        case .unsent(let probe): finishProbe(probe, .failed(probe), &directives)
         case .watch(let ranges):
             watched = ranges
             if ranges.isEmpty { sightings = [:] }
-        case .received(let bytes, on: let index):
-            handleFrame(bytes, on: index, at: now, &directives)
+        case .received(let bytes, on: let index): handleFrame(bytes, on: index, at: now, &directives)
         case .timer:
             wakeAt = nil
             sendAndFinishDueProbes(at: now, &directives)
@@ -201,9 +198,7 @@ extension Prober {
 
     private var nextDeadline: Instant? {
         let heads = queues.map { queue in queue.first.flatMap { activeProbes[$0]?.dueAt } }
-        let frame = heads.dropLast().compactMap { $0 }.min().map {
-            burstCount < burstLimit ? $0 : max($0, nextBurstAt)
-        }
+        let frame = heads.dropLast().compactMap { $0 }.min().map { burstCount < burstLimit ? $0 : max($0, nextBurstAt) }
         return [heads.last ?? nil, frame].compactMap { $0 }.min()
     }
 

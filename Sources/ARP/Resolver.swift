@@ -102,17 +102,14 @@ public struct Resolver: Sendable {
     public mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
         switch event {
-        case .interfaces(let fresh):
-            self.interfaces = fresh
+        case .interfaces(let fresh): self.interfaces = fresh
         case .ask(let target):
             guard queries[target] == nil else { return [] }
             guard queries.count < Self.queryLimit else { return [.report(.failed(target))] }
             queries[target] = Query(nextRequestAt: now, endsAt: now)
             sendAndFinishDueQueries(at: now, &directives)
-        case .unsent(let target):
-            queries[target]?.unsentCount += 1
-        case .received(let bytes, on: let index):
-            handleFrame(bytes, on: index, &directives)
+        case .unsent(let target): queries[target]?.unsentCount += 1
+        case .received(let bytes, on: let index): handleFrame(bytes, on: index, &directives)
         case .timer:
             wakeAt = nil
             sendAndFinishDueQueries(at: now, &directives)
@@ -131,8 +128,7 @@ public struct Resolver: Sendable {
             } else {
                 queries[target] = nil
                 let isAsked = query.sentCount > query.unsentCount
-                reports.append(
-                    .report(isAsked ? .ended(target, answers: query.answers) : .failed(target)))
+                reports.append(.report(isAsked ? .ended(target, answers: query.answers) : .failed(target)))
             }
         }
         guard let next = queries.values.map(\.nextDeadline).min(), next != wakeAt else { return }
@@ -148,9 +144,7 @@ public struct Resolver: Sendable {
             let frame = Frame.request(for: target.address, from: interface)
         {
             query.sentCount += 1
-            if query.sentCount < Self.requestCount {
-                query.nextRequestAt = now.advanced(by: Self.requestInterval)
-            }
+            if query.sentCount < Self.requestCount { query.nextRequestAt = now.advanced(by: Self.requestInterval) }
             directives.append(.send(frame, for: target))
         }
         queries[target] = query

@@ -16,9 +16,7 @@ public struct Client: Hashable, Sendable {
         }
 
         /// Whether `left` comes before `right`.
-        public static func < (left: ID, right: ID) -> Bool {
-            (left.address, left.host) < (right.address, right.host)
-        }
+        public static func < (left: ID, right: ID) -> Bool { (left.address, left.host) < (right.address, right.host) }
     }
 
     /// The address and the host.

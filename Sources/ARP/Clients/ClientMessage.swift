@@ -59,8 +59,7 @@ public enum ClientMessage: Hashable, Sendable {
         case .clients(let clients):
             writer.write([Kind.clients.rawValue, Self.version])
             for client in clients { writer.write(client, at: now) }
-        case .wanted:
-            writer.write([Kind.wanted.rawValue, Self.version])
+        case .wanted: writer.write([Kind.wanted.rawValue, Self.version])
         }
         return writer.bytes
     }

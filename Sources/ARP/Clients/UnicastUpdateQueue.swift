@@ -47,9 +47,7 @@ struct UnicastUpdateQueue {
     }
 
     /// Cancels the updates of a client that is up to date or no longer needs any.
-    mutating func remove(_ id: Client.ID) {
-        roundsSent[id] = nil
-    }
+    mutating func remove(_ id: Client.ID) { roundsSent[id] = nil }
 
     /// Returns the client to update now, and schedules its repeat; nil if none is due or the rate limit is reached.
     mutating func popDueClient(at now: Instant) -> Client.ID? {

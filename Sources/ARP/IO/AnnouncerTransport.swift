@@ -101,19 +101,13 @@ public final class AnnouncerTransport {
     }
 
     /// Merges clients from another node or from the previous daemon.
-    public func learn(_ clients: [Client]) {
-        handle(.clients(clients))
-    }
+    public func learn(_ clients: [Client]) { handle(.clients(clients)) }
 
     /// Sets the addresses of the other nodes, which do not count as clients; replaces the previous ones.
-    public func learn(nodes: Set<IPAddress>) {
-        handle(.nodes(nodes))
-    }
+    public func learn(nodes: Set<IPAddress>) { handle(.nodes(nodes)) }
 
     /// Passes on all senders that conntrack has now for each of these addresses.
-    public func learn(senders: [IPAddress: [Sender]]) {
-        handle(.senders(senders))
-    }
+    public func learn(senders: [IPAddress: [Sender]]) { handle(.senders(senders)) }
 
     private func beginIdleClientCheck() {
         let addresses = announcer.beginIdleClientCheck(at: loop.now)
@@ -170,9 +164,7 @@ public final class AnnouncerTransport {
         do throws(Errno) {
             try groups.join(for: address, on: index)
             clearProblem(.group(of: address, interfaceIndex: index))
-        } catch {
-            problems[.group(of: address, interfaceIndex: index)] = error
-        }
+        } catch { problems[.group(of: address, interfaceIndex: index)] = error }
     }
 
     /// Replies to the requests that are queued in the sockets, up to a few hundred for each.
@@ -181,14 +173,10 @@ public final class AnnouncerTransport {
     }
 
     /// Announces all claims anew.
-    public func announceAll() {
-        handle(.announceAll)
-    }
+    public func announceAll() { handle(.announceAll) }
 
     /// Announces a claimed address once, immediately.
-    public func defend(_ address: IPAddress, on index: UInt32) {
-        handle(.defend(address, on: index))
-    }
+    public func defend(_ address: IPAddress, on index: UInt32) { handle(.defend(address, on: index)) }
 
     /// Sets the interfaces that are up; replaces the previous ones. When one comes back, its claims are announced anew.
     public func update(interfaces: [Interface]) {
@@ -288,9 +276,7 @@ public final class AnnouncerTransport {
         do throws(Errno) {
             inherited[id] = InheritedSocket(
                 try PacketSocket(adopting: descriptor, etherType: family.etherType, interfaceIndex: index))
-        } catch {
-            recordPortError(error, id)
-        }
+        } catch { recordPortError(error, id) }
     }
 
     private func openConfiguredSocket(_ id: PortID) throws(Errno) -> PacketSocket {
@@ -333,9 +319,7 @@ public final class AnnouncerTransport {
         do throws(Errno) {
             try port.send(frame)
             clearProblem(.port(id))
-        } catch {
-            recordPortError(error, id)
-        }
+        } catch { recordPortError(error, id) }
     }
 
     /// The interface's port for this family, opened if necessary; nil if it has no claim or cannot be opened.

@@ -4,21 +4,15 @@ internal import System
 final class InheritedSocket {
     private var socket: PacketSocket?
 
-    init(_ socket: consuming PacketSocket) {
-        self.socket = consume socket
-    }
+    init(_ socket: consuming PacketSocket) { self.socket = consume socket }
 
     /// Removes and returns the socket; nil from the second call on.
-    func popSocket() -> PacketSocket? {
-        socket.take()
-    }
+    func popSocket() -> PacketSocket? { socket.take() }
 }
 
 /// A descriptor that is only kept open.
 final class InheritedDescriptor {
     private let descriptor: FileDescriptor
 
-    init(_ descriptor: consuming FileDescriptor) {
-        self.descriptor = descriptor
-    }
+    init(_ descriptor: consuming FileDescriptor) { self.descriptor = descriptor }
 }

@@ -37,9 +37,7 @@ final class PacketPort {
         self.handler = handler
         self.onError = onError
         self.socket = socket
-        source = try loop.watch(self.socket.rawValue, for: .readable) { [unowned self] _ in
-            receiveOneFrame()
-        }
+        source = try loop.watch(self.socket.rawValue, for: .readable) { [unowned self] _ in receiveOneFrame() }
     }
 
     deinit {
@@ -50,9 +48,7 @@ final class PacketPort {
     /// The socket's file descriptor, for the service manager to keep open over a restart.
     var descriptor: Int32 { socket.rawValue }
 
-    func setFilter(_ filter: Filter) throws(Errno) {
-        try socket.setFilter(filter.instructions)
-    }
+    func setFilter(_ filter: Filter) throws(Errno) { try socket.setFilter(filter.instructions) }
 
     func send(_ frame: Frame) throws(Errno) {
         outgoing.removeAll()

@@ -57,9 +57,7 @@ public final class ProberTransport {
     }
 
     /// Probes for an address in the ranges.
-    public func probe(_ probe: ScopedAddress) {
-        handle(.probe(probe))
-    }
+    public func probe(_ probe: ScopedAddress) { handle(.probe(probe)) }
 
     // MARK: Across a restart
 
@@ -121,9 +119,7 @@ public final class ProberTransport {
         setReceivesProbes(prober.isProbing(on: probe.interfaceIndex), on: probe.interfaceIndex)
         do throws(Errno) {
             try openPortIfNeeded(PortID(interfaceIndex: probe.interfaceIndex, family: probe.address.family)).send(frame)
-        } catch {
-            handle(.unsent(probe))
-        }
+        } catch { handle(.unsent(probe)) }
     }
 
     private func setReceivesProbes(_ isProbing: Bool, on index: UInt32) {

@@ -44,9 +44,7 @@ public final class ResolverTransport {
     }
 
     /// Starts to resolve an address to the MAC addresses of the hosts that have it.
-    public func resolve(_ target: ScopedAddress) {
-        handle(.ask(target))
-    }
+    public func resolve(_ target: ScopedAddress) { handle(.ask(target)) }
 
     /// Reads the replies that wait in the sockets.
     public func receiveWaiting() {
@@ -73,9 +71,7 @@ public final class ResolverTransport {
         do throws(Errno) {
             try openPortIfNeeded(PortID(interfaceIndex: target.interfaceIndex, family: target.address.family)).send(
                 frame)
-        } catch {
-            handle(.unsent(target))
-        }
+        } catch { handle(.unsent(target)) }
     }
 
     private func openPortIfNeeded(_ id: PortID) throws(Errno) -> PacketPort {

@@ -13,7 +13,5 @@ extension IPv6Address {
     }
 
     /// The Ethernet address of a group: 33:33 and the group's last 32 bits (RFC 2464 section 7).
-    var groupHardwareAddress: MACAddress {
-        MACAddress(rawValue: 0x3333_0000_0000 | low & 0xFFFF_FFFF)
-    }
+    var groupHardwareAddress: MACAddress { MACAddress(rawValue: 0x3333_0000_0000 | low & 0xFFFF_FFFF) }
 }

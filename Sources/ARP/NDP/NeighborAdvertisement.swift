@@ -8,9 +8,7 @@ public struct NeighborAdvertisement: Hashable, Sendable {
         public let rawValue: UInt8
 
         /// The flags with these bits; reserved bits are kept.
-        public init(rawValue: UInt8) {
-            self.rawValue = rawValue
-        }
+        public init(rawValue: UInt8) { self.rawValue = rawValue }
 
         /// R: the sender is a router.
         public static let router = Flags(rawValue: 0x80)

@@ -68,8 +68,7 @@ extension NeighborFrame {
         case .solicitation(let message):
             sourceAddress != .unspecified
                 || destinationAddress == message.target.solicitedNodeGroup && message.sourceHardwareAddress == nil
-        case .advertisement(let message):
-            !destinationAddress.isMulticast || !message.flags.contains(.solicited)
+        case .advertisement(let message): !destinationAddress.isMulticast || !message.flags.contains(.solicited)
         }
     }
 
@@ -166,7 +165,6 @@ extension NeighborFrame {
         NeighborFrame(
             destination: destination, source: hardwareAddress, sourceAddress: address, destinationAddress: host,
             message: .advertisement(
-                NeighborAdvertisement(
-                    flags: .override, target: address, targetHardwareAddress: hardwareAddress)))
+                NeighborAdvertisement(flags: .override, target: address, targetHardwareAddress: hardwareAddress)))
     }
 }

@@ -48,9 +48,7 @@ extension AddressController {
         }
         if state.lifecycle.isOffline { turn.markAddress(address) }
         guard allocator.recordProbeResult(result, for: address, at: turn.now), let pool = pools.pool(holding: address)
-        else {
-            return
-        }
+        else { return }
         let subject = { "\(address) of the pool \"\(pool.name)\"" }
         switch result {
         case .used(by: let host) where host == allocator.conflictDetection.proxyARPHost:

@@ -70,8 +70,7 @@ package struct AddressController: Sendable {
         case .synced(.pod): allocator.metalLB.markSynced()
         case .interrupted(.pod, _): allocator.metalLB.markWatchInterrupted()
         case .forbidden(.pod, _): allocator.metalLB.handleReadForbidden()
-        case .upserted(.namespace), .deleted(.namespace, _), .synced(.namespace):
-            resolveNamespaceSelectors(cluster)
+        case .upserted(.namespace), .deleted(.namespace, _), .synced(.namespace): resolveNamespaceSelectors(cluster)
         case .synced(.service): return true
         case .synced(.configMap): return config.requeueCustomResources()
         case .deleted(.configMap, _):
@@ -88,9 +87,7 @@ package struct AddressController: Sendable {
     /// Handles the result of a write. `cluster` gets the version of a Service that the write has made.
     package mutating func handleWriteResult(
         _ sent: Outbox.InFlightWrite, _ outcome: Outcome, updating cluster: inout Cluster, in turn: inout Turn
-    ) {
-        allocator.handleWriteResult(sent, outcome, to: &cluster, in: &turn)
-    }
+    ) { allocator.handleWriteResult(sent, outcome, to: &cluster, in: &turn) }
 
     /// Enters the addresses that Services gave up while this node was down into their history.
     package mutating func recordReleasesWhileDown(_ state: ObservedState, at now: Instant) {

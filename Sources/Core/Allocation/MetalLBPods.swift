@@ -67,9 +67,7 @@ struct MetalLBPods {
     }
 
     /// The watch on Pods has broken.
-    mutating func markWatchInterrupted() {
-        isCurrent = false
-    }
+    mutating func markWatchInterrupted() { isCurrent = false }
 
     /// The server refuses to list Pods, which counts as having none.
     mutating func handleReadForbidden() {
@@ -90,11 +88,9 @@ struct MetalLBPods {
                 .notice, .allocationYielded,
                 "MetalLB's controller is running (pod \(controller)) and still assigns addresses to Services, so lbd "
                     + "only announces them. To have lbd assign them, stop the controller or set `allocate: "
-                    + "always` in lbd.yaml"
-            )
+                    + "always` in lbd.yaml")
         case (_?, nil) where isHolder:
-            turn.log(
-                .notice, .allocationResumed, "MetalLB's controller is gone: lbd now assigns addresses to Services")
+            turn.log(.notice, .allocationResumed, "MetalLB's controller is gone: lbd now assigns addresses to Services")
         default: break
         }
     }

@@ -25,9 +25,7 @@ public struct LoadBalancer: Sendable {
     var wakeAt: Instant?
 
     /// The load balancer of one node, before its first event.
-    public init(_ settings: Settings) {
-        self.init(settings, timing: LeaseTiming())
-    }
+    public init(_ settings: Settings) { self.init(settings, timing: LeaseTiming()) }
 
     /// The same with other lease times, and with planted bugs that a simulation has to find.
     package init(_ settings: Settings, timing: LeaseTiming, mutations: Mutation = []) {

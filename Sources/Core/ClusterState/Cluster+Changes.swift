@@ -19,8 +19,7 @@ extension Cluster {
 
     private mutating func store(_ object: Object, in turn: inout Turn) {
         switch object {
-        case .endpointSlice(let slice):
-            for key in update(slice) { markAddresses(of: key, in: &turn) }
+        case .endpointSlice(let slice): for key in update(slice) { markAddresses(of: key, in: &turn) }
         case .node(let node):
             let old = nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
@@ -38,8 +37,7 @@ extension Cluster {
 
     private mutating func remove(_ kind: Kind, _ key: ObjectKey, in turn: inout Turn) {
         switch kind {
-        case .endpointSlice:
-            if let service = removeSlice(key) { markAddresses(of: service, in: &turn) }
+        case .endpointSlice: if let service = removeSlice(key) { markAddresses(of: service, in: &turn) }
         case .node:
             if removeNode(key.name) { turn.markNodes() }
             turn.changes.insert(.nodes)

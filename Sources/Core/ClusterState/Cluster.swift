@@ -40,9 +40,7 @@ package struct Cluster: Sendable {
     package var hasListedNeededKinds: Bool { listedKinds.isSuperset(of: Self.neededKinds) }
 
     /// Whether the watch on `kind` is alive, as far as it is known.
-    package func isWatchLive(_ kind: Kind) -> Bool {
-        listedKinds.contains(kind) && !interruptedKinds.contains(kind)
-    }
+    package func isWatchLive(_ kind: Kind) -> Bool { listedKinds.contains(kind) && !interruptedKinds.contains(kind) }
 
     /// Whether `kind` has been listed since this daemon started.
     package func isListed(_ kind: Kind) -> Bool { listedKinds.contains(kind) }
@@ -76,9 +74,7 @@ package struct Cluster: Sendable {
         forbiddenKinds.remove(kind)
     }
 
-    mutating func markWatchInterrupted(_ kind: Kind) {
-        interruptedKinds.insert(kind)
-    }
+    mutating func markWatchInterrupted(_ kind: Kind) { interruptedKinds.insert(kind) }
 
     mutating func markForbidden(_ kind: Kind) {
         interruptedKinds.insert(kind)
@@ -179,9 +175,7 @@ package struct Cluster: Sendable {
             || old?.internalAddresses != node.internalAddresses
     }
 
-    mutating func removeNode(_ name: String) -> Bool {
-        nodes.removeValue(forKey: name) != nil
-    }
+    mutating func removeNode(_ name: String) -> Bool { nodes.removeValue(forKey: name) != nil }
 
     // MARK: Namespaces
 

@@ -22,9 +22,7 @@ package struct Turn {
     // MARK: Output
 
     /// Queues a directive for the shell, which executes them in order.
-    package mutating func emit(_ directive: Directive) {
-        directives.append(directive)
-    }
+    package mutating func emit(_ directive: Directive) { directives.append(directive) }
 
     /// Writes a line to the journal.
     package mutating func log(

@@ -85,8 +85,7 @@ package struct MemberDiscovery {
             // The list may also have words, which are no addresses.
             let words = lease.addresses?.split(separator: ",")
             book.setAddresses(ofLease: lease.metadata.key.name, words?.compactMap { Prefix($0)?.address })
-        case .deleted(.lease, let key):
-            book.setAddresses(ofLease: key.name, nil)
+        case .deleted(.lease, let key): book.setAddresses(ofLease: key.name, nil)
         case .upserted(.pod(let pod)) where pod.component == .speaker:
             guard pod.phase == "Running", !pod.isBeingDeleted else {
                 speakers.remove(pod.metadata.key)
@@ -95,10 +94,8 @@ package struct MemberDiscovery {
             guard speakers.insert(pod.metadata.key).inserted, let name = pod.nodeName, name != node else { return nil }
             // A speaker looks only for other speakers, and announces every address until this node has joined it.
             return book.address(of: name).map { .received([], from: $0) }
-        case .deleted(.pod, let key):
-            speakers.remove(key)
-        default:
-            break
+        case .deleted(.pod, let key): speakers.remove(key)
+        default: break
         }
         return nil
     }

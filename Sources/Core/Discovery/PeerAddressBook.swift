@@ -47,9 +47,7 @@ struct PeerAddressBook {
     }
 
     /// Sets the addresses that a node publishes in its Lease; nil if the Lease is gone.
-    mutating func setAddresses(ofLease name: String, _ addresses: [IPAddress]?) {
-        networks[name] = addresses
-    }
+    mutating func setAddresses(ofLease name: String, _ addresses: [IPAddress]?) { networks[name] = addresses }
 
     /// All known addresses of the cluster's nodes, and of what belongs to the group for another reason.
     var hosts: Set<IPAddress> {

@@ -32,8 +32,7 @@ extension Layer2Speaker {
     /// Takes or releases `address`, as the election says. Returns true if it has to be probed before it is taken.
     package mutating func reconcile(
         _ address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
-        _ allocation: AddressController, store: inout SavedStateStore, faults: inout ReportedFaults,
-        in turn: inout Turn
+        _ allocation: AddressController, store: inout SavedStateStore, faults: inout ReportedFaults, in turn: inout Turn
     ) -> Bool {
         var new: Announcement?
         var needsProbe = false

@@ -159,10 +159,8 @@ struct HostProbe {
             } else {
                 finishRound(hasReplied: !answers.isEmpty, period: period, at: now)
             }
-        case .failed where step == .resolving:
-            finishRound(hasReplied: nil, period: period, at: now)
-        case .ended, .failed:
-            break
+        case .failed where step == .resolving: finishRound(hasReplied: nil, period: period, at: now)
+        case .ended, .failed: break
         }
     }
 

@@ -111,9 +111,7 @@ struct MonitoredHost {
         }
         // An older daemon would not wait for the outcome before it fetches connections.
         guard evidence.attributes?.waitsForStalledOwner == true, evidence.status == .dead || probe.missedRound != nil
-        else {
-            return false
-        }
+        else { return false }
         if hasGateways, partition == nil || partition?.forgottenAt != nil {
             partition = Partition(from: evidence.process, in: probe.roundStartedAt, gatewayRepliedAt: gatewayRepliedAt)
         }

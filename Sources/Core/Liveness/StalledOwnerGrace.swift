@@ -61,8 +61,7 @@ struct StalledOwnerGrace {
     ) {
         let isOtherProcess = new.process == nil || new.process != old.process
         switch phase {
-        case .overdue where new.status == .dead:
-            startGracePeriod(old.process, isReplaced: false, at: now)
+        case .overdue where new.status == .dead: startGracePeriod(old.process, isReplaced: false, at: now)
         // systemd may restart a crashed daemon before its heartbeats are missed.
         case .idle, .overdue:
             if isOtherProcess, !new.isParticipating, old.isAnnouncing, chooseProbeAddresses(for: old, in: localNode) {
@@ -111,8 +110,7 @@ struct StalledOwnerGrace {
             if macAddresses.contains(sender) { replies[address.interfaceIndex] = (sender, now) }
         case .ended(let address, answers: let senders) where senders.contains(where: macAddresses.contains):
             dueRequests.append(address)
-        case .ended, .failed:
-            endGracePeriod()
+        case .ended, .failed: endGracePeriod()
         }
     }
 

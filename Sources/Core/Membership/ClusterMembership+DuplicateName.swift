@@ -67,16 +67,14 @@ extension ClusterMembership {
         let holders = rightfulNameHolders(state)
         let places = (holders.isEmpty ? duplicateName.addresses : holders).map(\.description).joined(separator: ", ")
         guard state.settings.hasCluster else {
-            return
-                "another host, at \(places), already has the name \"\(ownName)\", so this one announces "
+            return "another host, at \(places), already has the name \"\(ownName)\", so this one announces "
                 + "nothing: rename this host, or set `node` in lbd.yaml"
         }
         let addresses = state.networks.addresses
         let own = state.cluster.nodes.filter { !addresses.isDisjoint(with: $0.value.internalAddresses) }.keys.min()
         let name =
             own.map { "\"\($0)\", the Node with this host's address" } ?? "this host's name in `kubectl get nodes`"
-        return
-            "the node \"\(ownName)\" is another host, at \(places), so this one announces nothing: "
+        return "the node \"\(ownName)\" is another host, at \(places), so this one announces nothing: "
             + "set `node` in lbd.yaml to \(name)"
     }
 

@@ -32,8 +32,7 @@ extension ClusterMembership {
             turn.log(
                 .warning, .nodeSilent,
                 "node \"\(name)\" \(state): it was announcing addresses, and no node has received its "
-                    + "heartbeat for \(silence.nanoseconds / 1_000_000) ms",
-                node: name)
+                    + "heartbeat for \(silence.nanoseconds / 1_000_000) ms", node: name)
         case .heard(let name) where hosts.stalledOwners[name] == nil:
             turn.log(.notice, .nodeHeard, "node \"\(name)\" is reachable again", node: name)
         default: break
@@ -196,14 +195,12 @@ extension ClusterMembership {
         }
         for name in before.subtracting(present).sorted() {
             switch memberTable.state(of: name) {
-            case .alive:
-                turn.log(.notice, .nodeHeard, "lbd on node \"\(name)\" is back", node: name)
+            case .alive: turn.log(.notice, .nodeHeard, "lbd on node \"\(name)\" is back", node: name)
             case .dead where hosts.states[name]?.daemon == .silent:
                 turn.log(
                     .warning, .nodeSilent,
                     "lbd on node \"\(name)\" is still silent, so its addresses fail over: "
-                        + "run `systemctl status lbd` there",
-                    node: name)
+                        + "run `systemctl status lbd` there", node: name)
             default: break
             }
         }

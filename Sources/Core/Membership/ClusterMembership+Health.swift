@@ -32,8 +32,7 @@ extension ClusterMembership {
             isOtherCurrent: { [ownName, live = live.byName] in
                 // A server that has just booted reaches its own API server long before its agents do.
                 live.contains { $0.key != ownName && $0.value.view == .current && !$0.value.isReturning }
-            },
-            at: turn.now)
+            }, at: turn.now)
         let diagnosis = diagnoseOwnDefect(state)
         if diagnosis != oldDiagnosis {
             dataPath.diagnosis = diagnosis

@@ -140,9 +140,7 @@ extension ClusterMembership {
     /// Ends the hold after an isolation when its time is over, or all nodes and these `owners` are reachable.
     package mutating func endTakeoverHoldIfDue(
         owners: @autoclosure () -> [String], _ state: ObservedState, at now: Instant
-    )
-        -> IsolationRequest?
-    {
+    ) -> IsolationRequest? {
         let wasHolding = isolation.isHolding
         let areAllReachable = wasHolding && areAllNodesReachable(includingOwners: owners())
         isolation.endTakeoverHoldIfDue(isWhole: areAllReachable, at: now)

@@ -23,8 +23,7 @@ extension ClusterMembership {
         } else if !names.isEmpty {
             problems.append(
                 "no packets from \(Self.quotedList(names)) arrive on \(port), although "
-                    + "\(names.count == 1 ? "it is" : "they are") alive: check the firewall on both sides"
-            )
+                    + "\(names.count == 1 ? "it is" : "they are") alive: check the firewall on both sides")
         }
         for (name, attributes) in memberTable.reachableAttributes.sorted(by: { $0.key < $1.key })
         where !attributes.receivesGossip(from: ownName) {
@@ -47,8 +46,7 @@ extension ClusterMembership {
             turn.log(
                 .warning, .nodeSilent,
                 "node \"\(name)\" is alive, but no packets from it arrive on UDP port \(memberTable.port): check the "
-                    + "firewall on both nodes",
-                node: name)
+                    + "firewall on both nodes", node: name)
         }
     }
 }

@@ -64,8 +64,7 @@ package struct ClusterMembership: Sendable {
     package var nextDeadlines: [Instant?] {
         [
             duplicateName.nextDeadline, live.reviewDue, hosts.nextDeadline, dataPath.nextDeadline,
-            freshness.nextDeadline,
-            hosts.isolation.nextDeadline, memberTable.nextDeadline, daemonLeases.nextDeadline,
+            freshness.nextDeadline, hosts.isolation.nextDeadline, memberTable.nextDeadline, daemonLeases.nextDeadline,
         ]
     }
 
@@ -160,8 +159,7 @@ package struct ClusterMembership: Sendable {
             turn.log(
                 .notice, .exclusionIgnored,
                 "every eligible node has the label node.kubernetes.io/exclude-from-external-load-balancers, so lbd "
-                    + "ignores the label"
-            )
+                    + "ignores the label")
         }
         if new != election { turn.markAllAddresses() }
         election = new

@@ -114,9 +114,7 @@ struct DaemonLeases {
             version: AttributesVersion(inAnnotation: text))
         // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
         turn.markNodes()
-        if old?.isExpired ?? true {
-            turn.log(.notice, .peerAlive, "node \"\(name)\" is alive", node: name)
-        }
+        if old?.isExpired ?? true { turn.log(.notice, .peerAlive, "node \"\(name)\" is alive", node: name) }
     }
 
     /// Marks as expired the Leases that were not renewed in time while others were.
@@ -129,8 +127,7 @@ struct DaemonLeases {
             turn.markNodes()
             turn.log(
                 .warning, .peerDead,
-                "node \"\(name)\" is dead: its Lease was not renewed for \(limit.components.seconds) s",
-                node: name)
+                "node \"\(name)\" is dead: its Lease was not renewed for \(limit.components.seconds) s", node: name)
         }
     }
 
@@ -144,9 +141,7 @@ struct DaemonLeases {
         return true
     }
 
-    mutating func handleWatchInterrupted() {
-        isWatchLive = false
-    }
+    mutating func handleWatchInterrupted() { isWatchLive = false }
 
     mutating func handleWatchSynced(in turn: inout Turn) {
         restartExpiryTimers(at: turn.now)
@@ -240,14 +235,11 @@ struct DaemonLeases {
             if let metadata { adoptNewerResourceVersion(metadata) }
             // The attributes have changed while the write was under way.
             if sent.write?.lease?.addresses != annotation { nextWrite = turn.now }
-        case .busy(let after?):
-            nextWrite = turn.now.advanced(by: min(after, Self.renewPeriod))
+        case .busy(let after?): nextWrite = turn.now.advanced(by: min(after, Self.renewPeriod))
         case .conflict, .unanswered, .busy(nil):
             nextWrite = turn.now.advanced(by: turn.rng.jittered(Self.retryPeriod, by: 0.2))
-        case .forbidden:
-            nextWrite = turn.now.advanced(by: turn.rng.jittered(Self.retryPeriod * 2, by: 0.2))
-        case .notFound, .rejected:
-            break
+        case .forbidden: nextWrite = turn.now.advanced(by: turn.rng.jittered(Self.retryPeriod * 2, by: 0.2))
+        case .notFound, .rejected: break
         }
     }
 

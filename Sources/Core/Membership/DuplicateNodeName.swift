@@ -79,7 +79,6 @@ struct DuplicateNodeName {
     func rightfulHostAddresses(nodeAddresses: [IPAddress]) -> [IPAddress] {
         hosts.filter { $0.isAlive && ($0.winsTieBreak || !$0.addresses.isDisjoint(with: nodeAddresses)) }.flatMap(
             \.addresses
-        )
-        .sorted()
+        ).sorted()
     }
 }

@@ -40,9 +40,8 @@ package struct GossipMetadata: Hashable, Sendable {
         var reader = ByteReader(bytes)
         guard bytes.count <= Self.maximumLength,
             (try? reader.read(SWIM.Member.mark.count))?.elementsEqual(SWIM.Member.mark) == true,
-            let version: UInt8 = try? reader.read(), version == Self.version,
-            let flags: UInt8 = try? reader.read(), let instance: UInt64 = try? reader.read(),
-            let sequence: UInt32 = try? reader.read(),
+            let version: UInt8 = try? reader.read(), version == Self.version, let flags: UInt8 = try? reader.read(),
+            let instance: UInt64 = try? reader.read(), let sequence: UInt32 = try? reader.read(),
             let text = String(validating: bytes.dropFirst(Self.headerLength), as: UTF8.self)
         else { return nil }
         self.instance = instance

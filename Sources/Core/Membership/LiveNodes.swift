@@ -29,9 +29,7 @@ package struct LiveNodes: Hashable, Sendable {
     init() {}
 
     /// These nodes, none of which exchanges owner records.
-    init(byName: [String: NodeAttributes]) {
-        self.byName = byName
-    }
+    init(byName: [String: NodeAttributes]) { self.byName = byName }
 
     /// Combines the Leases and the gossip. This node, `nodeName`, is alive by its Lease, which all nodes see at the
     /// same time. Its attributes are those it published by gossip, since the others get them sooner; also while it is
@@ -39,8 +37,7 @@ package struct LiveNodes: Hashable, Sendable {
     /// Lease. `previous` is the last result.
     init(
         _ leases: DaemonLeases, _ gossip: MemberTable, _ hosts: HostMonitor, nodeName: String,
-        unleased: NodeAttributes?,
-        after previous: LiveNodes, at now: Instant
+        unleased: NodeAttributes?, after previous: LiveNodes, at now: Instant
     ) {
         byName = leases.alive
         recordPeers = [nodeName]
@@ -76,8 +73,7 @@ package struct LiveNodes: Hashable, Sendable {
                 }
                 // If it receives nothing from this node, the two cannot rely on owner records.
                 if attributes.receivesGossip(from: nodeName) { recordPeers.insert(name) }
-            case .notReady:
-                byName[name] = nil
+            case .notReady: byName[name] = nil
             case .dead where host?.daemon == .blocked:
                 if let attributes = gossip.replyOnlyAttributes[name] {
                     byName[name] = byName[name] ?? attributes
@@ -85,8 +81,7 @@ package struct LiveNodes: Hashable, Sendable {
                 } else if let renewedAt = leases.lastRenewalTime(of: name) {
                     markGossipUnreachableIfDue(name, since: renewedAt, after: previous, at: now)
                 }
-            case .dead:
-                byName[name] = nil
+            case .dead: byName[name] = nil
             case .repliedDirectly:
                 hasUnjoinedDaemons = true
                 if byName[name] != nil { unknownSenders.insert(name) }

@@ -128,9 +128,7 @@ struct MemberTable {
     /// The unreachable nodes that still reply to ARP or NDP probes for an address.
     var nodesReplyingToProbes: Set<String> = []
 
-    init(nodeName: String) {
-        self.nodeName = nodeName
-    }
+    init(nodeName: String) { self.nodeName = nodeName }
 
     /// Applies a report of the gossip protocol to the table.
     mutating func handleGossipReport(_ report: SWIM.Report, in turn: inout Turn) {
@@ -202,8 +200,7 @@ struct MemberTable {
         turn.log(
             .error, .nameTaken,
             "gossip: the member at \(address) has the same name as this node, \"\(nodeName)\": set `node` in lbd.yaml "
-                + "on one of the two",
-            node: nodeName)
+                + "on one of the two", node: nodeName)
     }
 
     private mutating func logCPUStarvation(for duration: Duration, in turn: inout Turn) {
@@ -226,10 +223,8 @@ struct MemberTable {
             members[name]?.since = turn.now
             members[name]?.lastHeartbeatAt = turn.now.advanced(by: .zero - silence)
             if members[name]?.isForgotten == true { moveToFormerMembers(name) }
-        case .lost(let name):
-            members[name]?.hasFailedWhileIdle = true
-        case .replaced(let name):
-            members[name]?.isReplaced = true
+        case .lost(let name): members[name]?.hasFailedWhileIdle = true
+        case .replaced(let name): members[name]?.isReplaced = true
         case .heard(let name):
             members[name]?.hasFailedWhileIdle = false
             if unknownSenders[name] != nil { unknownSenders[name] = turn.now.advanced(by: Self.unknownSenderLifetime) }
@@ -237,14 +232,10 @@ struct MemberTable {
         case .answering(let name, let isAnnouncing):
             // The last heartbeat of a node that leaves may arrive after its leave message.
             if members[name]?.member.status != .left || !isAnnouncing { members[name]?.isAnnouncing = isAnnouncing }
-        case .steady(let name, let isSteady):
-            members[name]?.sendsIdleHeartbeats = isSteady
-        case .late(by: let duration):
-            logCPUStarvation(for: duration, in: &turn)
-        case .alone(let isAlone):
-            receivesHeartbeats = !isAlone
-        case .differs, .overdue:
-            break
+        case .steady(let name, let isSteady): members[name]?.sendsIdleHeartbeats = isSteady
+        case .late(by: let duration): logCPUStarvation(for: duration, in: &turn)
+        case .alone(let isAlone): receivesHeartbeats = !isAlone
+        case .differs, .overdue: break
         }
     }
 
@@ -465,8 +456,7 @@ struct MemberTable {
     var responsivePeers: [String] {
         members.filter {
             $0.key != nodeName && (!$0.value.hasFailedWhileIdle || $0.value.metadata?.attributes.isWireless == true)
-        }
-        .map(\.key)
+        }.map(\.key)
     }
 
     /// The members' addresses, in no order.

@@ -4,9 +4,7 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package let rawValue: UInt32
 
     /// The mutations of these bits.
-    package init(rawValue: UInt32) {
-        self.rawValue = rawValue
-    }
+    package init(rawValue: UInt32) { self.rawValue = rawValue }
 
     /// A leader does not wait for the writes of the process before it on its own node.
     package static let forgetsFormerWrites = Mutation(rawValue: 1)

@@ -70,11 +70,10 @@ public struct Settings: Hashable, Sendable {
     /// Settings for the node `nodeName`.
     public init(
         nodeName: String, installationID: String, instance: UInt64 = 0, leaseNamespace: String = "lbd-system",
-        loadBalancerClass: String? = nil,
-        allocation: AllocationPolicy = .auto, election: ElectionPolicy = ElectionPolicy(),
-        hostAddresses: [HostAddress] = [], hasCluster: Bool = true, bearsAddresses: Bool = false, probes: Bool = true,
-        withdraws: Bool = false, isStrict: Bool = false, configMap: String = "metallb-system/config",
-        gossipSecret: ObjectKey? = nil
+        loadBalancerClass: String? = nil, allocation: AllocationPolicy = .auto,
+        election: ElectionPolicy = ElectionPolicy(), hostAddresses: [HostAddress] = [], hasCluster: Bool = true,
+        bearsAddresses: Bool = false, probes: Bool = true, withdraws: Bool = false, isStrict: Bool = false,
+        configMap: String = "metallb-system/config", gossipSecret: ObjectKey? = nil
     ) {
         self.nodeName = nodeName
         self.installationID = installationID

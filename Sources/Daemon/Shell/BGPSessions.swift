@@ -140,9 +140,7 @@ final class BGPSessions {
             transport.handle(.start)
             acceptConnections(from: peering.peer, transport)
             if let settings = peering.peer.bfd { try startBFDSession(peering, settings) }
-        } catch {
-            reportToBalancer(.failed(.unreachable("\(error)")), of: peering)
-        }
+        } catch { reportToBalancer(.failed(.unreachable("\(error)")), of: peering) }
     }
 
     /// Lets the router connect.

@@ -51,9 +51,7 @@ package enum Cleanup {
                     withExtendedLifetime(state) { PortMapper.removeSaved(in: state.tables, on: networks, tell: emit) }
                     && isDone
             }
-        } catch {
-            throw .system(error)
-        }
+        } catch { throw .system(error) }
         if isDone, isSilent { emit("nothing to clean up: lbd has left no nftables table, address or port forward") }
         return isDone
     }

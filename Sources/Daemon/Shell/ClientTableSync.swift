@@ -38,8 +38,7 @@ final class ClientTableSync {
         case .clients(let clients):
             isUnsaved = true
             announcer.learn(clients)
-        case .wanted:
-            gossip.send(ClientMessage.parts(of: announcer.ownClients), to: source)
+        case .wanted: gossip.send(ClientMessage.parts(of: announcer.ownClients), to: source)
         }
     }
 

@@ -50,8 +50,7 @@ final class ClusterConnection {
     /// cluster go to `onChange`, and the outcomes of writes to `onOutcome`.
     init(
         _ settings: Configuration.Kubernetes, allocation: AllocationPolicy, watchesSecret: Bool, loop: Loop,
-        report: Reporter,
-        onChange: @escaping (Change) -> Void, onOutcome: @escaping (UInt64, Outcome) -> Void
+        report: Reporter, onChange: @escaping (Change) -> Void, onOutcome: @escaping (UInt64, Outcome) -> Void
     ) {
         self.settings = settings
         self.allocation = allocation
@@ -152,9 +151,7 @@ final class ClusterConnection {
             // In base64, as in MetalLB's instructions.
             let bytes = try known ?? Array(Data(try Random.bytes(Self.secretBytes)).base64EncodedString().utf8)
             write(number, .createSecret(Secret(metadata: ObjectMeta(key: gossipSecret), secretKey: bytes)))
-        } catch {
-            onOutcome(number, .unanswered(reason: "\(error)"))
-        }
+        } catch { onOutcome(number, .unanswered(reason: "\(error)")) }
     }
 
     /// Reads the Secret `name` in the namespace of the pools; the result goes to `onChange`.
@@ -171,9 +168,7 @@ final class ClusterConnection {
     }
 
     /// Closes all connections before another byte leaves on them.
-    func dropConnections(reason: String) {
-        connection?.dropConnections(reason: reason)
-    }
+    func dropConnections(reason: String) { connection?.dropConnections(reason: reason) }
 
     private var scope: Client.Configuration {
         var scope = Client.Configuration(
@@ -211,9 +206,7 @@ final class ClusterConnection {
                     })
             }
             report.problem(.kubeconfig, nil)
-        } catch {
-            report.problem(.kubeconfig, "\(error)")
-        }
+        } catch { report.problem(.kubeconfig, "\(error)") }
     }
 
     /// How many responses and objects of the API server were dropped.

@@ -65,9 +65,7 @@ package final class Daemon: FeatureHost {
             rng = PRNG(seed: try Random.seed())
             balancer = Balancer.LoadBalancer(
                 configuration.balancerSettings(installationID: state.installationID, instance: try Random.seed()))
-        } catch {
-            throw .system(error)
-        }
+        } catch { throw .system(error) }
         report.history = monitor.history
     }
 
@@ -102,8 +100,7 @@ package final class Daemon: FeatureHost {
             }
             bgpSessions = try BGPSessions(
                 loop: loop, listenAt: configuration.bgpListen, report: report, isRestart: handover != nil,
-                handovers: handover?.watches ?? [:],
-                readSecret: { [unowned self] name in cluster?.readSecret(name) }
+                handovers: handover?.watches ?? [:], readSecret: { [unowned self] name in cluster?.readSecret(name) }
             ) { [unowned self] in handle(.peering($0)) }
             // Before the previous daemon's addresses are taken: checks run more often for announced addresses.
             try startHostChecks(network)
@@ -137,9 +134,7 @@ package final class Daemon: FeatureHost {
             if let metrics = configuration.metrics { try startWebServer(metrics) }
             try supervision.startWatchdog()
             return try loop.run()
-        } catch {
-            throw .system(error)
-        }
+        } catch { throw .system(error) }
     }
 
     private func startAppsAndNotifications() throws(Errno) {
@@ -217,8 +212,7 @@ package final class Daemon: FeatureHost {
             metrics, node: configuration.node, loop: loop, worker: monitor.worker, report: report,
             networks: { [unowned self] in
                 (own: network?.networks ?? [], pods: balancer.podNetworks, mdns: view.networks)
-            },
-            served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
+            }, served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
             figures: { [unowned self] in metricsBuilder }, history: { [history = monitor.history] in history.entries })
         monitor.web?.ownAddress = balancer.ownAddress
     }
@@ -228,8 +222,7 @@ package final class Daemon: FeatureHost {
             configuration, number: balancer.settings.instance, kept: state.gossip, loop: loop, report: report,
             save: { [unowned self] contents in
                 writeStateFile(contents, at: state.gossipPath, "the gossip members and secret are")
-            },
-            secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
+            }, secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in
                 if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
                 if case .heartbeat(.silent) = event { network?.readQueuedARPReplies() }
@@ -246,8 +239,7 @@ package final class Daemon: FeatureHost {
                 entry, loop: loop, isOwn: isOwn,
                 findPort: {
                     APIServerPort.find(server: try? Kubeconfig.load(path).server) { isOwn($0) || ours.contains($0) }
-                },
-                onResult: { [unowned self] in handle(.checked($0, entry: number)) })
+                }, onResult: { [unowned self] in handle(.checked($0, entry: number)) })
             if let check { hostChecks.append(check) }
         }
     }
@@ -263,9 +255,8 @@ package final class Daemon: FeatureHost {
             loop: loop, onRead: { resources in poolsFile.parseClusterPools(.resources(resources)) },
             onConfigMap: { [unowned self] change in handleClusterChange(change) })
         let cluster = ClusterConnection(
-            kubernetes, allocation: configuration.allocate, watchesSecret: configuration.gossip.isEncrypted,
-            loop: loop, report: report,
-            onChange: { [unowned self] change in handleClusterChange(change) },
+            kubernetes, allocation: configuration.allocate, watchesSecret: configuration.gossip.isEncrypted, loop: loop,
+            report: report, onChange: { [unowned self] change in handleClusterChange(change) },
             onOutcome: { [unowned self] number, outcome in
                 monitor.counts.finish(number, outcome, at: loop.now)
                 handle(.wrote(WriteID(number), outcome))
@@ -296,8 +287,7 @@ package final class Daemon: FeatureHost {
             let fresh = try settings.get()
             if fresh.needsRestart(after: configuration) {
                 report.warn(
-                    "some of the changed settings take effect only after `systemctl restart lbd`", .settingsNeedRestart
-                )
+                    "some of the changed settings take effect only after `systemctl restart lbd`", .settingsNeedRestart)
             }
             configuration.interfaces = fresh.interfaces
             network?.patterns = fresh.interfaces
@@ -393,9 +383,7 @@ package final class Daemon: FeatureHost {
                 dhcp = client
             }
             dhcp?.handle(event)
-        } catch {
-            report.problem(.dhcp, "\(error): cannot request DHCP leases")
-        }
+        } catch { report.problem(.dhcp, "\(error): cannot request DHCP leases") }
     }
 
     private func handOverToNextProcess(_ handover: RestartHandover) {

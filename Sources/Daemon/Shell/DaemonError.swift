@@ -22,8 +22,7 @@ package enum DaemonError: Error, CustomStringConvertible {
     /// The error in words, with what to do about it.
     package var description: String {
         switch self {
-        case .system(let error):
-            "\(error)"
+        case .system(let error): "\(error)"
         case .alreadyRunning(let path):
             "another lbd uses the state directory \(path); stop it first, or set `state` in lbd.yaml to "
                 + "another directory"

@@ -149,9 +149,7 @@ final class Gossip {
             otherForms = file.otherForms
             fileSecret = file.secret
             adoptSecret(file.secret)
-        } catch {
-            report.problem(.gossipSecret, "\(error): keeping the previous gossip secret")
-        }
+        } catch { report.problem(.gossipSecret, "\(error): keeping the previous gossip secret") }
     }
 
     /// Handles a change of the Nodes, the Leases or the Secret from the API server.
@@ -166,8 +164,7 @@ final class Gossip {
             updateAddressAndJoin()
         case .upserted(.secret(let secret)):
             guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
-                let problem =
-                    "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
+                let problem = "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
                 return report.problem(.gossipSecret, problem)
             }
             guard settings.isEncrypted else { return }
@@ -176,8 +173,7 @@ final class Gossip {
                 return runPeriodicTasks()
             }
             adoptSecret(bytes)
-        default:
-            break
+        default: break
         }
     }
 
@@ -223,9 +219,7 @@ final class Gossip {
     }
 
     /// Sends heartbeats on these interfaces from now on.
-    func setHeartbeatInterfaces(_ interfaces: [UInt32]) {
-        rendezvous.heartbeatInterfaces = Set(interfaces)
-    }
+    func setHeartbeatInterfaces(_ interfaces: [UInt32]) { rendezvous.heartbeatInterfaces = Set(interfaces) }
 
     /// Passes an event to the failure detector, and executes its directives.
     func handle(_ event: Heartbeat.Event) {
@@ -331,8 +325,7 @@ final class Gossip {
         let there = SocketAddress(fresh, port: settings.port)
         if let transport { return transport.handle(.address(there)) }
         // Without the interfaces it is not known which address is this host's.
-        guard mayGossip, !links.isEmpty,
-            !waitsUntilReady || startedAt.advanced(by: Self.maximumJoinDelay) <= loop.now
+        guard mayGossip, !links.isEmpty, !waitsUntilReady || startedAt.advanced(by: Self.maximumJoinDelay) <= loop.now
         else { return }
         do throws(Errno) {
             let transport = try SWIM.Transport(
@@ -353,9 +346,7 @@ final class Gossip {
             }
             transport.open()
             transport.handle(rendezvous.makeJoinEvent())
-        } catch {
-            report.problem(.gossipPort, "\(error): no gossip")
-        }
+        } catch { report.problem(.gossipPort, "\(error): no gossip") }
     }
 
     /// Whether the secret is known, or none is needed.

@@ -65,9 +65,7 @@ final class KubeconfigFetcher {
             while let count = try connection.receive(into: &piece), count > 0, bytes.count < maximumAnswerLength {
                 bytes += piece[..<count]
             }
-        } catch {
-            return nil
-        }
+        } catch { return nil }
         if bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
         return bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self)
     }

@@ -48,8 +48,7 @@ final class LocalNetwork {
         let isSupported = PlacementTransport.isSupported
         hostAddresses = Set(configuration.hostAddresses.flatMap(\.addresses))
         placement = try PlacementTransport(
-            isSupported ? mode : .none,
-            hostAddresses: isSupported ? hostAddresses : [], loop: loop)
+            isSupported ? mode : .none, hostAddresses: isSupported ? hostAddresses : [], loop: loop)
         announcer = try AnnouncerTransport(loop: loop, refreshInterval: .seconds(configuration.refreshSeconds))
         senders = try ConntrackReader(for: announcer, loop: loop)
         resolver = try ResolverTransport(loop: loop) { deliver(.asked($0)) }
@@ -112,8 +111,7 @@ final class LocalNetwork {
             interface.isUp
                 ? interface.macAddress.map {
                     (interface.index, Resolver.LocalInterface($0, addresses: interface.addresses))
-                }
-                : nil
+                } : nil
         }
         resolver.update(interfaces: Dictionary(upInterfaces) { $1 })
         prober.update(interfaces: Dictionary(upInterfaces) { $1 }.mapValues(\.hardwareAddress))
@@ -223,9 +221,7 @@ final class LocalNetwork {
     }
 
     /// Removes the placed addresses for good.
-    func removePlacedAddresses() {
-        placement.end()
-    }
+    func removePlacedAddresses() { placement.end() }
 
     // MARK: Status and metrics
 
@@ -248,12 +244,10 @@ final class LocalNetwork {
             "if lbd is killed or hangs, this node's kernel keeps answering ARP for its addresses for up to "
             + "\(Placement.lifetimeSeconds) s, while their new owner answers too"
         switch mode {
-        case .none where hostAddresses.isEmpty:
-            break
+        case .none where hostAddresses.isEmpty: break
         case _ where !PlacementTransport.isSupported:
             report.problem(.placement, "placement needs Linux 5.18 or newer: no address is added to an interface")
-        case .interface, .none:
-            report.inform("\(warning): see placement in lbd.yaml(5)", .placedAnswers)
+        case .interface, .none: report.inform("\(warning): see placement in lbd.yaml(5)", .placedAnswers)
         case .dummy:
             report.inform(
                 "\(warning), unless net.ipv4.conf.all.arp_ignore is 1: see placement in lbd.yaml(5)", .placedAnswers)

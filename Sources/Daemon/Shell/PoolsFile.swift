@@ -124,9 +124,8 @@ package final class PoolsFile {
 
     private func write(_ bytes: [UInt8]) {
         contents = bytes
-        files.write(
-            path: path, contents: bytes, mode: Self.mode, delegate: RootServices.mirrorSocket
-        ) { [unowned self] result in
+        files.write(path: path, contents: bytes, mode: Self.mode, delegate: RootServices.mirrorSocket) {
+            [unowned self] result in
             switch result {
             case .success where bytes.count > YAML.maximumLength:
                 report.problem(.pools, "the pools are too large to be read from \(path) at boot: use fewer objects")

@@ -125,9 +125,7 @@ private struct ParsedPools: Sendable {
             let reading = try right.read(bytes, file: file) { found.append($0) }
             warnings = found
             return .pools(reading.pools, from: source(reading.text), mistakes: reading.problems)
-        } catch {
-            return .poolsRefused(problem: error.first, from: source(""))
-        }
+        } catch { return .poolsRefused(problem: error.first, from: source("")) }
     }
 }
 

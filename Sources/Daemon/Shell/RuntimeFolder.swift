@@ -83,8 +83,7 @@ struct RuntimeFolder {
     static func encode(_ handover: RestartHandover) -> [UInt8] {
         let claims = handover.claims.map {
             File.Entry(
-                address: $0.address.description, interfaceIndex: $0.interfaceIndex,
-                epoch: handover.epochs[$0.address])
+                address: $0.address.description, interfaceIndex: $0.interfaceIndex, epoch: handover.epochs[$0.address])
         }
         let routed = handover.routed.map {
             File.Routed(
@@ -123,8 +122,7 @@ struct RuntimeFolder {
                 RestartHandover.Routed(
                     addresses: $0.addresses.compactMap { IPAddress($0) }.sorted(), labels: $0.labels,
                     nodeAddresses: $0.nodeAddresses.compactMap { IPAddress($0) })
-            },
-            leftAt: Instant(nanoseconds: file.leftAtNanoseconds))
+            }, leftAt: Instant(nanoseconds: file.leftAtNanoseconds))
         for watch in file.watches ?? [] {
             guard let router = IPAddress(watch.router) else { continue }
             handover.watches[router] = BFD.Handover(

@@ -29,8 +29,6 @@ final class StatusEndpoints {
             statusServer = try StatusServer(
                 folder: folder, loop: loop, worker: worker, status: status, history: { [history] in history.entries })
             return nil
-        } catch {
-            return "\(error); `lbd status` cannot reach the daemon: check `runtime` in lbd.yaml"
-        }
+        } catch { return "\(error); `lbd status` cannot reach the daemon: check `runtime` in lbd.yaml" }
     }
 }

@@ -95,15 +95,13 @@ public struct FailureDetector: Sendable {
             for name in peers.keys where members[name] != peers[name]?.instance { stopMonitoringPeer(name) }
             retractStaleAnnouncingReports(&directives)
             monitorAddressOwners(at: now)
-        case .received(let packet, age: let age):
-            handlePacket(packet, age: age, at: now, &directives)
+        case .received(let packet, age: let age): handlePacket(packet, age: age, at: now, &directives)
         case .pause(let duration):
             let milliseconds = UInt16(clamping: duration.nanoseconds / 1_000_000)
             // Twice, because no later heartbeat would make up for a lost one.
             for _ in 0..<2 { directives += broadcastHeartbeat(at: now, pauseMilliseconds: milliseconds) }
             nextHeartbeatAt = nil
-        case .timer:
-            wakeAt = nil
+        case .timer: wakeAt = nil
         }
         sendHeartbeatIfDue(at: now, &directives)
         var deadline = nextDeadline
@@ -168,8 +166,7 @@ public struct FailureDetector: Sendable {
         let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
         let payload = HeartbeatPayload(
             claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
-            pauseMilliseconds: pauseMilliseconds,
-            isSteady: isSteady && claimCount == 0)
+            pauseMilliseconds: pauseMilliseconds, isSteady: isSteady && claimCount == 0)
         return makeSendDirective(.beat(payload), to: audience)
     }
 
@@ -217,8 +214,7 @@ public struct FailureDetector: Sendable {
             directives.append(.report(.steady(packet.sender, peer.isSteady)))
         }
         switch packet.body {
-        case .beat:
-            break
+        case .beat: break
         case .inquiry(let number, name):
             if claimCount > 0 || isSteady { unicastFallback.recordProbe(number, from: packet.sender, at: now) }
             directives.append(makeHeartbeat(to: .member(packet.sender)))
@@ -318,9 +314,7 @@ public struct FailureDetector: Sendable {
         }
         guard let peer = peers[node], let due = peer.heartbeatDeadline(timing, isOwner: isKnownAddressOwner(node)),
             due <= now
-        else {
-            return
-        }
+        else { return }
         guard !mutations.contains(.skipsProbes) else { return declareUnreachable(node, at: now, &directives) }
         guard var round = peer.probeRound else { return startProbeRound(for: node, at: now, using: &rng, &directives) }
         if let direct = round.directProbesAt.last, direct <= now {
@@ -364,8 +358,7 @@ public struct FailureDetector: Sendable {
         let repeats = (1..<max(timing.directCount, 1)).reversed()
         peers[node]?.probeRound = ProbeRound(
             number: probeNumber, firstNumber: peer.probeRound?.firstNumber ?? probeNumber,
-            hasIndirectProbers: !probers.isEmpty,
-            deadline: now.advanced(by: timeout),
+            hasIndirectProbers: !probers.isEmpty, deadline: now.advanced(by: timeout),
             directProbesAt: repeats.map { now.advanced(by: timeout * $0 / timing.directCount) })
         for other in [node] + probers {
             directives.append(makeSendDirective(.inquiry(number: probeNumber, node: node), to: .member(other)))

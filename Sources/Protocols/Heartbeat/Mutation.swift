@@ -4,9 +4,7 @@ package struct Mutation: OptionSet, Sendable {
     package let rawValue: UInt8
 
     /// The mutations of these bits.
-    package init(rawValue: UInt8) {
-        self.rawValue = rawValue
-    }
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
 
     /// An overdue node counts as unreachable without any probe.
     package static let skipsProbes = Mutation(rawValue: 1)

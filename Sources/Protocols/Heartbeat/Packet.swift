@@ -53,10 +53,8 @@ extension Packet {
         counter = try reader.read()
         sender = try reader.readNodeName()
         switch kind {
-        case .heartbeat:
-            body = .beat(try HeartbeatPayload(from: &reader))
-        case .probe:
-            body = .inquiry(number: try reader.read(), node: try reader.readNodeName())
+        case .heartbeat: body = .beat(try HeartbeatPayload(from: &reader))
+        case .probe: body = .inquiry(number: try reader.read(), node: try reader.readNodeName())
         case .probeReply:
             let (number, node) = (try reader.read(UInt32.self), try reader.readNodeName())
             body = .finding(number: number, node: node, silenceMilliseconds: try reader.read())
@@ -73,8 +71,7 @@ extension Packet {
         writer.write(counter)
         writer.write(nodeName: sender)
         switch body {
-        case .beat(let payload):
-            payload.write(to: &writer)
+        case .beat(let payload): payload.write(to: &writer)
         case .inquiry(let number, let node):
             writer.write(number)
             writer.write(nodeName: node)

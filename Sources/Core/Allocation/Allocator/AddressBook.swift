@@ -55,9 +55,7 @@ struct AddressBook {
     var addresses: some Sequence<IPAddress> { assigneesByAddress.keys }
 
     /// The Services that have `address`, in their status or reserved, ascending.
-    func assignees(of address: IPAddress) -> [ObjectKey] {
-        assigneesByAddress[address] ?? []
-    }
+    func assignees(of address: IPAddress) -> [ObjectKey] { assigneesByAddress[address] ?? [] }
 
     /// Records the addresses of the Service `key` in `version`. Returns those that it released or shares differently.
     mutating func updateService(

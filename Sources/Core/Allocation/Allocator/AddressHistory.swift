@@ -51,8 +51,7 @@ struct AddressHistory: Hashable {
 
     /// Removes the entry of `service`, which has `address` again. Returns whether there was one.
     mutating func removeEntry(for address: IPAddress, of service: ObjectKey) -> Bool {
-        guard contains(address),
-            let index = all.firstIndex(where: { $0.address == address && $0.service == service })
+        guard contains(address), let index = all.firstIndex(where: { $0.address == address && $0.service == service })
         else { return false }
         decrementAddressCount(for: all.remove(at: index))
         return true

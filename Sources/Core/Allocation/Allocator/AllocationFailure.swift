@@ -64,35 +64,23 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     /// What is wrong.
     var cause: String {
         switch self {
-        case .invalid(let error):
-            error.cause
-        case .inNoPool(let address, _):
-            "\(address) is in no pool"
-        case .notInPool(let address, let pool):
-            "\(address) is not in the pool \"\(pool)\""
+        case .invalid(let error): error.cause
+        case .inNoPool(let address, _): "\(address) is in no pool"
+        case .notInPool(let address, let pool): "\(address) is not in the pool \"\(pool)\""
         case .otherNetwork(let address, let hosts):
             hosts.network.map { "\(address) is not in \($0), the current network of \(hosts.interface)" }
                 ?? "\(address) is not in any current network of \(hosts.interface)"
-        case .inUse(let address, let assignee):
-            "\(address) is in use by \(assignee)"
-        case .reservedAddress(let address, let reserved):
-            "\(address) is \(reserved)"
-        case .usedElsewhere(let address, by: let mac):
-            "\(address) is used by another host, \(mac)"
-        case .forwarded(let port):
-            port.cause
-        case .awaitingProbe:
-            "lbd is checking whether another host uses the address, which takes some seconds"
-        case .unleased(let pool, on: _, isUnanswered: false):
-            "waiting for a DHCP lease for the pool \"\(pool)\""
+        case .inUse(let address, let assignee): "\(address) is in use by \(assignee)"
+        case .reservedAddress(let address, let reserved): "\(address) is \(reserved)"
+        case .usedElsewhere(let address, by: let mac): "\(address) is used by another host, \(mac)"
+        case .forwarded(let port): port.cause
+        case .awaitingProbe: "lbd is checking whether another host uses the address, which takes some seconds"
+        case .unleased(let pool, on: _, isUnanswered: false): "waiting for a DHCP lease for the pool \"\(pool)\""
         case .unleased(let pool, on: let interface, isUnanswered: true):
             "no DHCP server offers an address for the pool \"\(pool)\"" + (interface.map { " on \($0)" } ?? "")
-        case .unknownPool(let pool):
-            "there is no pool \"\(pool)\""
-        case .notForService(let pool):
-            "the pool \"\(pool)\" is reserved for other Services"
-        case .noPool(let families):
-            "no pool with auto-assign has \(families.words) addresses"
+        case .unknownPool(let pool): "there is no pool \"\(pool)\""
+        case .notForService(let pool): "the pool \"\(pool)\" is reserved for other Services"
+        case .noPool(let families): "no pool with auto-assign has \(families.words) addresses"
         case .noNetwork(let pool, let hosts):
             "the pool \"\(pool)\" follows the global IPv6 prefix of \(hosts.interface), but the leader has "
                 + "no such prefix"
@@ -102,14 +90,11 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
             "no free \(families.words) address in the pool \"\(pool)\""
         case .exhausted(let pool?, let families, let barred):
             "no \(families.words) address of the pool \"\(pool)\" can be used (\(Self.joinedCauses(of: barred)))"
-        case .exhausted(nil, let families, _):
-            "no free \(families.words) address in any pool with auto-assign"
-        case .proxyARP(let mac):
-            "the host \(mac) answers ARP for every free address, probably by proxy ARP"
+        case .exhausted(nil, let families, _): "no free \(families.words) address in any pool with auto-assign"
+        case .proxyARP(let mac): "the host \(mac) answers ARP for every free address, probably by proxy ARP"
         case .duplicate(let address, of: let firstAssignee):
             "\(address) belongs to \"\(firstAssignee)\", which had it first"
-        case .foreignStatus:
-            "another controller writes its status"
+        case .foreignStatus: "another controller writes its status"
         }
     }
 
@@ -121,49 +106,29 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     /// What would help.
     var remedy: String {
         switch self {
-        case .invalid(let error):
-            error.cure
+        case .invalid(let error): error.cure
         case .inNoPool(_, isLeasing: true):
             "add an IPAddressPool that contains it and an L2Advertisement, or remove the request and reserve the "
                 + "Service's lease in the router"
-        case .inNoPool:
-            "add it to a pool, or request another address"
-        case .notInPool:
-            "request only addresses of that pool, or another pool"
-        case .otherNetwork:
-            "remove the request, so that the address follows the prefix"
-        case .inUse(_, let assignee):
-            assignee.cure
-        case .reservedAddress(_, .buggy):
-            "turn that off, or request another address"
-        case .reservedAddress, .duplicate:
-            "request another address"
-        case .usedElsewhere:
-            "give that host another address, or request another one"
-        case .forwarded(let port):
-            port.cure
-        case .awaitingProbe:
-            "check the leader's network link, and its journal"
-        case .unleased:
-            "check that the router's DHCP server is on and has a free address"
-        case .unknownPool:
-            "create it, or correct the annotation address-pool"
-        case .notForService:
-            "check the IPAddressPool's serviceAllocation"
-        case .noPool:
-            "add such a pool, or request a pool with the annotation metallb.io/address-pool"
-        case .noNetwork:
-            "check that the router advertises one"
-        case .outOfReach:
-            "correct the pool, or check `interfaces.include` in lbd.yaml"
-        case .exhausted(_, _, barred: []):
-            "add addresses, or delete a Service that you no longer need"
-        case .exhausted:
-            "add unused addresses to the pool"
-        case .proxyARP:
-            "disable proxy ARP on that host, or set `addresses: {probe: false}` in lbd.yaml"
-        case .foreignStatus:
-            "stop the other load balancer, such as k3s's ServiceLB; the Service's Events say how"
+        case .inNoPool: "add it to a pool, or request another address"
+        case .notInPool: "request only addresses of that pool, or another pool"
+        case .otherNetwork: "remove the request, so that the address follows the prefix"
+        case .inUse(_, let assignee): assignee.cure
+        case .reservedAddress(_, .buggy): "turn that off, or request another address"
+        case .reservedAddress, .duplicate: "request another address"
+        case .usedElsewhere: "give that host another address, or request another one"
+        case .forwarded(let port): port.cure
+        case .awaitingProbe: "check the leader's network link, and its journal"
+        case .unleased: "check that the router's DHCP server is on and has a free address"
+        case .unknownPool: "create it, or correct the annotation address-pool"
+        case .notForService: "check the IPAddressPool's serviceAllocation"
+        case .noPool: "add such a pool, or request a pool with the annotation metallb.io/address-pool"
+        case .noNetwork: "check that the router advertises one"
+        case .outOfReach: "correct the pool, or check `interfaces.include` in lbd.yaml"
+        case .exhausted(_, _, barred: []): "add addresses, or delete a Service that you no longer need"
+        case .exhausted: "add unused addresses to the pool"
+        case .proxyARP: "disable proxy ARP on that host, or set `addresses: {probe: false}` in lbd.yaml"
+        case .foreignStatus: "stop the other load balancer, such as k3s's ServiceLB; the Service's Events say how"
         }
     }
 
@@ -171,26 +136,17 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
     func doctorAdvice(for key: ObjectKey) -> Advice {
         let sentence = remedy.prefix(1).uppercased() + remedy.dropFirst()
         return switch self {
-        case .inUse(_, let assignee) where !assignee.finalizers.isEmpty:
-            Advice(sentence)
-        case .forwarded:
-            Advice(sentence)
+        case .inUse(_, let assignee) where !assignee.finalizers.isEmpty: Advice(sentence)
+        case .forwarded: Advice(sentence)
         case .invalid, .inNoPool, .notInPool, .otherNetwork, .inUse, .reservedAddress, .duplicate, .usedElsewhere,
-            .unknownPool,
-            .noPool:
+            .unknownPool, .noPool:
             Advice("\(sentence):", key.kubectlServiceCommand("edit"))
-        case .awaitingProbe:
-            Advice("\(sentence):", "journalctl -u lbd")
-        case .foreignStatus:
-            Advice("\(sentence):", key.kubectlServiceCommand("describe"))
-        case .unleased:
-            Advice("\(sentence), or use a pool of fixed addresses: see man lbd-pools.yaml.")
-        case .noNetwork:
-            Advice("Turn on IPv6 router advertisements in the router, or give the pool a fixed range.")
-        case .notForService, .outOfReach, .exhausted:
-            Advice("\(sentence): see man lbd-pools.yaml.")
-        case .proxyARP:
-            Advice("\(sentence).")
+        case .awaitingProbe: Advice("\(sentence):", "journalctl -u lbd")
+        case .foreignStatus: Advice("\(sentence):", key.kubectlServiceCommand("describe"))
+        case .unleased: Advice("\(sentence), or use a pool of fixed addresses: see man lbd-pools.yaml.")
+        case .noNetwork: Advice("Turn on IPv6 router advertisements in the router, or give the pool a fixed range.")
+        case .notForService, .outOfReach, .exhausted: Advice("\(sentence): see man lbd-pools.yaml.")
+        case .proxyARP: Advice("\(sentence).")
         }
     }
 }

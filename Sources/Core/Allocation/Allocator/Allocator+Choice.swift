@@ -53,8 +53,7 @@ extension Allocator {
                 closed = closed ?? .notForService(pool.name)
                 continue
             }
-            hasFamilies =
-                hasFamilies || request.families.allSatisfy(pool.supportsFamily)
+            hasFamilies = hasFamilies || request.families.allSatisfy(pool.supportsFamily)
             let found: [IPAddress]
             do throws(AllocationFailure) {
                 found = try chooseAddresses(inPoolAt: index, for: request, keeping: [], of: key)

@@ -208,8 +208,7 @@ extension Allocator {
                 address.family == family && request.allows(address, in: pools)
                     && book.reservedAddresses[address]?.forcesReassignment != true
                     && book.conflictingService(for: key, at: address, sharing: request.sharing) == nil
-                    && mayKeep(address)
-                    && kept.allSatisfy { pools.pool(holding: $0)?.contains(address) ?? false }
+                    && mayKeep(address) && kept.allSatisfy { pools.pool(holding: $0)?.contains(address) ?? false }
             }
             if address == nil, family == .ipv6 {
                 address = try renumberedAddress(for: request, of: service, keeping: kept)
@@ -256,9 +255,7 @@ extension Allocator {
     ) -> Result<[IPAddress], AllocationFailure> {
         do throws(AllocationFailure) {
             return .success(try chooseAddresses(for: request, keeping: kept, of: key))
-        } catch {
-            return .failure(error)
-        }
+        } catch { return .failure(error) }
     }
 
     private mutating func keepOrReplaceAddresses(
@@ -320,9 +317,7 @@ extension Allocator {
                 reserveAndAssign(both, to: service, for: request, in: &turn)
                 return true
             }
-        } catch {
-            isOpen = requestProbesIfWaiting(after: error)
-        }
+        } catch { isOpen = requestProbesIfWaiting(after: error) }
         assignments.waiting.insert(service.metadata.key, waitingFor: WaitingList.Group(request))
         return isOpen
     }
@@ -374,8 +369,7 @@ extension Allocator {
         guard !addresses.isEmpty else { return }
         let key = service.metadata.key
         for address in addresses {
-            turn.log(
-                .info, .addressAllocated, "\"\(key)\" has the address \(address)", service: key, address: address)
+            turn.log(.info, .addressAllocated, "\"\(key)\" has the address \(address)", service: key, address: address)
         }
         let words = addresses.map { "\"\($0)\"" }.joined(separator: ", ")
         turn.recordEvent(for: service, .normal, "IPAllocated", "Assigned IP \(words)")

@@ -35,9 +35,7 @@ extension Allocator {
     /// The former addresses that stay in the status of a Service after its `current` ones, while they can be announced.
     func oldAddressesToKeep(
         of holdings: AssignedAddresses, beside current: [IPAddress], for request: Request, at now: Instant
-    )
-        -> [IPAddress]
-    {
+    ) -> [IPAddress] {
         let former = holdings.former.filter { !dhcpLeases.isReplacedAddressExpired($0, at: now) }
         let old = (former + holdings.gone.filter { !shouldDropRenumberedAddress($0, at: now) }).filter {
             request.families.contains($0.family)

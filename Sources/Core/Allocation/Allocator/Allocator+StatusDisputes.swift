@@ -46,8 +46,7 @@ extension Allocator {
                 + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again"
             : "another load balancer controller is running (k3s ServiceLB, MetalLB or a cloud provider's). Stop it"
         let deed = written.isEmpty ? "clears" : "puts \(written) back into"
-        return
-            "another controller \(deed) the status of \"\(service.metadata.key)\": \(culprit), or separate the two: "
+        return "another controller \(deed) the status of \"\(service.metadata.key)\": \(culprit), or separate the two: "
             + "set the same class in the Service's spec.loadBalancerClass and in kubernetes.loadBalancerClass in "
             + "lbd.yaml. Until then lbd leaves this Service alone; it gets its address back a few minutes after the "
             + "other controller is gone"

@@ -9,19 +9,15 @@ extension Allocator {
         _ sent: Outbox.InFlightWrite, _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
     ) {
         switch (sent.purpose, sent.write) {
-        case (.controllerLease, _):
-            leadership.handleWriteResult(sent, outcome, in: &turn)
-        case (.addressHistory, _):
-            historyLease.handleWriteResult(sent, outcome, at: turn.now)
-        case (.serviceList, _):
-            handleServiceListResult(sent, outcome, of: cluster, in: &turn)
+        case (.controllerLease, _): leadership.handleWriteResult(sent, outcome, in: &turn)
+        case (.addressHistory, _): historyLease.handleWriteResult(sent, outcome, at: turn.now)
+        case (.serviceList, _): handleServiceListResult(sent, outcome, of: cluster, in: &turn)
         case (.forwardedPortsList, _):
             forwardedPorts.handleLeaseListResult(outcome)
             if !outcome.isDone { delayNextListRequest(in: &turn) }
         case (.status(let key), .serviceStatus(let base, let ingress, let pool, let lease)):
             handleStatusWriteResult(key, base: base, ingress: ingress, (pool, lease), outcome, to: &cluster, in: &turn)
-        default:
-            break
+        default: break
         }
     }
 
@@ -88,8 +84,7 @@ extension Allocator {
         let pending = assignments.pending.removeValue(forKey: key)
         handleFreedAddresses(book.endReservation(of: key), in: &turn)
         if isLeader { assignments.queue.append(key) }
-        guard let pending, !pending.addresses.isEmpty,
-            service.ingress == pending.addresses.map({ .ip($0.description) })
+        guard let pending, !pending.addresses.isEmpty, service.ingress == pending.addresses.map({ .ip($0.description) })
         else { return }
         assignments.failures[key] = nil
         if pending.replacesForeign {
@@ -157,8 +152,7 @@ extension Allocator {
     /// Reports the first slow write in a leader's term, and makes the Lease state a longer write timeout.
     mutating func detectAndReportSlowWrite(among outbox: Outbox, in turn: inout Turn) {
         guard let due = slowWriteDeadline(in: outbox), due <= turn.now,
-            due.duration(to: turn.now) < Self.slowWriteCheckTolerance,
-            let key = outbox.oldestStatusWrite?.key
+            due.duration(to: turn.now) < Self.slowWriteCheckTolerance, let key = outbox.oldestStatusWrite?.key
         else { return }
         leadership.recordSlowWrite()
         turn.log(

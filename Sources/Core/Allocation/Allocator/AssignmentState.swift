@@ -24,8 +24,7 @@ enum AssignmentState: Hashable {
         var holdings = AssignedAddresses()
         for entry in service.ingress {
             guard case .ip(let text) = entry, let address = IPAddress(text),
-                reserved[address]?.forcesReassignment != true,
-                holdings.insert(address, in: pools)
+                reserved[address]?.forcesReassignment != true, holdings.insert(address, in: pools)
             else { return }
         }
         self = .holds(holdings)

@@ -13,8 +13,7 @@ enum RequestError: Error, Hashable {
         switch self {
         case .fieldAndAnnotation(let field, let annotation):
             "spec.loadBalancerIP asks for \(field) and the annotation loadBalancerIPs for \(annotation)"
-        case .badAddress(let text):
-            "\"\(text)\" is not an IP address"
+        case .badAddress(let text): "\"\(text)\" is not an IP address"
         case .tooManyAddresses(let text):
             "the annotation loadBalancerIPs names more than one address per family: \"\(text)\""
         case .wrongFamily(let text, let families):
@@ -67,8 +66,7 @@ struct Request: Hashable {
         /// What is ignored, and what happens instead.
         var description: String {
             switch self {
-            case .anyAddress(let text):
-                "\(text) is not a specific address: the Service gets one from a pool"
+            case .anyAddress(let text): "\(text) is not a specific address: the Service gets one from a pool"
             case .inNoPool(let text, let annotation):
                 "the annotation \(annotation) asks for \(text), which is in no pool: the Service gets another address "
                     + "until you add this one to a pool"
@@ -179,8 +177,7 @@ struct Request: Hashable {
     func isSatisfied(by held: [IPAddress], in pools: Pools) -> Bool {
         let isEnough = held.count == families.count || isSecondOptional && !held.isEmpty
         return isEnough && held.allSatisfy { allows($0, in: pools) }
-            && Set(held.map { pools.pool(holding: $0)?.name }).count <= 1
-            && addresses.allSatisfy(held.contains)
+            && Set(held.map { pools.pool(holding: $0)?.name }).count <= 1 && addresses.allSatisfy(held.contains)
     }
 }
 

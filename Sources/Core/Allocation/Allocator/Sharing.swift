@@ -56,18 +56,15 @@ struct Sharing: Hashable {
             switch self {
             case .keyMissing(_, _, misspelt: let misspelt?):
                 "the annotation \"\(misspelt)\" is not known; it should be allow-shared-ip"
-            case .keyMissing(mine: "", theirs: "", misspelt: nil):
-                nil
+            case .keyMissing(mine: "", theirs: "", misspelt: nil): nil
             case .keyMissing(mine: "", theirs: let key, misspelt: nil):
                 "to share it, this Service needs the annotation metallb.io/allow-shared-ip: \(key) too"
             case .keyMissing(mine: let key, theirs: _, misspelt: nil):
                 "to share it, that Service needs the annotation metallb.io/allow-shared-ip: \(key) too"
             case .otherKey(mine: let mine, theirs: let theirs):
                 "the annotation allow-shared-ip is \"\(mine)\" on this Service but \"\(theirs)\" on that one"
-            case .port(let port):
-                "both use port \(port.number)/\(port.transportProtocol.rawValue)"
-            case .otherBackend:
-                "if one has externalTrafficPolicy Local, both need that policy and the same selector"
+            case .port(let port): "both use port \(port.number)/\(port.transportProtocol.rawValue)"
+            case .otherBackend: "if one has externalTrafficPolicy Local, both need that policy and the same selector"
             }
         }
     }

@@ -67,10 +67,8 @@ struct StatusDisputes {
             return .replace
         }
         switch dispute.stage {
-        case .tried:
-            return .replace
-        case .leftAlone:
-            return .leave(isNews: false)
+        case .tried: return .replace
+        case .leftAlone: return .leave(isNews: false)
         case .replaced(let at):
             guard at.duration(to: now) < Self.memory else {
                 remove(key)

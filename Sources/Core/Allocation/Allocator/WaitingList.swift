@@ -114,9 +114,7 @@ struct WaitingList {
         if queues[group] != nil { groupsToRetry.insert(group) }
     }
 
-    mutating func removeAll() {
-        self = WaitingList()
-    }
+    mutating func removeAll() { self = WaitingList() }
 }
 
 extension WaitingList {

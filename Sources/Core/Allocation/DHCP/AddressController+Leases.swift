@@ -143,9 +143,7 @@ extension AddressController {
     /// Another `host` uses `address`. If that is leased to a Service, asks the DHCP server whose it is.
     package mutating func verifyLease(
         of address: IPAddress, usedBy host: MACAddress, _ state: ObservedState, at now: Instant
-    )
-        -> LeaseVerdict
-    {
+    ) -> LeaseVerdict {
         let services = assignees(of: address).compactMap { state.cluster.services[$0] }
         guard state.lifecycle.isCurrent, !services.isEmpty, dhcpPool(of: address) != nil else { return .ours }
         let isReplaced = services.contains { addresses(of: $0).former.contains(address) }

@@ -162,8 +162,7 @@ struct DHCPLeases {
                 turn.log(
                     .notice, .leasedInNodesName,
                     "the DHCP server answers only requests with this node's own MAC address: a switch or access point "
-                        + "drops those with another MAC address, so the router may list Services under this node"
-                )
+                        + "drops those with another MAC address, so the router may list Services under this node")
             }
             let address = IPAddress.v4(granted)
             let isNew = entry.address != address

@@ -41,8 +41,7 @@ struct GatewayWatch {
             misses += 1
             if misses <= Self.repeatLimit { dueAt = now.advanced(by: Self.repeatPeriod) }
             return false
-        case .ended, .failed:
-            return false
+        case .ended, .failed: return false
         }
     }
 }

@@ -22,9 +22,7 @@ struct AddressHistoryLease {
     private var changeDue: Instant?
     private var writableAt = Instant.zero
 
-    init(_ settings: Settings) {
-        key = ObjectKey(namespace: settings.leaseNamespace, name: Lease.historyName)
-    }
+    init(_ settings: Settings) { key = ObjectKey(namespace: settings.leaseNamespace, name: Lease.historyName) }
 
     /// Whether `key` is that of this Lease.
     func matchesKey(_ key: ObjectKey) -> Bool { key == self.key }

@@ -77,9 +77,7 @@ struct Leadership {
     // MARK: The fence
 
     /// Until when this daemon may act as the holder; nil for a follower.
-    var deadline: Instant? {
-        holdsLease ? renewedAt.advanced(by: timing.renewDeadline) : nil
-    }
+    var deadline: Instant? { holdsLease ? renewedAt.advanced(by: timing.renewDeadline) : nil }
 
     /// Steps down if the deadline has passed, and drops the connections so that no earlier write is sent afterwards.
     mutating func stepDownIfRenewalOverdue(in turn: inout Turn) {
@@ -118,9 +116,7 @@ struct Leadership {
     }
 
     /// Starts the election. Called when all lists are complete for the first time, so the Lease's state is known.
-    mutating func startElection(in turn: inout Turn) {
-        scheduleAcquireAttempt(in: &turn)
-    }
+    mutating func startElection(in turn: inout Turn) { scheduleAcquireAttempt(in: &turn) }
 
     /// Schedules the next attempt to acquire the Lease.
     private mutating func scheduleAcquireAttempt(in turn: inout Turn) {
@@ -202,9 +198,7 @@ struct Leadership {
     }
 
     /// Records that a write takes longer than `requestTimeout`: from now on the Lease states the longer timeout.
-    mutating func recordSlowWrite() {
-        hasSlowWrites = true
-    }
+    mutating func recordSlowWrite() { hasSlowWrites = true }
 
     /// Releases the Lease, so that the next leader begins without a wait. Call it only when no write of this leader can
     /// still take effect.
@@ -220,9 +214,7 @@ struct Leadership {
     }
 
     /// Ends all attempts to acquire or renew the Lease; `releaseLease` may follow.
-    mutating func stopAcquiringAndRenewing() {
-        isRetired = true
-    }
+    mutating func stopAcquiringAndRenewing() { isRetired = true }
 
     /// Handles a quorum list of the Services that was requested at `sentAt`. Returns whether this daemon leads from now
     /// on.
@@ -250,10 +242,8 @@ struct Leadership {
             case .renew where holdsLease: renewedAt = max(renewedAt, sent.sentAt)
             case .renew, .release, nil: break
             }
-        case .notFound where holdsLease:
-            handleLeaseDeleted(in: &turn)
-        case .busy(let after?):
-            nextAttempt = turn.now.advanced(by: min(after, timing.retryPeriod))
+        case .notFound where holdsLease: handleLeaseDeleted(in: &turn)
+        case .busy(let after?): nextAttempt = turn.now.advanced(by: min(after, timing.retryPeriod))
         case .forbidden, .rejected, .notFound:
             nextAttempt = turn.now.advanced(by: turn.rng.jittered(timing.retryPeriod * 2, by: 0.2))
         case .busy, .conflict, .unanswered:

@@ -103,8 +103,7 @@ struct ActivePools {
     ) -> Bool {
         let new = PoolsConfig(pools: pools, source: source, problems: mistakes)
         switch source {
-        case .file:
-            guard configMap == nil, !hasResources else { return false }
+        case .file: guard configMap == nil, !hasResources else { return false }
         case .configMap(let metadata, _):
             configMap = metadata
             configMapPools = new
@@ -151,8 +150,7 @@ struct ActivePools {
     /// is used.
     mutating func recordInvalidConfig(_ problem: String, from source: PoolsSource) -> Bool {
         switch source {
-        case .file:
-            guard configMap == nil, !hasResources else { return false }
+        case .file: guard configMap == nil, !hasResources else { return false }
         case .configMap(let metadata, _):
             configMap = metadata
             configMapPools = nil

@@ -128,8 +128,7 @@ extension AddressController {
                     .init(
                         .noLease,
                         cause: "no DHCP server has given it an address for the pool \"\(pool)\", or another "
-                            + "controller clears its status",
-                        advice: "lbd doctor on the leader says which. \(advice)")
+                            + "controller clears its status", advice: "lbd doctor on the leader says which. \(advice)")
                 case .unleased(_, on: _, let isUnanswered):
                     .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
                 case _ where failure.isTransient: .init(.noAddress, state, cause: cause, advice: advice)
@@ -174,8 +173,7 @@ extension AddressController {
             return "it has no loadBalancerClass, and lbd.yaml limits lbd to the class \(served)"
         }
         guard settings.mayTakeOver(service) else {
-            return
-                "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
+            return "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
                 + "\(other) in lbd.yaml"
         }
         return service.ingressAddresses.allSatisfy(allocator.pools.isPoolAddress)
@@ -195,8 +193,7 @@ extension AddressController {
                 cause: "\(what), and neither that load balancer nor lbd has given it an address yet",
                 advice: Advice(
                     "lbd takes it over after 30 s. If it does not, see the Events:",
-                    key.kubectlServiceCommand("describe"))
-            )
+                    key.kubectlServiceCommand("describe")))
         }
         let own = settings.loadBalancerClass.map { "with loadBalancerClass \($0)" } ?? "without a loadBalancerClass"
         let setting = service.loadBalancerClass.map { "set kubernetes.loadBalancerClass to \($0) in" }

@@ -68,13 +68,11 @@ extension AddressController {
             return Overview.Pool(
                 name: pool.name, protocol: pool.announcementProtocol.rawValue, autoAssign: pool.isAutoAssigned,
                 addresses: (pool.isLeased ? ["dhcp"] : []) + pool.ranges.map(\.description)
-                    + pool.hosts.filter { $0.network == nil }.map(\.description),
-                used: used,
+                    + pool.hosts.filter { $0.network == nil }.map(\.description), used: used,
                 free: Int(clamping: capacity - min(capacity, UInt128(used + conflicts.count + reservedCount))),
                 conflicts: conflicts.map { address, host in
                     Overview.Conflict(address: address.description, station: host.description)
-                },
-                reserved: reservedAddresses(in: pool))
+                }, reserved: reservedAddresses(in: pool))
         }
     }
 

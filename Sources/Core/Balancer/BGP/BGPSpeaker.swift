@@ -52,8 +52,7 @@ struct BGPSpeaker {
         case .advertising:
             let changes = table.drainChanges()
             if !changes.isEmpty { turn.emit(.speak(.change(changes))) }
-        case .draining, .ending, .ended:
-            break
+        case .draining, .ending, .ended: break
         }
     }
 
@@ -89,8 +88,7 @@ struct BGPSpeaker {
             states[peering] = .up
             let families = negotiation.families.compactMap(\.unicast?.rawValue).joined(separator: " and ")
             let offer = families.isEmpty ? "but not for routes of IPv4 or IPv6" : "for routes of \(families)"
-            turn.log(
-                .notice, .peeringUp, "the BGP session with \(name) is up, \(offer)", address: peering.peer.address)
+            turn.log(.notice, .peeringUp, "the BGP session with \(name) is up, \(offer)", address: peering.peer.address)
         case .down(let cause):
             states[peering] = .down(cause)
             if phase == .ending { return }
@@ -101,8 +99,7 @@ struct BGPSpeaker {
             turn.log(
                 .warning, .peeringFailed, "no BGP session with \(name): \(cause); trying again",
                 address: peering.peer.address)
-        case .ended:
-            break
+        case .ended: break
         }
     }
 

@@ -105,13 +105,11 @@ extension Advertisement {
     /// The route by which `address` is announced.
     func route(for address: IPAddress) -> RouteTable.Route? {
         let length = address.family == .ipv4 ? aggregationLength : aggregationLengthIPv6
-        guard let around = Prefix(address, length: length),
-            let prefix = Prefix(around.range.first, length: length)
+        guard let around = Prefix(address, length: length), let prefix = Prefix(around.range.first, length: length)
         else { return nil }
         return RouteTable.Route(
             prefix: prefix,
-            path: Path(
-                localPreference: localPreference, communities: communities, largeCommunities: largeCommunities),
+            path: Path(localPreference: localPreference, communities: communities, largeCommunities: largeCommunities),
             peers: peers)
     }
 }

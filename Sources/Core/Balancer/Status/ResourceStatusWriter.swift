@@ -212,7 +212,6 @@ extension ServiceAnnouncement {
         let digest = SHA256.digest("\(service)@\(node)".utf8).prefix(8)
         let digits = digest.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
         let key = ObjectKey(namespace: namespace, name: (kind == .serviceL2Status ? "l2-" : "bgp-") + digits)
-        self.init(
-            kind: kind, metadata: ObjectMeta(key: key), service: service, node: node, places: places.sorted())
+        self.init(kind: kind, metadata: ObjectMeta(key: key), service: service, node: node, places: places.sorted())
     }
 }

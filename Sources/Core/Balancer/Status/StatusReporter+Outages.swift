@@ -85,8 +85,6 @@ extension StatusReporter {
                 for: address, of: services.map(\.key) + [key],
                 among: TrafficNodes.forSharedAddress(of: services.map(\.nodes)) ?? own, state, nodes, allocation)
             return nil
-        } catch {
-            return error
-        }
+        } catch { return error }
     }
 }

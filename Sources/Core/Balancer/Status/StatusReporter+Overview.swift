@@ -22,8 +22,7 @@ extension StatusReporter {
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,
             others: allocation.ignoredServiceOverviews(waitTime: waitTime, state), pools: allocation.poolOverviews,
             members: nodes.memberOverview(of: state.cluster), gossip: nodes.gossipOverview(at: now),
-            problems: problems(api),
-            isCurrent: nodes.isViewCurrent(state))
+            problems: problems(api), isCurrent: nodes.isViewCurrent(state))
     }
 
     private func serviceOverview(
@@ -48,8 +47,7 @@ extension StatusReporter {
         return Overview.Address(
             address: address.description, owner: owner(of: address), advertisers: advertisingNodes(for: address),
             interfaces: (layer2.announcements[address]?.interfaces ?? []).compactMap(state.networks.interfaceName)
-                .sorted(),
-            announcedSeconds: since.map { Int($0.duration(to: now).components.seconds) },
+                .sorted(), announcedSeconds: since.map { Int($0.duration(to: now).components.seconds) },
             carriers: layer2.shareNodeOverviews(of: address, loads: loads, nodes))
     }
 

@@ -7,8 +7,7 @@ extension UnservedReason {
         let anyNode = key.kubectlServiceCommand("patch") + #" -p '{"spec":{"externalTrafficPolicy":"Cluster"}}'"#
         let selector = service.selector.map { "\($0.key)=\($0.value)" }.sorted().joined(separator: ",")
         return switch self {
-        case .clusterNotLoaded:
-            Advice("Check the connection to the API server.")
+        case .clusterNotLoaded: Advice("Check the connection to the API server.")
         case .addressConflict:
             Advice("Give the other host another address. The history has its MAC address:", "sudo lbd status --history")
         case .noEndpoint where selector.isEmpty:
@@ -19,14 +18,12 @@ extension UnservedReason {
             Advice("Check that its pods exist and are ready:", "kubectl -n \(key.namespace) get pods -l \(selector)")
         case .noEndpointNode:
             Advice("Set nodeName in its EndpointSlice, or let any node announce the Service:", anyNode)
-        case .nodesDown(let nodes):
-            Advice(nodesDown: nodes)
+        case .nodesDown(let nodes): Advice(nodesDown: nodes)
         case .noDaemon(let nodes):
             Advice(
                 "Install and start lbd on \(nodes.nodeListText), move the pod, or let any node announce the Service:",
                 anyNode)
-        case .noPeers:
-            Advice("Add a BGP peer, or announce the pool in layer 2 mode: see man lbd-pools.yaml.")
+        case .noPeers: Advice("Add a BGP peer, or announce the pool in layer 2 mode: see man lbd-pools.yaml.")
         case .noSession:
             Advice("Check the router's BGP configuration. lbd status shows the last error of each session.")
         case .noAdvertisement:
@@ -49,8 +46,7 @@ extension IneligibleReason {
     /// What to do so that `node` may announce addresses.
     fileprivate func advice(for node: String) -> Advice {
         switch self {
-        case .unknown:
-            Advice("Set `node` in lbd.yaml on \(node) to its name in Kubernetes:", "kubectl get nodes")
+        case .unknown: Advice("Set `node` in lbd.yaml on \(node) to its name in Kubernetes:", "kubectl get nodes")
         case .networkUnavailable:
             Advice("Check the network plugin (CNI) on that node:", "kubectl describe node \(node)")
         case .excluded:

@@ -66,9 +66,7 @@ package struct APIClient: Sendable {
     }
 
     /// Whether the server keeps refusing to let this daemon read `kind`.
-    func isReadRefused(_ kind: Kind, at now: Instant) -> Bool {
-        refusals.hasOutlastedGracePeriod(kind, at: now)
-    }
+    func isReadRefused(_ kind: Kind, at now: Instant) -> Bool { refusals.hasOutlastedGracePeriod(kind, at: now) }
 
     /// Whether the lists are complete enough to serve. The mirror replaces the ConfigMap, and the gossip the Leases,
     /// once the server's refusal has lasted: a server that has just started refuses for a moment.

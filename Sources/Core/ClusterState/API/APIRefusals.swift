@@ -113,8 +113,7 @@ struct APIRefusals {
         case .notFound where [.controllerLease, .nodeLease, .secret].contains(subject):
             let reason = "its namespace does not exist; create it with `lbd enroll`\(remedyLocation)"
             recordRefusal(subject, .noNamespace, reason, .writeRefused, at: now)
-        case .rejected, .notFound, .conflict, .busy, .unanswered:
-            break
+        case .rejected, .notFound, .conflict, .busy, .unanswered: break
         }
     }
 

@@ -14,9 +14,7 @@ struct GossipSecret {
     private var dueAt: Instant?
 
     /// The Secret `key`; nil if lbd is not to create one.
-    init(_ key: ObjectKey?) {
-        self.key = key
-    }
+    init(_ key: ObjectKey?) { self.key = key }
 
     mutating func markPresent() {
         exists = true

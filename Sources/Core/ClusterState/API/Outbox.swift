@@ -55,9 +55,7 @@ package struct Outbox: Sendable {
     package private(set) var isRelisting = false
 
     /// Whether one more Event may be sent.
-    var hasRoomForEvent: Bool {
-        eventCount < (statusCount > 0 ? Self.eventLimitBesideStatuses : Self.eventLimit)
-    }
+    var hasRoomForEvent: Bool { eventCount < (statusCount > 0 ? Self.eventLimitBesideStatuses : Self.eventLimit) }
 
     /// The write of a Service's status that has been in flight for longest.
     package var oldestStatusWrite: (key: ObjectKey, sentAt: Instant)? {
@@ -101,8 +99,7 @@ package struct Outbox: Sendable {
         case .event: eventCount += step
         case .serviceList: isRelisting = step > 0
         case .controllerLease, .nodeLease, .leaseList, .forwardedPortsList, .addressHistory, .featureLease, .secret,
-            .firstList,
-            .resourceStatus:
+            .firstList, .resourceStatus:
             break
         }
     }

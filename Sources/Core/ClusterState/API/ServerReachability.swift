@@ -40,8 +40,7 @@ struct ServerReachability {
         self.reportAt = nil
         isReported = true
         turn.log(
-            .warning, .serverUnreachable,
-            "the API server is unreachable: \(reason); current addresses stay announced")
+            .warning, .serverUnreachable, "the API server is unreachable: \(reason); current addresses stay announced")
     }
 
     /// The problem for the status line. `isWaiting` says that lists are still missing.

@@ -4,12 +4,8 @@ public struct WriteID: Hashable, Comparable, Sendable {
     public let rawValue: UInt64
 
     /// The write with this number.
-    public init(_ rawValue: UInt64) {
-        self.rawValue = rawValue
-    }
+    public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
     /// Whether `left` comes before `right`.
-    public static func < (left: WriteID, right: WriteID) -> Bool {
-        left.rawValue < right.rawValue
-    }
+    public static func < (left: WriteID, right: WriteID) -> Bool { left.rawValue < right.rawValue }
 }

@@ -160,8 +160,7 @@ struct AddressConflicts {
             case .withdrawn:
                 states[address] = .withdrawn(probeAt: turn.now.advanced(by: Self.withdrawnPause))
                 if let probe = networks.scopedToInterface(address) { turn.emit(.network(.probe(probe))) }
-            default:
-                forget(address)
+            default: forget(address)
             }
         }
     }

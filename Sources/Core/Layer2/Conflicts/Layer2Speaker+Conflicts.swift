@@ -219,8 +219,7 @@ extension Layer2Speaker {
     /// Logs once that, as another node has seen, `host` replies for an address of this node too.
     package func logSecondAnnouncer(
         _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership,
-        faults: inout ReportedFaults,
-        in turn: inout Turn
+        faults: inout ReportedFaults, in turn: inout Turn
     ) {
         // One program on a node announces many addresses.
         let subject = conflicts.nodeMACAddresses.nodeAddress(of: host) == nil ? "\(address) \(host)" : "\(host)"
@@ -238,8 +237,7 @@ extension Layer2Speaker {
         guard let name else {
             return "address conflict: another host also uses \(address): \(descriptionWithVendor(of: host))"
         }
-        return
-            "something other than lbd also announces \(address) on node \"\(name)\": check whether kube-proxy there "
+        return "something other than lbd also announces \(address) on node \"\(name)\": check whether kube-proxy there "
             + "runs in IPVS mode without strictARP, or another load balancer such as Cilium or MetalLB is still running"
     }
 
@@ -266,8 +264,7 @@ extension Layer2Speaker {
     /// Says that no node takes one of `hostAddresses` because another host uses it; nil if that is not so.
     private func conflictProblem(atHostAddress address: IPAddress) -> String? {
         guard ownership.records[address] == nil, let host = conflicts.conflictingHost(of: address) else { return nil }
-        return
-            "\(address) from hostAddresses is used by another host, \(descriptionWithVendor(of: host)): "
+        return "\(address) from hostAddresses is used by another host, \(descriptionWithVendor(of: host)): "
             + "no node announces it until that host releases it"
     }
 

@@ -89,8 +89,7 @@ extension Layer2Speaker {
         var reader = ByteReader(bytes)
         guard let result = try? ReplyCheckReport(from: &reader), case let address = result.address,
             let candidates = candidates(for: address, state, nodes, allocation), candidates.usesOwnerRecords,
-            isAnnouncing(address),
-            recordedOwner(of: address) == nodeName, let since = announcer.since[address],
+            isAnnouncing(address), recordedOwner(of: address) == nodeName, let since = announcer.since[address],
             since.duration(to: turn.now) >= ReplyCheckResults.takeoverGraceTime, !ownership.isResyncing,
             !nodes.isolation.isCutOff
         else { return [] }
@@ -143,8 +142,7 @@ extension Layer2Speaker {
         turn.log(
             .warning, .unheard,
             "this node's ARP or NDP replies for \(address) do not reach \(names): handing the address over to "
-                + "another node",
-            address: address, node: nodeName)
+                + "another node", address: address, node: nodeName)
         guard let candidates = candidates(for: address, state, nodes, allocation) else { return }
         ownership.yieldToNextCandidate(
             address, among: candidates, until: ownership.replyCheckResults.startHoldOff(for: address, at: turn.now))

@@ -69,8 +69,7 @@ extension Layer2Speaker {
         case .held(let addresses):
             for address in addresses { ownership.handovers.markResetProtectionReady(for: address, at: turn.now) }
             turn.markAddresses(addresses)
-        case .donating(let isSending):
-            ownership.handovers.isSendingConnections = isSending
+        case .donating(let isSending): ownership.handovers.isSendingConnections = isSending
         }
         return false
     }

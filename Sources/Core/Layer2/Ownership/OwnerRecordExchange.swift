@@ -30,9 +30,7 @@ struct OwnerRecordExchange {
     private(set) var replies = SyncReplyQueue()
     var releaseNotices = ReleaseNotices()
 
-    init(nodeName: String) {
-        self.nodeName = nodeName
-    }
+    init(nodeName: String) { self.nodeName = nodeName }
 
     // MARK: Messages
 

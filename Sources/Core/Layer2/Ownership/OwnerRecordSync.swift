@@ -24,9 +24,7 @@ struct OwnerRecordSync {
     /// When to check the resync and the startup holds again.
     private(set) var dueAt: Instant?
 
-    init(requestID: UInt32) {
-        self.requestID = requestID
-    }
+    init(requestID: UInt32) { self.requestID = requestID }
 
     // MARK: Startup
 

@@ -13,9 +13,7 @@ struct OwnerRecords: Hashable {
     private(set) var version = 0
     private let mutations: Mutation
 
-    init(mutations: Mutation = []) {
-        self.mutations = mutations
-    }
+    init(mutations: Mutation = []) { self.mutations = mutations }
 
     subscript(address: IPAddress) -> OwnerRecord? { entries[address] }
 

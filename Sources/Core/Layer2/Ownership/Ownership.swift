@@ -149,9 +149,7 @@ struct Ownership {
     /// Overrides another node's claim to an address of this one with a higher epoch. Returns whether it did.
     mutating func rejectClaim(_ record: OwnerRecord, to address: IPAddress, now: Instant) -> Bool {
         guard wouldLose(address, to: record), rejectedClaims.insertIfNew(address, claimedBy: record.owner, at: now)
-        else {
-            return false
-        }
+        else { return false }
         _ = records.merge(record, for: address)
         records.setOwnerWithNextEpoch(of: address, to: nodeName)
         unpublishedClaims.append(address)
@@ -288,15 +286,12 @@ struct Ownership {
     /// Takes `address`, which has no owner, once the nodes before this `position` in its order have had their turns.
     /// Returns whether this node announces it.
     private mutating func claimVacantAddressIfDue(
-        _ address: IPAddress, position: Int, notBefore holdEnd: Instant, given input: DecisionInput,
-        at now: Instant
+        _ address: IPAddress, position: Int, notBefore holdEnd: Instant, given input: DecisionInput, at now: Instant
     ) -> Bool {
         let (candidates, isAnnouncing) = (input.candidates, input.isAnnouncing)
         let since = vacantSince[address] ?? now
         vacantSince[address] = since
-        if !input.isCurrent, freedUntil[address] != nil {
-            freedUntil[address] = now.advanced(by: Self.freedHoldTime)
-        }
+        if !input.isCurrent, freedUntil[address] != nil { freedUntil[address] = now.advanced(by: Self.freedHoldTime) }
         // The turns are counted from the end of the wait, or all nodes would take the address at once.
         let start = max(since, holdEnd, freedUntil[address] ?? since)
         // The nodes before this one may be waiting for the connections.

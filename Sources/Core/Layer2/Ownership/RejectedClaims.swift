@@ -18,9 +18,7 @@ struct RejectedClaims {
     /// The addresses that `node` should have given up by now, ascending.
     func overdueAddresses(claimedBy node: String, at now: Instant) -> [IPAddress] {
         guard let (addresses, at) = byNode[node], (Self.yieldTimeout...Self.lifetime).contains(at.duration(to: now))
-        else {
-            return []
-        }
+        else { return [] }
         return addresses.sorted()
     }
 }

@@ -21,9 +21,7 @@ struct ReleaseNotices {
     /// Queues notices for `owner`, which has taken the addresses of `records`. These are the records that this node had
     /// until then.
     mutating func enqueue(_ records: OwnerRecords.Entries, forNewOwner owner: String, at now: Instant) {
-        for (address, record) in records {
-            byOwner[owner, default: [:]][address] = Notice(record: record, dueAt: now)
-        }
+        for (address, record) in records { byOwner[owner, default: [:]][address] = Notice(record: record, dueAt: now) }
         nextDeadline = now
     }
 

@@ -63,8 +63,7 @@ struct ReplyCheckResults {
         let before = known[peer]
         let others = report.macAddresses.filter { !own.contains($0) }
         known[peer] = PeerResult(
-            misses: report.macAddresses.isEmpty ? (before?.misses ?? 0) + 1 : 0,
-            otherMACAddresses: others, at: now)
+            misses: report.macAddresses.isEmpty ? (before?.misses ?? 0) + 1 : 0, otherMACAddresses: others, at: now)
         results[address] = known
         if let other = others.first(where: { before?.otherMACAddresses.contains($0) ?? false }) {
             return .conflict(by: other)

@@ -11,9 +11,6 @@ package struct Routing: Sendable {
 
     /// These objects; none by default.
     package init(
-        services: [ObjectKey: Service] = [:], slices: EndpointSlices = EndpointSlices(),
-        routes: WebRoutes = WebRoutes()
-    ) {
-        (self.services, self.slices, self.routes) = (services, slices, routes)
-    }
+        services: [ObjectKey: Service] = [:], slices: EndpointSlices = EndpointSlices(), routes: WebRoutes = WebRoutes()
+    ) { (self.services, self.slices, self.routes) = (services, slices, routes) }
 }

@@ -10,8 +10,7 @@ extension NodeAttributes {
     package var leftovers: [LeftoverAddress] {
         prefixes.filter {
             leftoverInterfaces[$0] != nil || $0.isSingleHost && prefixes.contains(where: $0.isSameFamilySubnet)
-        }.sorted()
-            .map { LeftoverAddress(prefix: $0, interface: leftoverInterfaces[$0]) }
+        }.sorted().map { LeftoverAddress(prefix: $0, interface: leftoverInterfaces[$0]) }
     }
 
     /// A word for each, `INTERFACE:PREFIX`. The name of an interface holds no colon.

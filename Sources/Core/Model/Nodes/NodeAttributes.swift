@@ -190,8 +190,7 @@ package struct NodeAttributes: Hashable, Sendable {
         let unreachable = unreachableNodes.sorted().map { String(Self.unreachableMark) + $0 }
         let parts: [[String]] = [
             networks, words.filter(\.0).map(\.1), interfaceWords, chosen, unreachable, hostWords,
-            shareOffer?.words ?? [],
-            macAddresses.map { "\(Self.macMark)\($0)" },
+            shareOffer?.words ?? [], macAddresses.map { "\(Self.macMark)\($0)" },
         ]
         return parts.joined().joined(separator: ",")
     }

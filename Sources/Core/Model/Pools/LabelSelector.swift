@@ -29,9 +29,7 @@ public struct LabelSelector: Hashable, Sendable {
     public var requirements: [Requirement]
 
     /// A selector of the objects that meet all of `requirements`.
-    public init(requirements: [Requirement]) {
-        self.requirements = requirements
-    }
+    public init(requirements: [Requirement]) { self.requirements = requirements }
 
     /// Whether an object with these labels meets all requirements. As in Kubernetes, a missing label is in no list of
     /// values.

@@ -87,8 +87,7 @@ public struct Pool: Hashable, Sendable {
         for index in hosts.indices {
             let host = hosts[index]
             let usable = GlobalPrefix.mergedByNetwork(prefixes.filter { host.matchesInterface($0.interface) }).filter {
-                prefix in
-                host.range(in: prefix.network).map { others.overlapping($0).isEmpty } ?? false
+                prefix in host.range(in: prefix.network).map { others.overlapping($0).isEmpty } ?? false
             }
             let preferred = usable.filter { !$0.state.isDeprecated }
             // The newest: a router that forgot a network at its last restart does not say that it is gone.

@@ -53,18 +53,15 @@ struct ForeignHosts {
     /// Applies a change of a Node or a Lease. Returns the blocked hosts that the cluster now lists, and their names.
     mutating func applyClusterChange(_ change: Change, at now: Instant) -> [IPAddress: String] {
         switch change {
-        case .upserted(.node(let node)):
-            nodes[node.metadata.key.name] = node.internalAddresses
-        case .deleted(.node, let key):
-            nodes[key.name] = nil
+        case .upserted(.node(let node)): nodes[node.metadata.key.name] = node.internalAddresses
+        case .deleted(.node, let key): nodes[key.name] = nil
         case .upserted(.lease(let lease)):
             guard let name = Balancer.LoadBalancer.node(ofLease: lease.metadata.key) else { return [:] }
             updateNodeLease(name, lease, at: now)
         case .deleted(.lease, let key):
             guard let name = Balancer.LoadBalancer.node(ofLease: key) else { return [:] }
             holders[name] = nil
-        default:
-            return [:]
+        default: return [:]
         }
         clusterAddresses = Set(nodes.values.joined()).union(holders.values.flatMap { $0.addresses.union($0.sources) })
         let admitted = hosts.filter { clusterAddresses.contains($0.key) }

@@ -107,9 +107,7 @@ final class HostCheck {
                 ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in handleHTTPResponse($0) }
             self.client = client
             client.ask()
-        } catch {
-            finishCheck(CheckResult(.fails, reason: "\(error)"))
-        }
+        } catch { finishCheck(CheckResult(.fails, reason: "\(error)")) }
     }
 
     private func startTCPCheck(to address: SocketAddress) {
@@ -125,15 +123,12 @@ final class HostCheck {
     private func handleHTTPResponse(_ answer: HealthClient.Answer) {
         guard askedAt != nil else { return }
         switch (target, answer) {
-        case (_, .failure(let reason)):
-            finishCheck(CheckResult(.fails, reason: reason))
+        case (_, .failure(let reason)): finishCheck(CheckResult(.fails, reason: reason))
         // A server that refuses anonymous requests, as k3s's does, is alive too.
         case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
             finishCheck(problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
-        case (.http, .status(200..<400)):
-            finishCheck(CheckResult(.passes))
-        case (_, .status(let status)):
-            finishCheck(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
+        case (.http, .status(200..<400)): finishCheck(CheckResult(.passes))
+        case (_, .status(let status)): finishCheck(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
         }
     }
 
