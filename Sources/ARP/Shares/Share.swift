@@ -47,7 +47,7 @@ public struct Share: Hashable, Sendable {
     }
 
     /// The hosts that the node at `own` serves although the hash prefers another.
-    func misplacedHosts(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
+    func ownMisplacedClients(among clients: some Sequence<Client>, on own: Set<MACAddress>) -> [Client] {
         latestEntryPerHost(among: clients).filter {
             own.contains($0.belief) && carriers.contains($0.belief)
                 && preferredShareNode(for: $0.hardwareAddress) != $0.belief

@@ -69,7 +69,7 @@ struct ShareRebalancer {
         var clients = clients
         var addresses: Set<IPAddress> = []
         for (address, share) in shares where share.isRebalanced {
-            let hosts = share.misplacedHosts(among: clients.activeClients(of: address, at: now), on: clients.own)
+            let hosts = share.ownMisplacedClients(among: clients.activeClients(of: address, at: now), on: clients.own)
             if !hosts.isEmpty { due = now.advanced(by: pause) }
             if hosts.contains(where: { targetShareNode(for: $0, in: share, at: now) != nil }) {
                 addresses.insert(address)
@@ -102,7 +102,7 @@ struct ShareRebalancer {
             }
         }
         guard !hasUnknownSender, tracked.contains(address) else { return [] }
-        return share.misplacedHosts(among: all, on: clients.own)
+        return share.ownMisplacedClients(among: all, on: clients.own)
             .filter { !busy.contains($0.hardwareAddress) && targetShareNode(for: $0, in: share, at: now) != nil }
             .sorted(by: Client.isSeenMoreRecently)
     }

@@ -55,7 +55,7 @@ extension LoadBalancer {
     /// Handles the result of a probe for an address (RFC 5227), or a claim that was seen on the network.
     mutating func handleConflictProbe(_ report: Prober.Report, in turn: inout Turn) {
         allocation.markProbeFinished(report)
-        let (conflicts, result) = layer2.handleProbeReport(report, state, nodes, allocation, in: &turn)
+        let (conflicts, result) = layer2.evaluateProbeOrClaim(report, state, nodes, allocation, in: &turn)
         resolveConflicts(conflicts, in: &turn)
         if let result { recordProbeResult(result, for: report.probe.address, in: &turn) }
     }

@@ -68,7 +68,7 @@ extension LoadBalancer {
         case .asked(let report): handleResolverReport(report, in: &turn)
         case .probed(let reports): for report in reports { handleConflictProbe(report, in: &turn) }
         case .vendor(let host, let name): layer2.setVendor(name, of: host)
-        case .kernel(let replies): layer2.setKernelRepliesToARP(replies)
+        case .kernel(let replies): layer2.recordKernelARPReplies(replies)
         case .peering(let report): bgp.handlePeeringReport(report, in: &turn)
         case .feature(let report): handleFeatureReport(report, in: &turn)
         }
@@ -166,7 +166,7 @@ extension LoadBalancer {
         layer2.defendAgainstConflictingNode(at: report.question, state, nodes, allocation, in: &turn)
         handleIsolationRequest(nodes.updateIsolation(after: report, in: &turn), in: &turn)
         if let interface = layer2.finishReplyCheck(report, nodes, in: &turn) {
-            nodes.requestGatewayProbe(on: [interface], in: &turn)
+            nodes.findGatewaysToProbe(on: [interface], in: &turn)
         }
         layer2.confirmFailedReplyCheck(report, state, nodes, allocation, in: &turn)
         resolveConflicts(layer2.recordNodeMACAddress(report, at: turn.now), in: &turn)

@@ -169,7 +169,7 @@ extension LoadBalancer {
     mutating func handleIsolationRequest(_ request: IsolationRequest?, in turn: inout Turn) {
         switch request {
         case .probeNetwork:
-            nodes.requestGatewayProbe(on: clientInterfaces, in: &turn)
+            nodes.findGatewaysToProbe(on: clientInterfaces, in: &turn)
             layer2.probeUnreachableOwners(state, nodes, at: turn.now)
         case .resync: beginResync(in: &turn)
         case .restartResync: if layer2.isResyncing { beginResync(in: &turn) }
@@ -181,7 +181,7 @@ extension LoadBalancer {
     mutating func runIsolationChecks(in turn: inout Turn) {
         handleIsolationRequest(
             nodes.endTakeoverHoldIfDue(owners: layer2.recordedOwners, state, at: turn.now), in: &turn)
-        if nodes.popDueGatewayProbe(at: turn.now) { nodes.requestGatewayProbe(on: clientInterfaces, in: &turn) }
+        if nodes.popDueGatewayProbe(at: turn.now) { nodes.findGatewaysToProbe(on: clientInterfaces, in: &turn) }
         if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersThatReply(replying, in: &turn) }
         if nodes.updateTakeoverBlock(isAwaitingOwner: layer2.isAwaitingOwnerProbe(nodes), in: &turn) {
             handleOwnAttributesChanged(in: &turn)

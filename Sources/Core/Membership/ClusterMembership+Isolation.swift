@@ -102,7 +102,7 @@ extension ClusterMembership {
     package mutating func popDueGatewayProbe(at now: Instant) -> Bool { isolation.startProbeRoundIfDue(at: now) }
 
     /// Looks up the gateways on these interfaces, for `probeGatewaysIfRequested`.
-    package mutating func requestGatewayProbe(on interfaces: [UInt32], in turn: inout Turn) {
+    package mutating func findGatewaysToProbe(on interfaces: [UInt32], in turn: inout Turn) {
         isAwaitingGateways = true
         turn.emit(.network(.findGateways(on: interfaces)))
     }

@@ -68,7 +68,7 @@ extension Layer2Speaker {
 
     /// Handles the result of a probe, or a claim that was seen on the network. Returns the conflicts whose hosts are
     /// identified by now, or a result for the allocation.
-    package mutating func handleProbeReport(
+    package mutating func evaluateProbeOrClaim(
         _ report: Prober.Report, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
         in turn: inout Turn
     ) -> (conflicts: [AddressConflict], result: ConflictDetection.ProbeResult?) {

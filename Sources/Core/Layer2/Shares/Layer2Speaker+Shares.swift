@@ -18,7 +18,7 @@ extension Layer2Speaker {
     }
 
     /// Records whether the kernel itself replies to ARP for the addresses of Services, which rules shares out.
-    package mutating func setKernelRepliesToARP(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
+    package mutating func recordKernelARPReplies(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
 
     /// Returns the share that `address` is to have now, and records why if it cannot have one.
     mutating func decideShare(
