@@ -62,7 +62,7 @@ extension Trial {
         let closed = world.now
         for _ in 0..<120 {
             world.pass(.seconds(1))
-            let problems = world.daemons.compactMap { $0.balancer.map { $0.reporter.problems($0.api).joined() } }
+            let problems = world.daemons.compactMap { $0.balancer?.overview(at: world.now).problems.joined() }
             if problems.allSatisfy({ $0.contains("UDP port 7946") }) { break }
         }
         return closed.duration(to: world.now)

@@ -47,7 +47,7 @@ extension LoadBalancer {
             }
         }
         allocation.maintainDHCPLeases(
-            announced: layer2.announcements, isWithdrawn: { layer2.isWithdrawn($0) }, state, in: &turn)
+            announced: layer2.announcements, isWithdrawn: layer2.withdrawnPredicate, state, in: &turn)
     }
 
     // MARK: Conflicts

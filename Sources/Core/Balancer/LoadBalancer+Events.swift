@@ -77,8 +77,8 @@ extension LoadBalancer {
     // MARK: The API server
 
     private mutating func applyClusterChange(_ change: Change, in turn: inout Turn) {
-        if case .upserted(let object) = change,
-            nodes.detectMissedProxyRule(for: object, state, isOwned: { layer2.recordedOwner(of: $0) == state.nodeName })
+        if case .upserted(let object) = change, nodes.dataPath.isHealthy == false,
+            nodes.detectMissedProxyRule(for: object, state, isOwned: layer2.makeOwnerPredicate(for: state.nodeName))
         {
             handleOwnAttributesChanged(in: &turn)
         }

@@ -136,9 +136,8 @@ extension LoadBalancer {
     // MARK: Which addresses this node announces
 
     mutating func reconcileMarkedAddresses(in turn: inout Turn) {
-        let addresses = layer2.popAddressesToReconcile(
-            routed: Array(bgp.table.routesByAddress.keys), state, allocation, in: &turn)
-        reconcileAddresses(addresses, in: &turn)
+        if turn.areAllMarked { turn.markAddresses(Array(bgp.table.routesByAddress.keys)) }
+        reconcileAddresses(layer2.popAddressesToReconcile(state, allocation, in: &turn), in: &turn)
         if state.lifecycle.isCurrent, allocation.hasPools, !layer2.hasBacklog {
             store.pruneStaleAnnouncements(at: turn.now)
         }
@@ -179,8 +178,8 @@ extension LoadBalancer {
 
     /// Repeats the probes of the gateways and of unreachable owners, and updates whether takeovers are blocked.
     mutating func runIsolationChecks(in turn: inout Turn) {
-        handleIsolationRequest(
-            nodes.endTakeoverHoldIfDue(owners: layer2.recordedOwners, state, at: turn.now), in: &turn)
+        let owners = nodes.isolation.isHolding ? layer2.recordedOwners : []
+        handleIsolationRequest(nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
         if nodes.popDueGatewayProbe(at: turn.now) { nodes.findGatewaysToProbe(on: clientInterfaces, in: &turn) }
         if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersThatReply(replying, in: &turn) }
         if nodes.updateTakeoverBlock(isAwaitingOwner: layer2.isAwaitingOwnerProbe(nodes), in: &turn) {

@@ -92,7 +92,7 @@ extension LoadBalancer {
         if hasServer { allocation.releaseLeadershipIfSafe(through: &api.outbox, in: &turn) }
         let isHandedOver = shutdown.updateHandover(
             isLeaseGone: nodes.isOwnLeaseDeleted || !hasServer, isSending: layer2.isSendingConnections,
-            awaitsSuccessor: layer2.awaitsSuccessor(state, nodes, allocation), at: turn.now)
+            hasSuccessor: layer2.awaitsSuccessor(state, nodes, allocation), at: turn.now)
         state.setShutdown(shutdown)
         // Leaving the group would end the gossip about a host's shutdown, which makes up for a lost direct message.
         guard isHandedOver || state.mutations.contains(.stopsAtOnce), shutdown.earliestEnd <= turn.now else { return }

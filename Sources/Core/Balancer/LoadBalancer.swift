@@ -108,10 +108,9 @@ public struct LoadBalancer: Sendable {
         layer2.updateWatchedInterfaces(state, allocation, in: &turn)
 
         nodes.writeLeaseIfDue(through: &api.outbox, in: &turn)
-        resourceStatuses.writeIfDue(
-            state, allocation,
-            reporter: StatusReporter(state: state, nodes: nodes, allocation: allocation, layer2: layer2, bgp: bgp),
-            through: &api.outbox, in: &turn)
+        if resourceStatuses.writePoolStatusIfDue(state, allocation, through: &api.outbox, in: &turn) {
+            resourceStatuses.writeServiceStatuses(from: reporter, through: &api.outbox, in: &turn)
+        }
         api.sendQueuedEvents(in: &turn)
         store.writeIfDue(in: &turn)
         advanceShutdown(in: &turn)
@@ -119,7 +118,8 @@ public struct LoadBalancer: Sendable {
 
     /// Reports a new status line, and sets the timer to the next deadline of any part.
     private mutating func updateStatusAndTimer(in turn: inout Turn) {
-        let status = reporter.statusLine(api, unservedCount: coverage.unserved.count)
+        let status = StatusLine.describing(
+            state, api, nodes, allocation, layer2, bgp, unservedCount: coverage.unserved.count)
         if status != lastStatus {
             lastStatus = status
             turn.emit(.status(status.text))

@@ -20,11 +20,10 @@ package struct Gateways: Sendable {
 
     mutating func scheduleEarlyLookup(at now: Instant) { nextLookupAt = now.advanced(by: Self.delay) }
 
-    /// Has the gateways on these `interfaces` looked up, if that is due. Returns whether it was.
-    mutating func lookUpIfDue(on interfaces: @autoclosure () -> [UInt32], in turn: inout Turn) -> Bool {
-        guard let due = nextLookupAt, due <= turn.now else { return false }
-        nextLookupAt = turn.now.advanced(by: Self.period)
-        turn.emit(.network(.findGateways(on: interfaces())))
+    /// Whether to look them up now. If so, the next time is scheduled.
+    mutating func popDueLookup(at now: Instant) -> Bool {
+        guard let due = nextLookupAt, due <= now else { return false }
+        nextLookupAt = now.advanced(by: Self.period)
         return true
     }
 

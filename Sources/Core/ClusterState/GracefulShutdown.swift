@@ -30,13 +30,13 @@ package struct GracefulShutdown: Sendable {
 
     /// Records the progress of the handover, and returns whether it is over. If no other node would report that it has
     /// taken an address, the end of the grace period must do.
-    package mutating func updateHandover(
-        isLeaseGone: Bool, isSending: Bool, awaitsSuccessor: @autoclosure () -> Bool, at now: Instant
-    ) -> Bool {
+    package mutating func updateHandover(isLeaseGone: Bool, isSending: Bool, hasSuccessor: Bool, at now: Instant)
+        -> Bool
+    {
         let isLate = startedAt.advanced(by: Self.handoverTimeout) <= now
         if leftAt == nil, isLeaseGone || isLate { leftAt = now }
         let waitsForTransfer = isSending && now < startedAt.advanced(by: Self.connectionTransferTimeout)
-        let isOver = (isLate || !awaitsSuccessor()) && !waitsForTransfer && stopAnnouncingAt <= now
+        let isOver = (isLate || !hasSuccessor) && !waitsForTransfer && stopAnnouncingAt <= now
         if isOver, handedOverAt == nil { handedOverAt = now }
         return isOver
     }

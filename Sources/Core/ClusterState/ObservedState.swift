@@ -109,7 +109,9 @@ package struct ObservedState: Sendable {
 
     /// Has the gateways looked up, if that is due. Returns whether it was.
     package mutating func lookUpGatewaysIfDue(in turn: inout Turn) -> Bool {
-        gateways.lookUpIfDue(on: networks.interfaces, in: &turn)
+        guard gateways.popDueLookup(at: turn.now) else { return false }
+        turn.emit(.network(.findGateways(on: networks.interfaces)))
+        return true
     }
 
     /// Stores the result of a lookup. Returns whether a gateway's address has changed.

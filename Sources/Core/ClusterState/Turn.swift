@@ -11,7 +11,8 @@ package struct Turn {
     package var changes: Set<ViewPart> = []
     private var events: [EventRecord] = []
     private var marked: Set<IPAddress> = []
-    private var areAllMarked = false
+    /// Whether every address is marked.
+    package private(set) var areAllMarked = false
     package private(set) var areNodesMarked = false
 
     package init(at now: Instant, using rng: PRNG) {
@@ -74,11 +75,9 @@ package struct Turn {
     /// Marks the eligible nodes for recomputing: a Node, a daemon or its network may have changed.
     package mutating func markNodes() { areNodesMarked = true }
 
-    /// Removes and returns the marked addresses. `all` are those that this node knows.
-    package mutating func drainMarkedAddresses(of all: () -> Set<IPAddress>) -> Set<IPAddress> {
-        if areAllMarked { marked.formUnion(all()) }
-        areAllMarked = false
-        defer { marked = [] }
+    /// Clears all marks on addresses. Returns those that were marked one by one.
+    package mutating func drainMarkedAddresses() -> Set<IPAddress> {
+        defer { (marked, areAllMarked) = ([], false) }
         return marked
     }
 

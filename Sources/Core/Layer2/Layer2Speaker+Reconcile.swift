@@ -7,18 +7,16 @@ import Wire
 /// Taking and releasing addresses. An event only marks an address, and it is reconciled at the end of the turn.
 extension Layer2Speaker {
     /// Removes and returns the marked addresses to reconcile in this turn; of very many, the rest follows later.
-    /// `routed` are those that this node advertises by BGP.
     package mutating func popAddressesToReconcile(
-        routed: @autoclosure () -> [IPAddress], _ state: ObservedState, _ allocation: AddressController,
-        in turn: inout Turn
+        _ state: ObservedState, _ allocation: AddressController, in turn: inout Turn
     ) -> [IPAddress] {
-        let marked = turn.drainMarkedAddresses {
-            var all = Set(announcer.current.keys).union(state.hostAddresses.all).union(routed())
-            all.formUnion(announcer.shares.current.keys)
-            all.formUnion(announcer.proxies.keys)
-            if state.lifecycle.isCurrent { all.formUnion(allocation.assignedAddresses) }
-            if state.lifecycle.isOffline { all.formUnion(state.lastKnown.remembered.keys) }
-            return all
+        let areAllMarked = turn.areAllMarked
+        var marked = turn.drainMarkedAddresses()
+        if areAllMarked {
+            marked.formUnion(announcer.current.keys)
+            marked.formUnion(state.hostAddresses.all + announcer.shares.current.keys + announcer.proxies.keys)
+            if state.lifecycle.isCurrent { marked.formUnion(allocation.assignedAddresses) }
+            if state.lifecycle.isOffline { marked.formUnion(state.lastKnown.remembered.keys) }
         }
         return announcer.backlog.popNextBatch(adding: marked, areAllDue: state.lifecycle.isLeaving, at: turn.now)
     }

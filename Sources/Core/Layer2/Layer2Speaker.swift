@@ -59,8 +59,16 @@ package struct Layer2Speaker: Sendable {
     /// Whether no node announces `address` because another host uses it.
     package func isWithdrawn(_ address: IPAddress) -> Bool { ownership.isConflicted(address) }
 
+    /// The same as a closure. One that captured the speaker would copy all of it.
+    package var withdrawnPredicate: (IPAddress) -> Bool { makeOwnerPredicate(for: OwnerRecord.conflicted) }
+
+    /// Tests whether the owner record of an address names `owner`.
+    package func makeOwnerPredicate(for owner: String) -> (IPAddress) -> Bool {
+        { [records = ownership.records] in records[$0]?.owner == owner }
+    }
+
     /// The node that the owner record of `address` names, alive or not.
-    package func recordedOwner(of address: IPAddress) -> String? { ownership.records[address]?.owner }
+    func recordedOwner(of address: IPAddress) -> String? { ownership.records[address]?.owner }
 
     /// All nodes that owner records name.
     package var recordedOwners: [String] { ownership.records.digests.keys.filter(OwnerRecord.isNodeName) }

@@ -48,7 +48,8 @@ extension ClusterMembership {
 
     /// Updates the isolation state by the result of an ARP or NDP probe.
     package mutating func updateIsolation(after report: Resolver.Report, in turn: inout Turn) -> IsolationRequest? {
-        applyIsolationChange(isolation.handleResolverReport(report, at: turn.now), in: &turn)
+        let change = isolation.handleResolverReport(report, at: turn.now)
+        return applyIsolationChange(change, in: &turn)
     }
 
     private var areAllPeersLost: Bool { memberTable.hasPeers && !memberTable.hasReachablePeers }
@@ -61,7 +62,8 @@ extension ClusterMembership {
 
     /// Another node is reachable, so this one is not isolated.
     package mutating func endIsolation(in turn: inout Turn) -> IsolationRequest? {
-        applyIsolationChange(isolation.handlePeerReachable(at: turn.now), in: &turn)
+        let change = isolation.handlePeerReachable(at: turn.now)
+        return applyIsolationChange(change, in: &turn)
     }
 
     /// An interface is up again. Other nodes may have taken over its addresses meanwhile.
@@ -138,11 +140,11 @@ extension ClusterMembership {
     package mutating func shortenTakeoverHold(at now: Instant) { isolation.handleOwnerRecordsReceived(at: now) }
 
     /// Ends the hold after an isolation when its time is over, or all nodes and these `owners` are reachable.
-    package mutating func endTakeoverHoldIfDue(
-        owners: @autoclosure () -> [String], _ state: ObservedState, at now: Instant
-    ) -> IsolationRequest? {
+    package mutating func endTakeoverHoldIfDue(owners: [String], _ state: ObservedState, at now: Instant)
+        -> IsolationRequest?
+    {
         let wasHolding = isolation.isHolding
-        let areAllReachable = wasHolding && areAllNodesReachable(includingOwners: owners())
+        let areAllReachable = wasHolding && areAllNodesReachable(includingOwners: owners)
         isolation.endTakeoverHoldIfDue(isWhole: areAllReachable, at: now)
         // A single datagram may have come between two outages.
         let isAlone = wasHolding && !isolation.isHolding && memberTable.hasPeers && memberTable.reachablePeerCount == 0

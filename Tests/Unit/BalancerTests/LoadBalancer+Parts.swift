@@ -8,7 +8,7 @@ import Wire
 /// Questions that one part answers with the help of those before it.
 extension LoadBalancer {
     var ownAttributes: NodeAttributes { layer2.ownAttributes(state, nodes, allocation) }
-    var problems: [String] { reporter.problems(api) }
+    var problems: [String] { StatusLine.listProblems(state, api, nodes, allocation, layer2, bgp) }
     var duplicateNameProblem: String? { nodes.duplicateNameProblem(state) }
 
     func owner(of address: IPAddress) -> String? { reporter.owner(of: address) }

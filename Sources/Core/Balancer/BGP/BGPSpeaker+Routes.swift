@@ -79,10 +79,10 @@ extension BGPSpeaker {
 
     /// The nodes that advertise `address`, which these `services` have, ascending.
     static func advertisingNodes(
-        for address: IPAddress, of services: @autoclosure () -> [AddressUser], _ state: ObservedState,
+        for address: IPAddress, of services: [AddressUser], _ state: ObservedState,
         _ nodes: ClusterMembership, _ allocation: AddressController
     ) -> [String] {
-        guard allocation.bgpPool(of: address) != nil, case let services = services(),
+        guard allocation.bgpPool(of: address) != nil,
             let serving = TrafficNodes.forSharedAddress(of: services.map(\.nodes))
         else { return [] }
         let found = try? electSpeakers(

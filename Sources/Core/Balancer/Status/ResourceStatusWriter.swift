@@ -111,14 +111,13 @@ struct ResourceStatusWriter {
 
     // MARK: What to write
 
-    /// On the leader, writes the statuses that have changed, if that is due.
-    mutating func writeIfDue(
-        _ state: ObservedState, _ allocation: AddressController, reporter: @autoclosure () -> StatusReporter,
-        through outbox: inout Outbox, in turn: inout Turn
-    ) {
+    /// On the leader, writes a pool's status that has changed, if that is due. Returns true if the Services are next.
+    mutating func writePoolStatusIfDue(
+        _ state: ObservedState, _ allocation: AddressController, through outbox: inout Outbox, in turn: inout Turn
+    ) -> Bool {
         guard !state.lifecycle.isLeaving, allocation.holdsLeaderLease, allocation.poolObjectNamespace != nil else {
             if isActive { deactivate() }
-            return
+            return false
         }
         if !isActive {
             activate(enqueuing: state.cluster.services.keys.sorted(), at: turn.now)
@@ -126,13 +125,18 @@ struct ResourceStatusWriter {
                 outbox.send(.relist(kind), for: .firstList, in: &turn)
             }
         }
-        guard isDue(at: turn.now), outbox.statusCount == 0 else { return }
+        guard isDue(at: turn.now), outbox.statusCount == 0 else { return false }
         // There are none while MetalLB's controller assigns the addresses, and writes this itself.
         let pools = allocation.poolStatuses.compactMap { name, status in
             allocation.poolObjects[name].map { ($0.key, status) }
         }
-        guard !writeFirstChangedPool(pools, through: &outbox, in: &turn) else { return }
-        let (kinds, reporter) = (Kind.announcements.filter(state.cluster.isWatchLive), reporter())
+        return !writeFirstChangedPool(pools, through: &outbox, in: &turn)
+    }
+
+    /// Compares the next Services with their statuses, and writes what differs.
+    mutating func writeServiceStatuses(from reporter: StatusReporter, through outbox: inout Outbox, in turn: inout Turn)
+    {
+        let kinds = Kind.announcements.filter(reporter.state.cluster.isWatchLive)
         for _ in 0..<Self.comparisonLimit {
             guard let key = popNextService() else { return }
             let wanted = reporter.wantedResourceStatuses(of: key).filter { kinds.contains($0.kind) }

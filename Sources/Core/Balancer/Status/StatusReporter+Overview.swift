@@ -22,7 +22,8 @@ extension StatusReporter {
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,
             others: allocation.ignoredServiceOverviews(waitTime: waitTime, state), pools: allocation.poolOverviews,
             members: nodes.memberOverview(of: state.cluster), gossip: nodes.gossipOverview(at: now),
-            problems: problems(api), isCurrent: nodes.isViewCurrent(state))
+            problems: StatusLine.listProblems(state, api, nodes, allocation, layer2, bgp),
+            isCurrent: nodes.isViewCurrent(state))
     }
 
     private func serviceOverview(
