@@ -77,7 +77,7 @@ struct AnnouncementQueue {
     func hasSentOnlyFirstRound(_ address: IPAddress) -> Bool { roundsSent[address] == 1 }
 
     /// Claims `address`: its first round is due. Claiming it again changes nothing.
-    mutating func add(_ address: IPAddress, at now: Instant) {
+    mutating func scheduleFirstRound(for address: IPAddress, at now: Instant) {
         guard !contains(address) else { return }
         roundsSent[address] = 0
         counts[address.family, default: 0] += 1

@@ -103,7 +103,7 @@ public struct Announcer: Sendable {
         var clients = self.clients
         return Dictionary(
             uniqueKeysWithValues: shares.map {
-                ($0, $1.hostsPerShareNode(among: clients.activeClients(of: $0, at: now)))
+                ($0, $1.clientCountPerShareNode(among: clients.activeClients(of: $0, at: now)))
             })
     }
 
@@ -117,7 +117,7 @@ public struct Announcer: Sendable {
     }
 
     /// The clients of all addresses, most recently seen first.
-    public func clients(at now: Instant) -> [Client] { clients.all(at: now) }
+    public func clients(at now: Instant) -> [Client] { clients.unexpiredClients(at: now) }
 
     /// Whether `address` is claimed on any interface.
     public func isClaimed(_ address: IPAddress) -> Bool { announcements.values.contains { $0.contains(address) } }
@@ -131,19 +131,19 @@ public struct Announcer: Sendable {
 
     /// Returns the addresses for which `Event.senders` is needed now, and schedules the next check.
     public mutating func beginIdleClientCheck(at now: Instant) -> Set<IPAddress> {
-        rebalancing.beginIdleClientCheck(in: shares, clients, now: now)
+        rebalancing.pickAddressesForIdleCheck(in: shares, clients, now: now)
     }
 
     /// Handles an event and returns the directives to execute, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         switch event {
         case .received(let bytes, on: let index):
-            guard let frame = replyToRequest(bytes, on: index, at: now) else { return [] }
+            guard let frame = makeReplyAndRecordClient(bytes, on: index, at: now) else { return [] }
             let wake = requestWakeUp(at: clients.publishDue)
             return wake.isEmpty ? [.send(frame, on: index)] : [.send(frame, on: index)] + wake
         case .take(let address, on: let index):
             if !mayInherit, !isClaimed(address), shares[address] == nil { clients.forgetCachedMACs(for: address) }
-            announcements[index, default: AnnouncementQueue()].add(address, at: now)
+            announcements[index, default: AnnouncementQueue()].scheduleFirstRound(for: address, at: now)
             return sendDueAnnouncements(on: [index], at: now, &rng)
         case .release(let address, on: let index):
             announcements[index]?.remove(address)
@@ -151,11 +151,11 @@ public struct Announcer: Sendable {
             return []
         case .carriers(of: let address, let share?):
             shares[address] = share
-            rebalancing.updateShare(share, of: address, at: now)
+            rebalancing.recordShareAndScheduleCheck(share, of: address, at: now)
             if isClaimed(address) { unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now) }
             return sendDueUnicastUpdates(at: now)
         case .carriers(of: let address, nil):
-            rebalancing.updateShare(nil, of: address, at: now)
+            rebalancing.recordShareAndScheduleCheck(nil, of: address, at: now)
             guard let index = shares.removeValue(forKey: address)?.interfaceIndex, isClaimed(address, on: index)
             else { return [] }
             // From here on it is as if the address had just been taken over.
@@ -168,7 +168,7 @@ public struct Announcer: Sendable {
                 return []
             }
             // A client whose request the stalled owner has missed would retry only after a second.
-            return Frame.announcement(of: address, at: proxy.owner).map {
+            return Frame.gratuitousAnnouncements(of: address, at: proxy.owner).map {
                 .send($0.withEthernetSource(own), on: proxy.interfaceIndex)
             }
         case .defend(let address, on: _) where shares[address] != nil:
@@ -179,8 +179,8 @@ public struct Announcer: Sendable {
             return sendDueAnnouncements(on: announcements.keys.sorted(), at: now, &rng)
         case .defend(let address, on: let index):
             guard let own = hardwareAddresses[index], isClaimed(address, on: index) else { return [] }
-            let frames = Frame.announcement(of: address, at: own)
-            countAnnouncement(of: address, frames.count)
+            let frames = Frame.gratuitousAnnouncements(of: address, at: own)
+            countGratuitousFrames(for: address, frames.count)
             return frames.map { .send($0, on: index) }
         case .interface(let index, let address):
             guard hardwareAddresses[index] != address else { return [] }
@@ -198,11 +198,11 @@ public struct Announcer: Sendable {
         case .clients(let clients):
             for client in clients {
                 if client.isIdleReport(at: now) {
-                    moveIdleClient(client, at: now)
+                    moveIdleClientToPreferredNode(client, at: now)
                 } else {
                     mergeClientFromPeer(client, at: now)
                 }
-                scheduleRebalancing(for: client.id, at: now)
+                scheduleIdleCheckIfMisplaced(for: client.id, at: now)
             }
             for address in Set(clients.map(\.id.address)).sorted() where isClaimed(address) {
                 unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now)
@@ -221,12 +221,14 @@ public struct Announcer: Sendable {
     }
 
     /// Returns the reply to a valid request for an address served on this interface, and records the client.
-    private mutating func replyToRequest(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant) -> Frame? {
+    private mutating func makeReplyAndRecordClient(_ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant)
+        -> Frame?
+    {
         guard let frame = try? Frame(bytes) else {
             droppedCount += 1
             return nil
         }
-        if let own = hardwareAddresses[index], let client = frame.acknowledgingClient(to: own) {
+        if let own = hardwareAddresses[index], let client = frame.senderOfUnicastARPReply(to: own) {
             unicastUpdates.remove(client)
             return nil
         }
@@ -249,9 +251,11 @@ public struct Announcer: Sendable {
         let proxy = isOwner ? nil : proxies[request.target].flatMap { $0.shouldReply(to: request) ? $0 : nil }
         tallies[request.target]?.replies += 1
         if let share = shares[request.target] {
-            defer { scheduleRebalancing(for: Client.ID(of: request.target, host: request.senderAddress), at: now) }
+            defer {
+                scheduleIdleCheckIfMisplaced(for: Client.ID(of: request.target, host: request.senderAddress), at: now)
+            }
             guard !isMuted else { return nil }
-            return share.replyAndRecordClient(
+            return share.makeReplyAndRecordClient(
                 request, from: own, isOwner: isOwner || proxy != nil, clients: &clients, at: now)
         }
         guard let owner = isOwner ? own : proxy?.owner else { return nil }
@@ -263,7 +267,7 @@ public struct Announcer: Sendable {
         return request.reply(withMAC: owner).withEthernetSource(own)
     }
 
-    private mutating func countAnnouncement(of address: IPAddress, _ frames: Int) {
+    private mutating func countGratuitousFrames(for address: IPAddress, _ frames: Int) {
         tallies[address, default: Tally()].gratuitous += UInt64(frames)
     }
 
@@ -278,9 +282,9 @@ public struct Announcer: Sendable {
                 ?? []
             {
                 // A broadcast would move every client away from its share node.
-                let frames = shares[address] == nil ? Frame.announcement(of: address, at: own) : []
+                let frames = shares[address] == nil ? Frame.gratuitousAnnouncements(of: address, at: own) : []
                 directives += frames.map { .send($0, on: index) }
-                countAnnouncement(of: address, frames.count)
+                countGratuitousFrames(for: address, frames.count)
                 if announcements[index]?.hasSentOnlyFirstRound(address) == true {
                     queueUnicastUpdates(for: address, at: now)
                 }
@@ -302,7 +306,7 @@ public struct Announcer: Sendable {
     }
 
     /// Schedules an idle check if the client now uses this node but belongs on another share node.
-    private mutating func scheduleRebalancing(for id: Client.ID, at now: Instant) {
+    private mutating func scheduleIdleCheckIfMisplaced(for id: Client.ID, at now: Instant) {
         guard let share = shares[id.address], let client = clients[id], clients.own.contains(client.belief) else {
             return
         }
@@ -318,22 +322,24 @@ public struct Announcer: Sendable {
             idle += rebalancing.movableIdleHosts(of: address, in: share, clients, senders: senders, at: now)
         }
         let reports = idle.prefix(ShareRebalancer.reportLimit).map { $0.idleReport(at: now) }
-        for report in reports { moveIdleClient(report, at: now) }
+        for report in reports { moveIdleClientToPreferredNode(report, at: now) }
         let foreign = reports.filter { !isClaimed($0.id.address) }
         return (foreign.isEmpty ? [] : [.share(foreign)]) + sendDueUnicastUpdates(at: now)
     }
 
     /// As the owner, moves a host that its share node has reported as idle.
-    private mutating func moveIdleClient(_ report: Client, at now: Instant) {
+    private mutating func moveIdleClientToPreferredNode(_ report: Client, at now: Instant) {
         guard let share = shares[report.id.address], isClaimed(report.id.address), !isMuted else { return }
         let entries = clients.activeClients(of: report.id.address, at: now).filter {
             $0.hardwareAddress == report.hardwareAddress
         }
         guard let host = entries.lastNotifiedEntry(at: report.hardwareAddress) else { return }
         // The reporter has missed that the host has moved, so its report is void. Publish the host's entry again.
-        guard host.belief == report.belief else { return clients.recordNotification(host.id, of: host.belief, at: now) }
+        guard host.belief == report.belief else {
+            return clients.recordMACSentToClient(host.id, mac: host.belief, at: now)
+        }
         guard let node = rebalancing.targetShareNode(for: host, in: share, at: now) else { return }
-        for entry in entries { clients.recordNotification(entry.id, of: node, at: now) }
+        for entry in entries { clients.recordMACSentToClient(entry.id, mac: node, at: now) }
         unicastUpdates.enqueue(entries, at: now)
     }
 
@@ -355,15 +361,15 @@ public struct Announcer: Sendable {
     private mutating func sendDueUnicastUpdates(at now: Instant) -> [Directive] {
         guard !isMuted else { return [] }
         var directives: [Directive] = []
-        while let id = unicastUpdates.popDueClient(at: now) {
+        while let id = unicastUpdates.popDueClientAndQueueRepeat(at: now) {
             guard let client = clients[id] else { continue }
             let ownMACs = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
             let lastNotified = clients.lastNotifiedEntry(of: id.address, at: client.hardwareAddress, now: now)
             let node = shares[id.address]?.shareNode(for: client.hardwareAddress, lastNotified: lastNotified)
             for (index, own) in ownMACs.sorted(by: { $0.key < $1.key }) {
-                let frames = Frame.unicastUpdate(to: client, withMAC: node ?? own)
+                let frames = Frame.unicastUpdateFrames(to: client, withMAC: node ?? own)
                 directives += frames.map { .send($0.withEthernetSource(own), on: index) }
-                clients.recordNotification(id, of: node ?? own, at: now)
+                clients.recordMACSentToClient(id, mac: node ?? own, at: now)
             }
         }
         return directives + requestWakeUp(at: unicastUpdates.nextDeadline(at: now))

@@ -16,7 +16,10 @@ extension Filter {
             Filter(
                 instructions: arpConflictProgram(
                     in: joinNearestRanges(mergedIPv4Ranges(ranges), limit: maximumConflictRanges), probesToo))
-        case .ipv6: Filter(instructions: requireNeighborMessage(probesToo) + acceptTargets(in: ranges))
+        case .ipv6:
+            Filter(
+                instructions: dropUnlessNDPAdvertisement(orSolicitation: probesToo)
+                    + programAcceptingNDPTargets(in: ranges))
         }
     }
 
@@ -54,7 +57,7 @@ extension Filter {
     }
 
     /// Continues with neighbour advertisements, and with solicitations if `probesToo`; drops all other frames.
-    private static func requireNeighborMessage(_ probesToo: Bool) -> [BPFInstruction] {
+    private static func dropUnlessNDPAdvertisement(orSolicitation probesToo: Bool) -> [BPFInstruction] {
         let solicitation = BPFInstruction(
             code: Code.jumpIfEqual, jumpTrue: 2, operand: UInt32(NeighborSolicitation.type) << 8)
         return dropUnlessEqual(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))

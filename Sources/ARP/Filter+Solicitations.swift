@@ -21,16 +21,17 @@ extension Filter {
             UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
         program += dropUnlessEqual(
             Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborSolicitation.type) << 8)
-        return Filter(instructions: program + acceptTargets(in: ranges))
+        return Filter(instructions: program + programAcceptingNDPTargets(in: ranges))
     }
 
     /// Accepts a target that may lie in one of `ranges`, and drops all others.
-    static func acceptTargets(in ranges: [AddressRange]) -> [BPFInstruction] {
+    static func programAcceptingNDPTargets(in ranges: [AddressRange]) -> [BPFInstruction] {
         let prefixes = Set(ranges.compactMap(CommonPrefix.init)).sorted { ($0.length, $0.bits) < ($1.length, $1.bits) }
         let accept = BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))
         let drop = BPFInstruction(code: Code.returnConstant, operand: 0)
         let program =
-            prefixes.count > maximumPrefixes ? [accept] : prefixes.flatMap { matchTargetPrefix($0, then: accept) }
+            prefixes.count > maximumPrefixes
+            ? [accept] : prefixes.flatMap { programMatchingNDPTarget($0, then: accept) }
         return program + [drop]
     }
 
@@ -44,7 +45,9 @@ extension Filter {
     }
 
     /// Accepts a target with this prefix, else continues.
-    private static func matchTargetPrefix(_ prefix: CommonPrefix, then accept: BPFInstruction) -> [BPFInstruction] {
+    private static func programMatchingNDPTarget(_ prefix: CommonPrefix, then accept: BPFInstruction)
+        -> [BPFInstruction]
+    {
         var program = [accept]
         // Built from the last word to the first: each step must know how many instructions to skip.
         for word in (0..<4).reversed() {

@@ -31,7 +31,7 @@ public enum Frame: Hashable, Sendable {
 
     /// The frames that announce to all hosts that `address` is at `hardwareAddress`: two for ARP, since some hosts
     /// accept only one kind.
-    static func announcement(of address: IPAddress, at hardwareAddress: MACAddress) -> [Frame] {
+    static func gratuitousAnnouncements(of address: IPAddress, at hardwareAddress: MACAddress) -> [Frame] {
         switch address {
         case .v4(let address):
             [Packet.Operation.request, .reply].map { .arp(.gratuitous($0, for: address, from: hardwareAddress)) }

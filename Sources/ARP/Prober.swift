@@ -135,7 +135,7 @@ public struct Prober: Sendable {
         case .watch(let ranges):
             watched = ranges
             if ranges.isEmpty { sightings = [:] }
-        case .received(let bytes, on: let index): handleFrame(bytes, on: index, at: now, &directives)
+        case .received(let bytes, on: let index): reportAddressUse(inFrame: bytes, on: index, at: now, &directives)
         case .timer:
             wakeAt = nil
             sendAndFinishDueProbes(at: now, &directives)
@@ -166,7 +166,7 @@ extension Prober {
         while let probe = queues[Self.probeCount].first, let active = activeProbes[probe], active.dueAt <= now {
             finishProbe(probe, interfaceMACs[probe.interfaceIndex] == nil ? .failed(probe) : .free(probe), &reports)
         }
-        while burstCount < burstLimit || nextBurstAt <= now, let probe = nextToSend(at: now) {
+        while burstCount < burstLimit || nextBurstAt <= now, let probe = nextDueProbe(at: now) {
             if nextBurstAt <= now { (burstCount, nextBurstAt) = (0, now.advanced(by: Self.burstInterval)) }
             burstCount += 1
             sendProbe(probe, at: now, &directives)
@@ -178,7 +178,7 @@ extension Prober {
     }
 
     /// The probe with the most frames sent, of those that are due: probes under way keep their intervals.
-    private func nextToSend(at now: Instant) -> ScopedAddress? {
+    private func nextDueProbe(at now: Instant) -> ScopedAddress? {
         queues.dropLast().reversed().lazy.compactMap(\.first).first { probe in
             activeProbes[probe].map { $0.dueAt <= now } ?? false
         }
@@ -205,8 +205,8 @@ extension Prober {
     // MARK: Frames
 
     /// Ends the probe that a frame conflicts with, or reports the use of a watched address. Ignores other frames.
-    private mutating func handleFrame(
-        _ bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant, _ directives: inout [Directive]
+    private mutating func reportAddressUse(
+        inFrame bytes: ArraySlice<UInt8>, on index: UInt32, at now: Instant, _ directives: inout [Directive]
     ) {
         guard let frame = try? Frame(bytes), let (address, mac) = frame.claimedAddress ?? frame.probedAddress else {
             return

@@ -109,7 +109,7 @@ public struct Resolver: Sendable {
             queries[target] = Query(nextRequestAt: now, endsAt: now)
             sendAndFinishDueQueries(at: now, &directives)
         case .unsent(let target): queries[target]?.unsentCount += 1
-        case .received(let bytes, on: let index): handleFrame(bytes, on: index, &directives)
+        case .received(let bytes, on: let index): recordReplyOrRequester(inFrame: bytes, on: index, &directives)
         case .timer:
             wakeAt = nil
             sendAndFinishDueQueries(at: now, &directives)
@@ -151,7 +151,9 @@ public struct Resolver: Sendable {
     }
 
     /// Records a reply, or the sender of an ARP request; any other frame is ignored.
-    private mutating func handleFrame(_ bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]) {
+    private mutating func recordReplyOrRequester(
+        inFrame bytes: ArraySlice<UInt8>, on index: UInt32, _ directives: inout [Directive]
+    ) {
         guard let own = interfaces[index]?.hardwareAddress, let frame = try? Frame(bytes) else { return }
         if case .arp = frame, let request = Request(frame), request.sender != own {
             lastAsker = ScopedAddress(request.senderAddress, on: index)

@@ -34,14 +34,14 @@ extension World {
         }
         resolve(.interfaces(station.map { [Daemon.interfaceIndex: $0] } ?? [:]), by: daemon)
         probe(.interfaces(hardwareAddress.map { [Daemon.interfaceIndex: $0] } ?? [:]), by: daemon)
-        daemon.memberDiscovery.updateInterfaces(daemon.links)
+        daemon.memberDiscovery.recordOwnAddressesAndLinks(daemon.links)
         guard daemon.gossip == nil, !daemon.isWithdrawn else { return }
         daemon.gossip = SWIM.GossipProtocol(
             name: daemon.name, address: daemon.gossipAddress, metadata: Member.mark,
             timing: .lan, mutations: scenario.mutations.gossip)
-        for event in daemon.memberDiscovery.initialGossipEvents() { gossip(event, by: daemon) }
+        for event in daemon.memberDiscovery.ownMetadataAndStateEvents() { gossip(event, by: daemon) }
         gossip(.started, by: daemon)
-        gossip(daemon.memberDiscovery.makeJoinEvent(), by: daemon)
+        gossip(daemon.memberDiscovery.refreshSeedsAndMakeJoinEvent(), by: daemon)
     }
 
     /// Passes an event from the Balancer to the gossip.
@@ -55,7 +55,7 @@ extension World {
     }
 
     private mutating func handleGossipReport(_ report: SWIM.Report, by daemon: Daemon) {
-        if let event = daemon.memberDiscovery.handleGossipReport(report, at: now) { gossip(event, by: daemon) }
+        if let event = daemon.memberDiscovery.recordMemberChange(report, at: now) { gossip(event, by: daemon) }
         daemon.remembered = daemon.memberDiscovery.remembered
         meetNodes(of: daemon)
         deliver(.gossip(report), to: daemon)

@@ -175,7 +175,7 @@ extension World {
         daemon.trackKnownState(event)
         switch event {
         case .change(let change):
-            if let event = daemon.memberDiscovery.handleClusterChange(change), daemon.gossip != nil {
+            if let event = daemon.memberDiscovery.recordPeerAddresses(fromClusterChange: change), daemon.gossip != nil {
                 gossip(event, by: daemon)
             }
         default: break

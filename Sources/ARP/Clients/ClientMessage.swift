@@ -87,13 +87,13 @@ extension ByteReader {
         default: throw .invalid(field: "family", value: UInt64(family))
         }
         let (hardwareAddress, belief) = (try readMACAddress(), try readMACAddress())
-        let (heardAt, toldAt) = (try readAge(before: now), try readAge(before: now))
+        let (heardAt, toldAt) = (try readAgeAsInstant(before: now), try readAgeAsInstant(before: now))
         let client = Client(id, at: hardwareAddress, heardAt: heardAt, belief: belief, toldAt: toldAt)
         guard client.hasValidAddresses else { throw .invalid(field: "client", value: hardwareAddress.rawValue) }
         return client
     }
 
-    private mutating func readAge(before now: Instant) throws(WireError) -> Instant {
+    private mutating func readAgeAsInstant(before now: Instant) throws(WireError) -> Instant {
         now.advanced(by: .milliseconds(-Int64(try read(UInt32.self))))
     }
 }

@@ -45,7 +45,7 @@ struct ClientTable {
     subscript(_ id: Client.ID) -> Client? { entries[id.address]?[id.host]?.client }
 
     /// All clients that have not expired, most recently seen first.
-    func all(at now: Instant) -> [Client] {
+    func unexpiredClients(at now: Instant) -> [Client] {
         entries.values.joined().map(\.value.client).filter { !Self.isExpired($0, at: now) }
             .sorted(by: Client.isSeenMoreRecently)
     }
@@ -86,7 +86,7 @@ struct ClientTable {
     }
 
     /// Records that a client was notified that its address is at `mac`, and queues it for publishing.
-    mutating func recordNotification(_ id: Client.ID, of mac: MACAddress, at now: Instant) {
+    mutating func recordMACSentToClient(_ id: Client.ID, mac: MACAddress, at now: Instant) {
         guard var entry = entries[id.address]?[id.host] else { return }
         entry.client.belief = mac
         entry.client.toldAt = now

@@ -3,10 +3,12 @@ internal import Wire
 extension Frame {
     /// The unicast frames that notify `client` that its address is at `mac`. Android's packet filter drops broadcast
     /// announcements, and Windows learns only from a request for its own address, to which the client also replies.
-    static func unicastUpdate(to client: Client, withMAC mac: MACAddress) -> [Frame] {
+    static func unicastUpdateFrames(to client: Client, withMAC mac: MACAddress) -> [Frame] {
         switch (client.id.address, client.id.host) {
         case (.v4(let address), .v4(let host)):
-            EthernetFrame.unicastUpdate(of: address, at: mac, to: host, at: client.hardwareAddress).map { .arp($0) }
+            EthernetFrame.unicastARPRequestAndReply(of: address, at: mac, to: host, at: client.hardwareAddress).map {
+                .arp($0)
+            }
         case (.v6(let address), .v6(let host)):
             [.ndp(.unsolicitedAdvertisement(for: address, from: mac, to: host, at: client.hardwareAddress))]
         default: []
@@ -14,7 +16,7 @@ extension Frame {
     }
 
     /// The client that replies to such a request from the interface at `mac`; nil for any other frame.
-    func acknowledgingClient(to mac: MACAddress) -> Client.ID? {
+    func senderOfUnicastARPReply(to mac: MACAddress) -> Client.ID? {
         guard case .arp(let frame) = self, frame.packet.operation == .reply, frame.destination == mac else {
             return nil
         }

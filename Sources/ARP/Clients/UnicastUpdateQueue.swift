@@ -50,7 +50,7 @@ struct UnicastUpdateQueue {
     mutating func remove(_ id: Client.ID) { roundsSent[id] = nil }
 
     /// Returns the client to update now, and schedules its repeat; nil if none is due or the rate limit is reached.
-    mutating func popDueClient(at now: Instant) -> Client.ID? {
+    mutating func popDueClientAndQueueRepeat(at now: Instant) -> Client.ID? {
         if !areSorted { firstRound.sort { Client.isSeenMoreRecently($1, $0) } }
         areSorted = true
         while true {
@@ -77,7 +77,7 @@ struct UnicastUpdateQueue {
         return true
     }
 
-    /// When `popDueClient` will next return a client; nil if the queue is empty.
+    /// When `popDueClientAndQueueRepeat` will next return a client; nil if the queue is empty.
     func nextDeadline(at now: Instant) -> Instant? {
         [firstRound.isEmpty ? nil : beginsAt, repeats.first?.due].compactMap { $0 }.min().map { due in
             max(

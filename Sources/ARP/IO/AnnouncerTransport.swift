@@ -32,7 +32,7 @@ public final class AnnouncerTransport {
     public var onSendersWanted: (Set<IPAddress>) -> Void = { _ in }
     /// While this is true, the transport sends nothing and drops incoming requests.
     public var isMuted = false {
-        didSet { if isMuted != oldValue { handle(.muted(isMuted)) } }
+        didSet { if isMuted != oldValue { runAnnouncer(on: .muted(isMuted)) } }
     }
 
     private static let families: [AddressFamily] = [.ipv4, .ipv6]
@@ -75,9 +75,9 @@ public final class AnnouncerTransport {
         announcer = Announcer(refreshInterval: refreshInterval)
         var generator = SystemRandomNumberGenerator()
         rng = PRNG(seed: generator.next())
-        timer = try loop.timer { [unowned self] in handle(.timer) }
-        narrowingTimer = try loop.timer(slack: Self.narrowingDelay) { [unowned self] in narrowFilters() }
-        idleCheckTimer = try loop.timer(slack: .seconds(1)) { [unowned self] in beginIdleClientCheck() }
+        timer = try loop.timer { [unowned self] in runAnnouncer(on: .timer) }
+        narrowingTimer = try loop.timer(slack: Self.narrowingDelay) { [unowned self] in narrowARPFiltersToClaims() }
+        idleCheckTimer = try loop.timer(slack: .seconds(1)) { [unowned self] in requestConntrackForIdleCheck() }
     }
 
     /// See `Announcer.droppedCount`.
@@ -101,15 +101,15 @@ public final class AnnouncerTransport {
     }
 
     /// Merges clients from another node or from the previous daemon.
-    public func learn(_ clients: [Client]) { handle(.clients(clients)) }
+    public func learn(_ clients: [Client]) { runAnnouncer(on: .clients(clients)) }
 
     /// Sets the addresses of the other nodes, which do not count as clients; replaces the previous ones.
-    public func learn(nodes: Set<IPAddress>) { handle(.nodes(nodes)) }
+    public func learn(nodes: Set<IPAddress>) { runAnnouncer(on: .nodes(nodes)) }
 
     /// Passes on all senders that conntrack has now for each of these addresses.
-    public func learn(senders: [IPAddress: [Sender]]) { handle(.senders(senders)) }
+    public func learn(senders: [IPAddress: [Sender]]) { runAnnouncer(on: .senders(senders)) }
 
-    private func beginIdleClientCheck() {
+    private func requestConntrackForIdleCheck() {
         let addresses = announcer.beginIdleClientCheck(at: loop.now)
         if let due = announcer.idleCheckDue { idleCheckTimer?.arm(at: due) }
         if !addresses.isEmpty { onSendersWanted(addresses) }
@@ -117,36 +117,36 @@ public final class AnnouncerTransport {
 
     /// Starts to announce `address`, and to reply to requests for it, on the interface with this index.
     public func take(_ address: IPAddress, on index: UInt32) {
-        widenFilter(on: index)
-        handle(.take(address, on: index))
-        updateSocketAndGroup(for: address, on: index)
+        widenARPFilterToPools(on: index)
+        runAnnouncer(on: .take(address, on: index))
+        openOrCloseSocketAndGroup(for: address, on: index)
     }
 
     /// Stops announcing `address`, and replying for it, on the interface with this index.
     public func release(_ address: IPAddress, on index: UInt32) {
-        widenFilter(on: index)
-        handle(.release(address, on: index))
-        updateSocketAndGroup(for: address, on: index)
+        widenARPFilterToPools(on: index)
+        runAnnouncer(on: .release(address, on: index))
+        openOrCloseSocketAndGroup(for: address, on: index)
     }
 
     /// Distributes the clients of `address` among share nodes; nil stops that.
     public func share(_ address: IPAddress, _ share: Share?) {
         let indexes = [announcer.shares[address], share].compactMap { $0?.interfaceIndex }
-        indexes.forEach(widenFilter)
-        handle(.carriers(of: address, share))
-        for index in indexes { updateSocketAndGroup(for: address, on: index) }
+        indexes.forEach(widenARPFilterToPools)
+        runAnnouncer(on: .carriers(of: address, share))
+        for index in indexes { openOrCloseSocketAndGroup(for: address, on: index) }
     }
 
     /// Starts to reply for a stalled owner's `address`; nil stops that.
     public func proxy(_ address: IPAddress, _ proxy: Proxy?) {
         let indexes = [announcer.proxies[address], proxy].compactMap { $0?.interfaceIndex }
-        indexes.forEach(widenFilter)
-        handle(.proxy(address, proxy))
-        for index in indexes { updateSocketAndGroup(for: address, on: index) }
+        indexes.forEach(widenARPFilterToPools)
+        runAnnouncer(on: .proxy(address, proxy))
+        for index in indexes { openOrCloseSocketAndGroup(for: address, on: index) }
     }
 
     /// Opens or closes the socket, and joins or leaves the group, depending on whether `address` is served here.
-    private func updateSocketAndGroup(for address: IPAddress, on index: UInt32) {
+    private func openOrCloseSocketAndGroup(for address: IPAddress, on index: UInt32) {
         guard !announcer.listens(on: index, for: address) else {
             _ = openPortIfNeeded(index, address.family)
             if case .v6(let address) = address { joinMulticastGroup(for: address, on: index) }
@@ -169,14 +169,14 @@ public final class AnnouncerTransport {
 
     /// Replies to the requests that are queued in the sockets, up to a few hundred for each.
     public func replyToQueuedRequests() {
-        for (_, port) in ports.sorted(by: { $0.key < $1.key }) { port.receiveWaiting() }
+        for (_, port) in ports.sorted(by: { $0.key < $1.key }) { port.receiveQueuedFrames() }
     }
 
     /// Announces all claims anew.
-    public func announceAll() { handle(.announceAll) }
+    public func announceAll() { runAnnouncer(on: .announceAll) }
 
     /// Announces a claimed address once, immediately.
-    public func defend(_ address: IPAddress, on index: UInt32) { handle(.defend(address, on: index)) }
+    public func defend(_ address: IPAddress, on index: UInt32) { runAnnouncer(on: .defend(address, on: index)) }
 
     /// Sets the interfaces that are up; replaces the previous ones. When one comes back, its claims are announced anew.
     public func update(interfaces: [Interface]) {
@@ -191,10 +191,10 @@ public final class AnnouncerTransport {
             for family in Self.families { closePort(index, family) }
             groups.leaveAll(on: index)
             problems = problems.filter { $0.key.interfaceIndex != index }
-            handle(.interface(index, nil))
+            runAnnouncer(on: .interface(index, nil))
         }
         for (index, address) in current.sorted(by: { $0.key < $1.key }) {
-            handle(.interface(index, address))
+            runAnnouncer(on: .interface(index, address))
             for family in Self.families { _ = openPortIfNeeded(index, family) }
             for case .v6(let address) in announcer.addresses(on: index) { joinMulticastGroup(for: address, on: index) }
         }
@@ -210,18 +210,18 @@ public final class AnnouncerTransport {
         guard wanted != filters else { return }
         filters = wanted
         narrowed = []
-        for id in ports.keys.sorted() { setFilter(wideFilter(for: id.family), of: id) }
+        for id in ports.keys.sorted() { setFilter(filterForAllPools(of: id.family), of: id) }
         narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))
     }
 
-    private func widenFilter(on index: UInt32) {
+    private func widenARPFilterToPools(on index: UInt32) {
         if narrowed.remove(index) != nil {
-            setFilter(wideFilter(for: .ipv4), of: PortID(interfaceIndex: index, family: .ipv4))
+            setFilter(filterForAllPools(of: .ipv4), of: PortID(interfaceIndex: index, family: .ipv4))
         }
         narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))
     }
 
-    private func narrowFilters() {
+    private func narrowARPFiltersToClaims() {
         for id in ports.keys.sorted() where id.family == .ipv4 && narrowed.insert(id.interfaceIndex).inserted {
             let claims = announcer.addresses(on: id.interfaceIndex)
             setFilter(Filter(for: claims.compactMap { AddressRange($0, $0) }), of: id)
@@ -236,7 +236,7 @@ public final class AnnouncerTransport {
         }
     }
 
-    private func wideFilter(for family: AddressFamily) -> Filter {
+    private func filterForAllPools(of family: AddressFamily) -> Filter {
         switch family {
         case .ipv4: filters[family] ?? Filter(for: [])
         case .ipv6: filters[family] ?? .solicitations(for: [])
@@ -279,7 +279,7 @@ public final class AnnouncerTransport {
         } catch { recordPortError(error, id) }
     }
 
-    private func openConfiguredSocket(_ id: PortID) throws(Errno) -> PacketSocket {
+    private func openSocketPromiscuousIfWiFi(_ id: PortID) throws(Errno) -> PacketSocket {
         let socket = try inheritOrOpenSocket(id)
         guard wireless.contains(id.interfaceIndex) else { return socket }
         do throws(Errno) {
@@ -295,13 +295,13 @@ public final class AnnouncerTransport {
         guard let socket = inherited.removeValue(forKey: id)?.popSocket() else {
             return try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
-                filter: wideFilter(for: id.family).instructions)
+                filter: filterForAllPools(of: id.family).instructions)
         }
         if let filter = filters[id.family] { try socket.setFilter(filter.instructions) }
         return socket
     }
 
-    private func handle(_ event: Announcer.Event) {
+    private func runAnnouncer(on event: Announcer.Event) {
         let previousDue = announcer.idleCheckDue
         defer { if let due = announcer.idleCheckDue, due != previousDue { idleCheckTimer?.arm(at: due) } }
         for directive in announcer.handle(event, at: loop.now, using: &rng) {
@@ -329,8 +329,8 @@ public final class AnnouncerTransport {
         guard hardwareAddresses[index] != nil, announcer.listens(on: index, for: family) else { return nil }
         do throws(Errno) {
             let port = try PacketPort(
-                loop, index: index, socket: try openConfiguredSocket(id),
-                handler: { [unowned self] frame in handle(.received(frame, on: index)) },
+                loop, index: index, socket: try openSocketPromiscuousIfWiFi(id),
+                handler: { [unowned self] frame in runAnnouncer(on: .received(frame, on: index)) },
                 onError: { [unowned self] error in recordPortError(error, id) })
             ports[id] = port
             narrowingTimer?.arm(at: loop.now.advanced(by: Self.narrowingDelay))

@@ -33,7 +33,7 @@ final class MulticastGroups {
     func join(for address: IPv6Address, on index: UInt32) throws(Errno) {
         let membership = Membership(group: address.solicitedNodeGroup, interfaceIndex: index)
         if sockets[membership] == nil {
-            let socket = try socketWithFreeSlot()
+            let socket = try findOrOpenSocketWithFreeSlot()
             try socket.socket.join(membership.group, on: index)
             socket.count += 1
             sockets[membership] = socket
@@ -63,7 +63,7 @@ final class MulticastGroups {
         if socket.count == 0 { openSockets.removeAll { $0 === socket } }
     }
 
-    private func socketWithFreeSlot() throws(Errno) -> Socket {
+    private func findOrOpenSocketWithFreeSlot() throws(Errno) -> Socket {
         if let socket = openSockets.first(where: { $0.count < Self.groupsPerSocket }) { return socket }
         let socket = try Socket()
         openSockets.append(socket)

@@ -57,7 +57,7 @@ final class PacketPort {
     }
 
     /// Reads the frames that are waiting, up to `waitingLimit`.
-    func receiveWaiting() {
+    func receiveQueuedFrames() {
         for _ in 0..<Self.waitingLimit where !receiveOneFrame() { break }
     }
 

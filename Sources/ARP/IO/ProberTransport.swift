@@ -7,7 +7,7 @@ public import Wire
 public final class ProberTransport {
     /// The indexes of the interfaces on which every host with an address in the ranges is reported, probed or not.
     public var watched: Set<UInt32> = [] {
-        didSet { if watched != oldValue { updateWatchedRanges() } }
+        didSet { if watched != oldValue { setWatchedRangesAndOpenPorts() } }
     }
 
     private let loop: Loop
@@ -32,32 +32,32 @@ public final class ProberTransport {
         self.loop = loop
         self.onReports = onReports
         rng = PRNG(seed: try Random.seed())
-        timer = try loop.timer { [unowned self] in handle(.timer) }
+        timer = try loop.timer { [unowned self] in runProber(on: .timer) }
         cleaner = try loop.deferred { [unowned self] in closeUnusedPorts() }
     }
 
     /// Sets the Ethernet addresses of the interfaces that frames can be sent on; replaces the previous ones.
     public func update(interfaces fresh: [UInt32: MACAddress]) {
         interfaces = fresh
-        handle(.interfaces(fresh))
+        runProber(on: .interfaces(fresh))
         for id in ports.keys where fresh[id.interfaceIndex] == nil { ports[id] = nil }
-        updateWatchedRanges()
+        setWatchedRangesAndOpenPorts()
     }
 
     /// Sets the ranges that contain all probed and watched addresses.
     public func listen(for ranges: [AddressRange]) {
         guard ranges != self.ranges else { return }
         self.ranges = ranges
-        ports.keys.forEach(updateFilter)
-        updateWatchedRanges()
+        ports.keys.forEach(reinstallFilterOrClosePort)
+        setWatchedRangesAndOpenPorts()
     }
 
-    private func updateFilter(of id: PortID) {
-        if let port = ports[id], (try? port.setFilter(packetFilter(for: id))) == nil { ports[id] = nil }
+    private func reinstallFilterOrClosePort(_ id: PortID) {
+        if let port = ports[id], (try? port.setFilter(conflictFilter(for: id))) == nil { ports[id] = nil }
     }
 
     /// Probes for an address in the ranges.
-    public func probe(_ probe: ScopedAddress) { handle(.probe(probe)) }
+    public func probe(_ probe: ScopedAddress) { runProber(on: .probe(probe)) }
 
     // MARK: Across a restart
 
@@ -89,8 +89,8 @@ public final class ProberTransport {
 
     // MARK: Executing directives
 
-    private func updateWatchedRanges() {
-        handle(.watch(watched.isEmpty ? [] : ranges))
+    private func setWatchedRangesAndOpenPorts() {
+        runProber(on: .watch(watched.isEmpty ? [] : ranges))
         cleaner?.schedule()
         for index in watched where interfaces[index] != nil {
             for family in Set(ranges.map(\.family)) {
@@ -101,7 +101,7 @@ public final class ProberTransport {
         }
     }
 
-    private func handle(_ event: Prober.Event) {
+    private func runProber(on event: Prober.Event) {
         var reports: [Prober.Report] = []
         for directive in prober.handle(event, at: loop.now, using: &rng) {
             switch directive {
@@ -116,19 +116,19 @@ public final class ProberTransport {
     }
 
     private func send(_ frame: Frame, for probe: ScopedAddress) {
-        setReceivesProbes(prober.isProbing(on: probe.interfaceIndex), on: probe.interfaceIndex)
+        setFilterAcceptsProbes(prober.isProbing(on: probe.interfaceIndex), on: probe.interfaceIndex)
         do throws(Errno) {
             try openPortIfNeeded(PortID(interfaceIndex: probe.interfaceIndex, family: probe.address.family)).send(frame)
-        } catch { handle(.unsent(probe)) }
+        } catch { runProber(on: .unsent(probe)) }
     }
 
-    private func setReceivesProbes(_ isProbing: Bool, on index: UInt32) {
+    private func setFilterAcceptsProbes(_ isProbing: Bool, on index: UInt32) {
         guard isProbing != probing.contains(index) else { return }
         if isProbing { probing.insert(index) } else { probing.remove(index) }
-        for id in ports.keys where id.interfaceIndex == index { updateFilter(of: id) }
+        for id in ports.keys where id.interfaceIndex == index { reinstallFilterOrClosePort(id) }
     }
 
-    private func packetFilter(for id: PortID) -> Filter {
+    private func conflictFilter(for id: PortID) -> Filter {
         .conflictDetection(of: id.family, in: ranges, includingProbes: probing.contains(id.interfaceIndex))
     }
 
@@ -136,7 +136,7 @@ public final class ProberTransport {
         if let port = ports[id] { return port }
         let port = try PacketPort(
             loop, index: id.interfaceIndex, socket: try inheritOrOpenSocket(id),
-            handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
+            handler: { [unowned self] frame in runProber(on: .received(frame, on: id.interfaceIndex)) },
             // A receive error counts as no reply.
             onError: { _ in })
         ports[id] = port
@@ -144,7 +144,7 @@ public final class ProberTransport {
     }
 
     private func inheritOrOpenSocket(_ id: PortID) throws(Errno) -> PacketSocket {
-        let program = packetFilter(for: id).instructions
+        let program = conflictFilter(for: id).instructions
         guard let socket = inherited.removeValue(forKey: id)?.popSocket() else {
             return try PacketSocket(etherType: id.family.etherType, interfaceIndex: id.interfaceIndex, filter: program)
         }
@@ -153,7 +153,7 @@ public final class ProberTransport {
     }
 
     private func closeUnusedPorts() {
-        for index in probing where !prober.isProbing(on: index) { setReceivesProbes(false, on: index) }
+        for index in probing where !prober.isProbing(on: index) { setFilterAcceptsProbes(false, on: index) }
         for id in ports.keys where !watched.contains(id.interfaceIndex) && !probing.contains(id.interfaceIndex) {
             ports[id] = nil
         }

@@ -31,7 +31,7 @@ public final class ResolverTransport {
         self.onReport = onReport
         timer = try loop.timer { [unowned self] in
             receiveWaiting()
-            handle(.timer)
+            runResolver(on: .timer)
             closer?.arm(at: loop.now.advanced(by: Self.lingerTime))
         }
         closer = try loop.timer(slack: .seconds(1)) { [unowned self] in closeUnusedPorts() }
@@ -39,19 +39,19 @@ public final class ResolverTransport {
 
     /// Sets the interfaces that frames can be sent on; replaces the previous ones.
     public func update(interfaces: [UInt32: Resolver.LocalInterface]) {
-        handle(.interfaces(interfaces))
+        runResolver(on: .interfaces(interfaces))
         for id in ports.keys where interfaces[id.interfaceIndex] == nil { ports[id] = nil }
     }
 
     /// Starts to resolve an address to the MAC addresses of the hosts that have it.
-    public func resolve(_ target: ScopedAddress) { handle(.ask(target)) }
+    public func resolve(_ target: ScopedAddress) { runResolver(on: .ask(target)) }
 
     /// Reads the replies that wait in the sockets.
     public func receiveWaiting() {
-        for (id, port) in ports where resolver.isAsking(on: id.interfaceIndex) { port.receiveWaiting() }
+        for (id, port) in ports where resolver.isAsking(on: id.interfaceIndex) { port.receiveQueuedFrames() }
     }
 
-    private func handle(_ event: Resolver.Event) {
+    private func runResolver(on event: Resolver.Event) {
         for directive in resolver.handle(event, at: loop.now) {
             switch directive {
             case .send(let frame, for: let target): send(frame, for: target)
@@ -71,7 +71,7 @@ public final class ResolverTransport {
         do throws(Errno) {
             try openPortIfNeeded(PortID(interfaceIndex: target.interfaceIndex, family: target.address.family)).send(
                 frame)
-        } catch { handle(.unsent(target)) }
+        } catch { runResolver(on: .unsent(target)) }
     }
 
     private func openPortIfNeeded(_ id: PortID) throws(Errno) -> PacketPort {
@@ -81,7 +81,7 @@ public final class ResolverTransport {
             socket: try PacketSocket(
                 etherType: id.family.etherType, interfaceIndex: id.interfaceIndex,
                 filter: Filter.answers(of: id.family, andRequestsFor: isOverhearing ? overheard : []).instructions),
-            handler: { [unowned self] frame in handle(.received(frame, on: id.interfaceIndex)) },
+            handler: { [unowned self] frame in runResolver(on: .received(frame, on: id.interfaceIndex)) },
             // A receive error counts as no reply.
             onError: { _ in })
         ports[id] = port

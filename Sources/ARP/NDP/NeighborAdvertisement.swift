@@ -42,7 +42,7 @@ public struct NeighborAdvertisement: Hashable, Sendable {
         flags = Flags(rawValue: try reader.read())
         _ = try reader.read(3)
         target = try reader.readNeighborTarget()
-        targetHardwareAddress = try NeighborOption.hardwareAddress(.target, in: &reader)
+        targetHardwareAddress = try NeighborOption.readLinkLayerAddress(.target, in: &reader)
     }
 
     func write(to writer: inout ByteWriter) {

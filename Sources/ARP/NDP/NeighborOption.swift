@@ -13,7 +13,9 @@ enum NeighborOption: UInt8 {
     /// message.
     ///
     /// - Throws: `WireError` if an option has length 0 or is cut short.
-    static func hardwareAddress(_ type: NeighborOption, in reader: inout ByteReader) throws(WireError) -> MACAddress? {
+    static func readLinkLayerAddress(_ type: NeighborOption, in reader: inout ByteReader) throws(WireError)
+        -> MACAddress?
+    {
         var found: MACAddress?
         while reader.remaining > 0 {
             let number: UInt8 = try reader.read()

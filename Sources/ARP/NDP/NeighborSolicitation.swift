@@ -22,7 +22,7 @@ public struct NeighborSolicitation: Hashable, Sendable {
     init(from reader: inout ByteReader) throws(WireError) {
         _ = try reader.read(UInt32.self)
         target = try reader.readNeighborTarget()
-        sourceHardwareAddress = try NeighborOption.hardwareAddress(.source, in: &reader)
+        sourceHardwareAddress = try NeighborOption.readLinkLayerAddress(.source, in: &reader)
     }
 
     func write(to writer: inout ByteWriter) {

@@ -3,10 +3,10 @@ internal import Wire
 extension Share {
     /// The reply of the node at `own` to a request for the address; nil if it does not reply. Records in `clients`
     /// which MAC address the sender uses from now on.
-    func replyAndRecordClient(
+    func makeReplyAndRecordClient(
         _ request: Request, from own: MACAddress, isOwner: Bool, clients: inout ClientTable, at now: Instant
     ) -> Frame? {
-        guard request.senderAddress.rawValue != 0, !isNode(request.sender) else {
+        guard request.senderAddress.rawValue != 0, !isClusterNodeMAC(request.sender) else {
             return isOwner ? request.reply(withMAC: own).withoutCacheOverride : nil
         }
         let id = Client.ID(of: request.target, host: request.senderAddress)
@@ -24,7 +24,7 @@ extension Share {
         }
         clients.recordRequest(id, at: request.sender, repliedWith: node, at: now)
         // Publish even if nothing has changed here: another node may have guessed wrong.
-        clients.recordNotification(id, of: node, at: now)
+        clients.recordMACSentToClient(id, mac: node, at: now)
         return request.reply(withMAC: node).withEthernetSource(own)
     }
 }

@@ -20,7 +20,7 @@ public struct Share: Hashable, Sendable {
     }
 
     /// Whether `mac` belongs to a node. Nodes send requests only to check the owner.
-    func isNode(_ mac: MACAddress) -> Bool { carriers.contains(mac) || bystanders.contains(mac) }
+    func isClusterNodeMAC(_ mac: MACAddress) -> Bool { carriers.contains(mac) || bystanders.contains(mac) }
 
     /// The share node of the host at `mac`: the one that it was last given, if that is still a share node; else the one
     /// that the hash prefers. A host has one cache entry for the address, even if it has several IP addresses.
@@ -42,7 +42,7 @@ public struct Share: Hashable, Sendable {
     }
 
     /// How many of the hosts among `clients` each node serves.
-    func hostsPerShareNode(among clients: some Sequence<Client>) -> [MACAddress: Int] {
+    func clientCountPerShareNode(among clients: some Sequence<Client>) -> [MACAddress: Int] {
         Dictionary(latestEntryPerHost(among: clients).map { ($0.belief, 1) }, uniquingKeysWith: +)
     }
 
@@ -57,7 +57,7 @@ public struct Share: Hashable, Sendable {
     /// The most recently notified entry of each host.
     private func latestEntryPerHost(among clients: some Sequence<Client>) -> [Client] {
         let hosts = Dictionary(clients.map { ($0.hardwareAddress, $0) }) { Client.isNotifiedEarlier($0, $1) ? $1 : $0 }
-        return hosts.values.filter { !isNode($0.hardwareAddress) }
+        return hosts.values.filter { !isClusterNodeMAC($0.hardwareAddress) }
     }
 }
 

@@ -25,7 +25,7 @@ struct ShareRebalancer {
     private(set) var due: Instant?
 
     /// Records the share of `address`, or nil if it has ended, and schedules a check if it is rebalanced.
-    mutating func updateShare(_ share: Share?, of address: IPAddress, at now: Instant) {
+    mutating func recordShareAndScheduleCheck(_ share: Share?, of address: IPAddress, at now: Instant) {
         guard let share, share.isRebalanced else {
             joinedAt[address] = nil
             tracked.remove(address)
@@ -62,7 +62,7 @@ struct ShareRebalancer {
     }
 
     /// Returns the addresses whose conntrack entries are to be read now, and reschedules `due`.
-    mutating func beginIdleClientCheck(in shares: [IPAddress: Share], _ clients: ClientTable, now: Instant) -> Set<
+    mutating func pickAddressesForIdleCheck(in shares: [IPAddress: Share], _ clients: ClientTable, now: Instant) -> Set<
         IPAddress
     > {
         due = nil

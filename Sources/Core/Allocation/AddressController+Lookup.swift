@@ -38,7 +38,9 @@ extension AddressController {
     package func addresses(of service: Service) -> AssignedAddresses { allocator.assignmentState(of: service).assigned }
 
     /// Why no Service should have `address`, such as a gateway having it; nil if any may.
-    package func reservation(of address: IPAddress) -> ReservedAddress? { allocator.book.reservedAddresses[address] }
+    package func reservedReason(for address: IPAddress) -> ReservedAddress? {
+        allocator.book.reservedAddresses[address]
+    }
 
     /// The L2Advertisements of the pool that holds `address`.
     package func l2Advertisements(for address: IPAddress) -> [L2Advertisement] {
@@ -71,7 +73,7 @@ extension AddressController {
     }
 
     /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
-    package func clientFacingAddress(among networks: LocalNetworks) -> IPAddress? {
+    package func clientFacingNodeAddress(among networks: LocalNetworks) -> IPAddress? {
         let (prefixes, ranges) = (networks.all.map(\.prefix).filter { !$0.isLinkLocalIPv6 }, poolRanges)
         let all = (prefixes.filter { ranges.contains(where: $0.overlapsRange) } + prefixes).map(\.address)
         return all.first { $0.family == .ipv4 } ?? all.first

@@ -4,7 +4,7 @@ import Wire
 
 /// Which pools are active, and whether they fit the nodes' networks.
 extension AddressController {
-    /// Stores a configuration that was read. Returns whether to call `evaluatePendingPools`.
+    /// Stores a configuration that was read. Returns whether to call `activateOrRefusePendingPools`.
     package mutating func setPendingPools(
         _ pools: Pools, from source: PoolsSource, problems: [PoolsProblem], _ state: ObservedState,
         _ nodes: ClusterMembership
@@ -14,13 +14,13 @@ extension AddressController {
     }
 
     /// Logs that a configuration is not valid, unless another source counts instead.
-    package mutating func reportInvalidPools(_ problem: String, from source: PoolsSource, in turn: inout Turn) {
+    package mutating func recordAndLogInvalidPools(_ problem: String, from source: PoolsSource, in turn: inout Turn) {
         guard config.recordInvalidConfig(problem, from: source) else { return }
         turn.log(.error, .poolsRefused, "keeping the previous pools: \(problem)")
     }
 
     /// No IPAddressPool is left, so the ConfigMap's pools become pending.
-    package mutating func handleCustomResourcesDeleted(at now: Instant) { config.handleCustomResourcesDeleted(at: now) }
+    package mutating func makeConfigMapPoolsPending(at now: Instant) { config.handleCustomResourcesDeleted(at: now) }
 
     /// Whether the pending pools wait for the Service `key` to give up its address.
     package func arePendingPoolsBlocked(by key: ObjectKey) -> Bool { config.blockingService == key }
@@ -29,28 +29,30 @@ extension AddressController {
     package func isOrphanGraceOver(at now: Instant) -> Bool { config.orphansDue.map { $0 <= now } ?? false }
 
     /// Stops deferring to MetalLB once its speakers are gone, or share the election with lbd. Returns whether to call
-    /// `evaluatePendingPools`.
-    package mutating func takeOverFromMetalLBIfGone(
+    /// `activateOrRefusePendingPools`.
+    package mutating func stopDeferringToMetalLBIfGone(
         _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> Bool {
-        if allocator.metalLB.setSpeakerServing(leavesAddressesToMetalLB(state, nodes)) { turn.markAllAddresses() }
+        if allocator.metalLB.recordSpeakerIsServing(leavesAddressesToMetalLB(state, nodes)) {
+            turn.markAllAddressesForReconcile()
+        }
         return config.defersToMetalLB && !isMetalLBServingResources(state, nodes)
             && config.stopDeferringToMetalLB(at: turn.now)
     }
 
     /// Activates or refuses the newest configuration. Returns whether the active pools have changed.
-    package mutating func evaluatePendingPools(_ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn)
-        -> Bool
-    {
+    package mutating func activateOrRefusePendingPools(
+        _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
+    ) -> Bool {
         guard config.hasPending else { return false }
         let dhcpPools = dhcpPoolNames.union(config.pendingDHCPPoolNames)
         if !dhcpPools.isEmpty { config.leased = leasedAddresses(inPools: dhcpPools, state) }
         let cluster = state.cluster
-        let subnets = state.lifecycle.isCurrent ? Subnets(nodes.allAttributes(state).values) : nil
+        let subnets = state.lifecycle.isCurrent ? Subnets(nodes.attributesOfAllKnownNodes(state).values) : nil
         let services = cluster.isListed(.service) ? cluster.services.values.filter(state.settings.serves) : nil
         // Pools from before this daemon knew the other nodes' networks are reported, and stay.
         let isStrict = state.settings.isStrict && state.lifecycle.isCurrent
-        let verdict = config.adoptOrRefusePending(
+        let verdict = config.activateOrRefusePending(
             with: services.map { AddressesInUse(by: $0, in: allocator.book, subnets: subnets) },
             isConfigMapListed: cluster.isListed(.configMap), at: turn.now
         ) { pools in isStrict ? allocator.book.networkProblems(of: pools, subnets: subnets).first?.text : nil }
@@ -60,17 +62,19 @@ extension AddressController {
         }
         guard case .adopted(let new, let mirror, let orphans) = verdict else { return false }
         if let mirror { turn.emit(.mirror(mirror)) }
-        if allocator.isLeader { reportLostAddresses(orphans, cluster, in: &turn) }
+        if allocator.isLeader { reportAddressesNoLongerInPools(orphans, cluster, in: &turn) }
         guard !allocator.hasPools || new != allocator.pools else { return false }
         allocator.applyConfiguredPools(new, for: cluster)
-        handlePoolsChanged(in: &turn)
+        updateFilterAndMarkAllAddresses(in: &turn)
         let names = new.pools.map(\.name).joined(separator: ", ")
         let others = config.isConfigMapIgnored ? "; the ConfigMap \(state.settings.configMap) is ignored" : ""
         turn.log(.notice, .poolsInForce, names.isEmpty ? "there are no pools" : "active pools: \(names)\(others)")
         return true
     }
 
-    private func reportLostAddresses(_ orphans: [AddressesInUse.Use], _ cluster: Cluster, in turn: inout Turn) {
+    private func reportAddressesNoLongerInPools(
+        _ orphans: [AddressesInUse.Use], _ cluster: Cluster, in turn: inout Turn
+    ) {
         for orphan in orphans {
             guard let service = cluster.services[orphan.service] else { continue }
             let message = "\(orphan.address) is no longer in any pool: \"\(orphan.service)\" gets another address"
@@ -80,21 +84,21 @@ extension AddressController {
     }
 
     /// Updates the packet filter, and has the pools checked and every address reconciled.
-    mutating func handlePoolsChanged(in turn: inout Turn) {
-        config.filter.setPoolRanges(from: allocator.pools, in: &turn)
+    mutating func updateFilterAndMarkAllAddresses(in turn: inout Turn) {
+        config.filter.allowPoolRanges(from: allocator.pools, in: &turn)
         needsPoolCheck = true
-        turn.markAllAddresses()
+        turn.markAllAddressesForReconcile()
     }
 
     /// Has the kernel's packet filter let the `hostAddresses` through too.
-    package mutating func addToPacketFilter(_ addresses: [IPAddress], in turn: inout Turn) {
-        config.filter.setHostAddresses(addresses, in: &turn)
+    package mutating func setPacketFilterHostAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+        config.filter.allowHostAddresses(addresses, in: &turn)
     }
 
     /// Reports what is wrong with the pools in Kubernetes Events, if this node is the leader.
     package mutating func recordPoolWarningEvents(_ state: ObservedState, in turn: inout Turn) {
         let isReporter = !state.lifecycle.isLeaving && holdsLeaderLease
-        config.unadvertised.recordDueWarningEvents(on: isReporter ? config.poolObjects : [:], in: &turn)
+        config.unadvertised.recordDueWarningEvents(onPools: isReporter ? config.poolObjects : [:], in: &turn)
         if isReporter { config.recordRefusalEvents(in: &turn) }
     }
 
@@ -110,12 +114,12 @@ extension AddressController {
     // MARK: The nodes' networks
 
     /// This node's networks have changed: updates where it probes, and the pools that follow an IPv6 prefix.
-    package mutating func handleLocalNetworksChanged(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func updateProbedNetworksAndRenumber(_ state: ObservedState, in turn: inout Turn) {
         allocator.setProbedNetworks(state.settings.probes ? state.networks.all : [])
         config.prefixes = state.networks.globalPrefixes
         guard let new = config.resolvedPools(ifDifferentFrom: allocator.pools) else { return }
         allocator.applyRenumberedPools(new, for: state.cluster, at: turn.now)
-        handlePoolsChanged(in: &turn)
+        updateFilterAndMarkAllAddresses(in: &turn)
         config.prefixLogger.logIfChanged(node: state.nodeName, pools: new, in: &turn)
     }
 
@@ -125,10 +129,10 @@ extension AddressController {
     }
 
     /// Finds the nodes' subnets, and the addresses that no Service gets because a node or a gateway has them.
-    package mutating func updateReservedAddresses(
+    package mutating func updateSubnetsAndReservedAddresses(
         _ state: ObservedState, _ nodes: ClusterMembership, faults: inout ReportedFaults, in turn: inout Turn
     ) {
-        let attributes = nodes.allAttributes(state)
+        let attributes = nodes.attributesOfAllKnownNodes(state)
         let reserved = ReservedAddresses(
             attributes: attributes, nodes: state.cluster.nodes, gateways: state.gateways.addresses,
             external: state.cluster.externalIPs)
@@ -149,10 +153,11 @@ extension AddressController {
     ) {
         guard allocator.isLeader, needsPoolCheck, allocator.hasPools else { return }
         needsPoolCheck = false
-        let problems = allocator.book.networkProblems(of: pools, subnets: Subnets(nodes.allAttributes(state).values))
+        let problems = allocator.book.networkProblems(
+            of: pools, subnets: Subnets(nodes.attributesOfAllKnownNodes(state).values))
         let texts = Set(problems.map(\.text))
         faults.removeAll { if case .pool(let text) = $0 { !texts.contains(text) } else { false } }
-        for problem in problems where faults.insert(.pool(problem.text), at: turn.now) {
+        for problem in problems where faults.recordAndCheckIfNew(.pool(problem.text), at: turn.now) {
             turn.log(problem.priority, problem.id, problem.text, address: problem.address)
         }
     }

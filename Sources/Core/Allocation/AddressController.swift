@@ -20,7 +20,7 @@ package struct AddressController: Sendable {
 
     /// When something may be due although no event comes.
     package func nextDeadlines(_ state: ObservedState, _ outbox: Outbox) -> [Instant?] {
-        let probes = probesAddresses(state) ? allocator.conflictDetection.dueAt : nil
+        let probes = shouldRunConflictProbes(state) ? allocator.conflictDetection.dueAt : nil
         return [config.orphansDue, config.unadvertised.nextDeadline, probes] + allocator.dhcpLeases.nextDeadlines
             + allocator.leadership.nextDeadlines + allocator.nextDeadlines(with: outbox)
     }
@@ -52,24 +52,24 @@ package struct AddressController: Sendable {
             old?.ingress != new?.ingress || old?.originAnnotations != new?.originAnnotations,
             !((old?.ingressAddresses ?? []) + (new?.ingressAddresses ?? [])).allSatisfy(isInStaticPool)
         {
-            updateDHCPPools(state, in: &turn)
+            rebuildDHCPPoolsFromLeases(state, in: &turn)
         }
         if let new { allocator.handleServiceChange(new, from: old, in: &turn) }
     }
 
-    /// Handles a change of the other objects. Returns whether to call `evaluatePendingPools`.
-    package mutating func apply(_ change: Change, _ cluster: Cluster, in turn: inout Turn) -> Bool {
+    /// Handles a change of the other objects. Returns whether to call `activateOrRefusePendingPools`.
+    package mutating func dispatchWatchChange(_ change: Change, _ cluster: Cluster, in turn: inout Turn) -> Bool {
         switch change {
         case .upserted(.lease(let lease)):
-            allocator.handleLeaseUpdate(lease, in: &turn)
+            allocator.handleLeaderOrHistoryLease(lease, in: &turn)
             // The election follows MetalLB's for a while after its last speaker.
-            if hasRecentMetalLBSpeakers(at: turn.now) { turn.markNodes() }
-        case .deleted(.lease, let key): allocator.handleLeaseDeleted(key, in: &turn)
-        case .upserted(.pod(let pod)): allocator.metalLB.update(pod)
+            if hasRecentMetalLBSpeakers(at: turn.now) { turn.markEligibleNodesStale() }
+        case .deleted(.lease, let key): allocator.handleLeaderOrHistoryLeaseDeleted(key, in: &turn)
+        case .upserted(.pod(let pod)): allocator.metalLB.trackPodIfRunning(pod)
         case .deleted(.pod, let key): allocator.metalLB.removePod(key)
         case .synced(.pod): allocator.metalLB.markSynced()
         case .interrupted(.pod, _): allocator.metalLB.markWatchInterrupted()
-        case .forbidden(.pod, _): allocator.metalLB.handleReadForbidden()
+        case .forbidden(.pod, _): allocator.metalLB.assumeNoPodsAfterForbidden()
         case .upserted(.namespace), .deleted(.namespace, _), .synced(.namespace): resolveNamespaceSelectors(cluster)
         case .synced(.service): return true
         case .synced(.configMap): return config.requeueCustomResources()
@@ -85,9 +85,9 @@ package struct AddressController: Sendable {
     package mutating func retryStatusDisputesSoon(at now: Instant) { allocator.retryStatusDisputesSoon(at: now) }
 
     /// Handles the result of a write. `cluster` gets the version of a Service that the write has made.
-    package mutating func handleWriteResult(
+    package mutating func dispatchWriteOrListResult(
         _ sent: Outbox.InFlightWrite, _ outcome: Outcome, updating cluster: inout Cluster, in turn: inout Turn
-    ) { allocator.handleWriteResult(sent, outcome, to: &cluster, in: &turn) }
+    ) { allocator.dispatchWriteOrListResult(sent, outcome, to: &cluster, in: &turn) }
 
     /// Enters the addresses that Services gave up while this node was down into their history.
     package mutating func recordReleasesWhileDown(_ state: ObservedState, at now: Instant) {
@@ -102,7 +102,7 @@ package struct AddressController: Sendable {
     }
 
     /// Has the Services listed with quorum.
-    package mutating func requestServiceList(at now: Instant) { allocator.listWantedAt = now }
+    package mutating func markServiceListWanted(at now: Instant) { allocator.listWantedAt = now }
 
     /// When the last such list that succeeded was requested.
     package var servicesListedAt: Instant? { allocator.listedAt }
@@ -125,11 +125,13 @@ package struct AddressController: Sendable {
     package var leader: String? { allocator.leadership.holder }
 
     /// Enters the leader election.
-    package mutating func startLeaderElection(in turn: inout Turn) { allocator.leadership.startElection(in: &turn) }
+    package mutating func startLeaderElection(in turn: inout Turn) {
+        allocator.leadership.scheduleFirstAcquireAttempt(in: &turn)
+    }
 
     /// Acquires or renews the leader's Lease, if that is due.
-    package mutating func runLeaderElection(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
-        allocator.runLeaderElection(isReady: isReady, through: &outbox, in: &turn)
+    package mutating func acquireOrRenewLeaderLease(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+        allocator.acquireOrRenewLeaderLease(isReady: isReady, through: &outbox, in: &turn)
     }
 
     /// Stops leading if the Lease was not renewed in time.
@@ -152,10 +154,10 @@ package struct AddressController: Sendable {
     package var awaitsServiceList: Bool { allocator.needsList }
 
     /// The timer has fired, so the next Services of a long queue may be handled.
-    package mutating func resumeBacklog() { allocator.pacer.resume() }
+    package mutating func resumePacedServiceQueue() { allocator.pacer.resume() }
 
     /// Assigns addresses to the Services that need them, and writes their status.
-    package mutating func assignAddresses(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        allocator.runAllocation(for: cluster, through: &outbox, in: &turn)
+    package mutating func runDueAllocationWork(_ cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        allocator.runDueAllocationWork(for: cluster, through: &outbox, in: &turn)
     }
 }

@@ -38,14 +38,14 @@ struct MetalLBPods {
     }
 
     /// Records whether a speaker announces addresses independently of lbd. Returns whether that has changed.
-    mutating func setSpeakerServing(_ new: Bool) -> Bool {
+    mutating func recordSpeakerIsServing(_ new: Bool) -> Bool {
         defer { isServing = new }
         return new != isServing
     }
 
     /// Stores a version of a Pod in MetalLB's namespace. One that is being deleted does not count: it assigns no more
     /// addresses, and if its node is gone, it stays in that state for ever.
-    mutating func update(_ pod: Pod) {
+    mutating func trackPodIfRunning(_ pod: Pod) {
         removePod(pod.metadata.key)
         guard pod.phase == "Running", !pod.isBeingDeleted else { return }
         switch pod.component {
@@ -70,7 +70,7 @@ struct MetalLBPods {
     mutating func markWatchInterrupted() { isCurrent = false }
 
     /// The server refuses to list Pods, which counts as having none.
-    mutating func handleReadForbidden() {
+    mutating func assumeNoPodsAfterForbidden() {
         isKnown = true
         isCurrent = true
         controllers = []

@@ -7,35 +7,35 @@ import Wire
 /// The steps of the allocation, and what passes between it and layer 2 when another host uses an address.
 extension LoadBalancer {
     /// Runs the leader election, activates pools, renews DHCP leases and assigns addresses.
-    mutating func runAllocation(in turn: inout Turn) {
+    mutating func runLeaderElectionAndAllocation(in turn: inout Turn) {
         let isRunning = !state.lifecycle.isLeaving
         if isRunning {
-            allocation.runLeaderElection(isReady: state.lifecycle.isCurrent, through: &api.outbox, in: &turn)
+            allocation.acquireOrRenewLeaderLease(isReady: state.lifecycle.isCurrent, through: &api.outbox, in: &turn)
         }
-        if allocation.takeOverFromMetalLBIfGone(state, nodes, in: &turn) { evaluatePendingPools(in: &turn) }
-        if allocation.isOrphanGraceOver(at: turn.now) { evaluatePendingPools(in: &turn) }
+        if allocation.stopDeferringToMetalLBIfGone(state, nodes, in: &turn) { activatePendingPoolsAndBGP(in: &turn) }
+        if allocation.isOrphanGraceOver(at: turn.now) { activatePendingPoolsAndBGP(in: &turn) }
         if isRunning {
-            if state.lookUpGatewaysIfDue(in: &turn) { faults.expireConflicts(at: turn.now) }
-            if state.lifecycle.isCurrent, allocation.popNetworksChangedFlag() { evaluatePendingPools(in: &turn) }
+            if state.requestGatewayLookupIfDue(in: &turn) { faults.expireConflicts(at: turn.now) }
+            if state.lifecycle.isCurrent, allocation.popNetworksChangedFlag() { activatePendingPoolsAndBGP(in: &turn) }
             allocation.logPoolNetworkProblems(state, nodes, faults: &faults, in: &turn)
             if allocation.usesDHCP { maintainDHCPLeases(in: &turn) }
-            allocation.assignAddresses(state.cluster, through: &api.outbox, in: &turn)
+            allocation.runDueAllocationWork(state.cluster, through: &api.outbox, in: &turn)
         }
         allocation.recordPoolWarningEvents(state, in: &turn)
         if isRunning, allocation.holdsLeaderLease { api.createGossipSecretIfDue(in: &turn) }
     }
 
     /// Activates or refuses the newest pools, and updates BGP.
-    mutating func evaluatePendingPools(in turn: inout Turn) {
-        guard allocation.evaluatePendingPools(state, nodes, in: &turn) else { return }
-        bgp.selectPeers(from: allocation.pools, state, in: &turn)
-        bgp.inheritRoutes(state, allocation, at: turn.now)
+    mutating func activatePendingPoolsAndBGP(in turn: inout Turn) {
+        guard allocation.activateOrRefusePendingPools(state, nodes, in: &turn) else { return }
+        bgp.peerWithMatchingRouters(from: allocation.pools, state, in: &turn)
+        bgp.restoreRoutesAfterRestart(state, allocation, at: turn.now)
     }
 
     private mutating func maintainDHCPLeases(in turn: inout Turn) {
         if state.lifecycle.isCurrent {
-            allocation.syncDHCPLeases(state, store: &store, in: &turn)
-            allocation.probeLostLeases(state, in: &turn)
+            allocation.refreshAndSaveDHCPLeaseHolders(state, store: &store, in: &turn)
+            allocation.sendARPProbesForLostLeases(state, in: &turn)
             for dispute in allocation.drainEndedLeaseDisputes(at: turn.now) {
                 let (address, isWithdrawn) = (dispute.address, layer2.isWithdrawn(dispute.address))
                 switch allocation.resolveLeaseDispute(dispute, isWithdrawn: isWithdrawn, state, in: &turn) {
@@ -46,7 +46,7 @@ extension LoadBalancer {
                 }
             }
         }
-        allocation.maintainDHCPLeases(
+        allocation.keepOrReleaseDHCPLeases(
             announced: layer2.announcements, isWithdrawn: layer2.withdrawnPredicate, state, in: &turn)
     }
 
@@ -57,7 +57,7 @@ extension LoadBalancer {
         allocation.markProbeFinished(report)
         let (conflicts, result) = layer2.evaluateProbeOrClaim(report, state, nodes, allocation, in: &turn)
         resolveConflicts(conflicts, in: &turn)
-        if let result { recordProbeResult(result, for: report.probe.address, in: &turn) }
+        if let result { recordConflictProbeResult(result, for: report.probe.address, in: &turn) }
     }
 
     /// Hands each conflict to the part that it concerns.
@@ -69,11 +69,11 @@ extension LoadBalancer {
             if conflict.suspect.isReportedByPeer {
                 layer2.logSecondAnnouncer(host, at: address, state, nodes, faults: &faults, in: &turn)
             } else if !layer2.isAnnouncing(address), !allocation.isAssigned(address) {
-                recordProbeResult(conflict.isClusterNode ? .ours : .used(by: host), for: address, in: &turn)
+                recordConflictProbeResult(conflict.isClusterNode ? .ours : .used(by: host), for: address, in: &turn)
             } else if !conflict.isClusterNode {
                 if mayDefend { layer2.defendAddress(address, against: host, state, nodes, allocation, in: &turn) }
             } else if let node = conflict.node, layer2.isAnnouncing(address) {
-                layer2.probeConflictingNode(
+                layer2.scheduleConflictingNodeProbes(
                     node, announcing: address, hasMetalLBSpeakers: allocation.hasRecentMetalLBSpeakers(at: now), state,
                     nodes, at: now)
             }
@@ -82,21 +82,21 @@ extension LoadBalancer {
 
     /// Gives `address` up if the DHCP server has leased it to `host`. Returns whether it may be defended instead.
     private mutating func verifyLeaseOrYield(_ address: IPAddress, to host: MACAddress, in turn: inout Turn) -> Bool {
-        switch allocation.verifyLease(of: address, usedBy: host, state, at: turn.now) {
+        switch allocation.decideOrQueryDHCPLeaseOwner(of: address, usedBy: host, state, at: turn.now) {
         case .ours: return true
         case .pending: return false
         case .lost(let mustReassign):
-            layer2.withdrawLostLease(
-                of: address, usedBy: host, isReassigning: mustReassign, state, nodes, allocation, in: &turn)
+            layer2.withdrawLostDHCPAddress(
+                address, usedBy: host, isReassigning: mustReassign, state, nodes, allocation, in: &turn)
             if mustReassign { allocation.yieldLeasedAddress(address, to: host, state, in: &turn) }
             return false
         }
     }
 
-    private mutating func recordProbeResult(
+    private mutating func recordConflictProbeResult(
         _ result: ConflictDetection.ProbeResult, for address: IPAddress, in turn: inout Turn
     ) {
-        allocation.recordProbeResult(
+        allocation.recordAndReportProbeResult(
             result, for: address, describe: { layer2.descriptionWithVendor(of: $0) }, state, faults: &faults, in: &turn)
     }
 }

@@ -14,16 +14,16 @@ extension LoadBalancer {
         let isOwnerChange = nodes.recordHeartbeatReport(report, state, in: &turn)
         switch report {
         case .overdue(let name):
-            updateHostStates(in: &turn)
-            nodes.probeOverdueHost(name, at: turn.now)
-        case .silent where isOwnerChange: updateHostStates(in: &turn)
+            refreshAndProbeHostLiveness(in: &turn)
+            nodes.scheduleProbeOfOverdueHost(name, at: turn.now)
+        case .silent where isOwnerChange: refreshAndProbeHostLiveness(in: &turn)
         case .heard, .alone(false): layer2.windDownOwnerProbes(nodes, at: turn.now)
-        case .differs(let name): layer2.requestDifferingRecords(from: name, nodes, in: &turn)
+        case .differs(let name): layer2.requestRecordsOnDigestMismatch(from: name, nodes, in: &turn)
         case .late(by: let pause): resyncIfPausedTooLong(pause, in: &turn)
         default: break
         }
         if isOwnerChange { nodes.logOwnerFailureOrReturn(report, in: &turn) }
-        handleIsolationRequest(nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+        probeNetworkOrResync(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
     }
 
     mutating func handleGossipReport(_ report: SWIM.Report, in turn: inout Turn) {
@@ -38,8 +38,8 @@ extension LoadBalancer {
         default: break
         }
         guard isNews else { return }
-        handleIsolationRequest(nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
-        turn.markNodes()
+        probeNetworkOrResync(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+        turn.markEligibleNodesStale()
     }
 
     /// Handles a `DirectMessage` of another daemon. Other bytes are dropped.
@@ -47,17 +47,17 @@ extension LoadBalancer {
         guard let message = try? DirectMessage(bytes), message.sender != state.nodeName else { return }
         let sender = message.sender
         layer2.windDownOwnerProbes(nodes, at: turn.now)
-        handleIsolationRequest(nodes.endIsolation(in: &turn), in: &turn)
+        probeNetworkOrResync(for: nodes.endIsolation(in: &turn), in: &turn)
         switch message.body {
         case .ownerRecords(let bytes): mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
         case .syncReply(let bytes, to: let id):
-            layer2.startRequestCooldown(for: sender, at: turn.now)
+            layer2.startSyncRequestCooldown(for: sender, at: turn.now)
             if nodes.markReachableAfterReply(from: sender, in: &turn) { updateEligibleNodes(in: &turn) }
             mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
-            guard layer2.acceptSyncReply(to: id) else { return }
+            guard layer2.recordSyncReplyIfCurrent(to: id) else { return }
             nodes.shortenTakeoverHold(at: turn.now)
             layer2.endStartupHoldIfReady(nodes.live, in: &turn)
-            if layer2.mayEndResync(at: turn.now) { endResync(in: &turn) }
+            if layer2.wouldReplyEndResync(at: turn.now) { endResync(in: &turn) }
         case .syncRequest(let id):
             // The sender may not know that this node takes part, and would take its addresses.
             nodes.sendOwnMetadata(to: sender, in: &turn)
@@ -65,7 +65,7 @@ extension LoadBalancer {
         case .metadata(let bytes): nodes.updatePeerMetadata(bytes, from: sender, in: &turn)
         case .replyCheckReport(let bytes):
             resolveConflicts(
-                layer2.evaluateReplyCheck(bytes, from: sender, state, nodes, allocation, in: &turn), in: &turn)
+                layer2.actOnPeerReplyCheckReport(bytes, from: sender, state, nodes, allocation, in: &turn), in: &turn)
         case .replyCheckRequest(let address): layer2.prioritizeReplyCheck(of: address, at: turn.now)
         case .offer(let address, to: let node):
             layer2.recordFailbackOffer(of: address, from: sender, to: node, in: &turn)
@@ -85,16 +85,16 @@ extension LoadBalancer {
 
     /// If the nodes are marked, finds out which are alive and may announce. A change marks all addresses.
     mutating func updateEligibleNodes(in turn: inout Turn) {
-        if let due = nodes.live.reviewDue, due <= turn.now { turn.markNodes() }
-        updateHostStates(in: &turn)
+        if let due = nodes.live.reviewDue, due <= turn.now { turn.markEligibleNodesStale() }
+        refreshAndProbeHostLiveness(in: &turn)
         guard turn.popNodesMark() else { return }
-        turn.markAddresses(state.hostAddresses.all)
+        turn.markAddressesToReconcile(state.hostAddresses.all)
         if state.lifecycle.isParticipating {
             let before = nodes.updateLiveNodes(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
-            layer2.handleLiveNodesChanged(from: before, to: nodes.live, in: &turn)
+            layer2.reannounceAndSyncIfNodesJoined(from: before, to: nodes.live, in: &turn)
             nodes.logNewlyUnreachableNodes(since: before, in: &turn)
             allocation.setLiveNodeNetworks(nodes.live)
-            allocation.updateReservedAddresses(state, nodes, faults: &faults, in: &turn)
+            allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
             let hasSpeakers = allocation.hasRecentMetalLBSpeakers(at: turn.now)
             nodes.updateEligibleNodes(state, hasSpeakers: hasSpeakers, in: &turn)
         }
@@ -102,7 +102,7 @@ extension LoadBalancer {
     }
 
     /// Updates whether each other host is reachable, and sends the probes for that.
-    private mutating func updateHostStates(in turn: inout Turn) {
+    private mutating func refreshAndProbeHostLiveness(in turn: inout Turn) {
         if turn.areNodesMarked, state.networks.isKnown {
             let waits = nodes.allWaitForStalledOwners && !allocation.hasRecentMetalLBSpeakers(at: turn.now)
             nodes.updateHostEvidence(
@@ -119,10 +119,10 @@ extension LoadBalancer {
     }
 
     /// This node's rank for each address may have changed. The others learn of it before an address moves.
-    mutating func handleOwnAttributesChanged(in turn: inout Turn) {
+    mutating func gossipAttributesAndMarkAll(in turn: inout Turn) {
         publishAttributesToGossip(in: &turn)
-        turn.markNodes()
-        turn.markAllAddresses()
+        turn.markEligibleNodesStale()
+        turn.markAllAddressesForReconcile()
     }
 
     @discardableResult
@@ -136,7 +136,7 @@ extension LoadBalancer {
     // MARK: Which addresses this node announces
 
     mutating func reconcileMarkedAddresses(in turn: inout Turn) {
-        if turn.areAllMarked { turn.markAddresses(Array(bgp.table.routesByAddress.keys)) }
+        if turn.areAllMarked { turn.markAddressesToReconcile(Array(bgp.table.routesByAddress.keys)) }
         reconcileAddresses(layer2.popAddressesToReconcile(state, allocation, in: &turn), in: &turn)
         if state.lifecycle.isCurrent, allocation.hasPools, !layer2.hasBacklog {
             store.pruneStaleAnnouncements(at: turn.now)
@@ -146,12 +146,14 @@ extension LoadBalancer {
     /// Takes or releases each of the `addresses`, in layer 2 and by BGP.
     private mutating func reconcileAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
         guard !addresses.isEmpty else { return }
-        for (address, facts) in zip(addresses, layer2.collectFacts(about: addresses, state, nodes, allocation)) {
-            if layer2.reconcile(address, facts, state, nodes, allocation, store: &store, faults: &faults, in: &turn) {
+        for (address, facts) in zip(addresses, layer2.collectElectionInputs(for: addresses, state, nodes, allocation)) {
+            if layer2.reconcileAnnouncement(
+                of: address, facts, state, nodes, allocation, store: &store, faults: &faults, in: &turn)
+            {
                 allocation.requestPriorityProbe(for: address)
             }
-            bgp.reconcile(address, state, nodes, allocation, in: &turn)
-            coverage.updateAnnouncedState(of: address, facts, state, nodes, allocation, layer2, bgp, in: &turn)
+            bgp.reconcileRouteTable(for: address, state, nodes, allocation, in: &turn)
+            coverage.recordWhetherAnnounced(address, facts, state, nodes, allocation, layer2, bgp, in: &turn)
             guard resourceStatuses.isActive else { continue }
             for key in allocation.assignees(of: address) { resourceStatuses.enqueue(service: key, now: turn.now) }
         }
@@ -165,11 +167,11 @@ extension LoadBalancer {
         return nodes.likelyClientInterfaces(pools: allocation.servedRanges, usesBGP: !bgp.peerings.isEmpty, state)
     }
 
-    mutating func handleIsolationRequest(_ request: IsolationRequest?, in turn: inout Turn) {
+    mutating func probeNetworkOrResync(for request: IsolationRequest?, in turn: inout Turn) {
         switch request {
         case .probeNetwork:
-            nodes.findGatewaysToProbe(on: clientInterfaces, in: &turn)
-            layer2.probeUnreachableOwners(state, nodes, at: turn.now)
+            nodes.requestGatewayLookup(on: clientInterfaces, in: &turn)
+            layer2.scheduleUnreachableOwnerProbes(state, nodes, at: turn.now)
         case .resync: beginResync(in: &turn)
         case .restartResync: if layer2.isResyncing { beginResync(in: &turn) }
         case nil: break
@@ -177,13 +179,15 @@ extension LoadBalancer {
     }
 
     /// Repeats the probes of the gateways and of unreachable owners, and updates whether takeovers are blocked.
-    mutating func runIsolationChecks(in turn: inout Turn) {
+    mutating func probeIsolationAndGateTakeover(in turn: inout Turn) {
         let owners = nodes.isolation.isHolding ? layer2.recordedOwners : []
-        handleIsolationRequest(nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
-        if nodes.popDueGatewayProbe(at: turn.now) { nodes.findGatewaysToProbe(on: clientInterfaces, in: &turn) }
-        if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersThatReply(replying, in: &turn) }
+        probeNetworkOrResync(for: nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
+        if nodes.startGatewayProbeRoundIfDue(at: turn.now) {
+            nodes.requestGatewayLookup(on: clientInterfaces, in: &turn)
+        }
+        if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersReplyingToProbes(replying, in: &turn) }
         if nodes.updateTakeoverBlock(isAwaitingOwner: layer2.isAwaitingOwnerProbe(nodes), in: &turn) {
-            handleOwnAttributesChanged(in: &turn)
+            gossipAttributesAndMarkAll(in: &turn)
         }
     }
 
@@ -195,14 +199,14 @@ extension LoadBalancer {
 
     private mutating func beginResync(in turn: inout Turn) {
         guard !state.mutations.contains(.skipsResync) else { return }
-        layer2.beginResync(in: &turn)
+        layer2.pauseRepliesAndBeginResync(in: &turn)
         nodes.publishHostStates(mayFetch: false, in: &turn)
     }
 
     private mutating func endResync(in turn: inout Turn) {
-        let lost = layer2.endResync()
+        let lost = layer2.endResyncAndListLostAddresses()
         nodes.publishHostStates(mayFetch: true, in: &turn)
-        turn.markAllAddresses()
+        turn.markAllAddressesForReconcile()
         // What others have taken is released first. The rest waits for its turn: to reconcile thousands at once would
         // be the next pause.
         reconcileAddresses(lost, in: &turn)
@@ -210,15 +214,15 @@ extension LoadBalancer {
     }
 
     /// Ends a resync or a startup hold whose time has come, or asks for the owner records again.
-    mutating func advanceOwnerRecordSync(in turn: inout Turn) {
-        if layer2.handleOwnershipTimers(in: &turn) {
-            if layer2.prolongOrExpireResync(state, nodes, at: turn.now) { endResync(in: &turn) }
+    mutating func advanceResyncAndStartupHolds(in turn: inout Turn) {
+        if layer2.markDueAddressesAndPopSyncTimer(in: &turn) {
+            if layer2.extendResyncOrReportTimeout(state, nodes, at: turn.now) { endResync(in: &turn) }
             layer2.endStartupHoldIfReady(nodes.live, in: &turn)
             layer2.repeatSyncRequestIfNeeded(in: &turn)
         }
         guard !state.hostAddresses.isEmpty, layer2.endHostAddressHoldIfReady(nodes, at: turn.now) else { return }
-        handleIsolationRequest(nodes.beginServingHostAddresses(state), in: &turn)
+        probeNetworkOrResync(for: nodes.allowHostAddressesAndCheckIsolation(state), in: &turn)
         publishAttributesToGossip(in: &turn)
-        turn.markAddresses(state.hostAddresses.all)
+        turn.markAddressesToReconcile(state.hostAddresses.all)
     }
 }

@@ -10,10 +10,10 @@ extension LoadBalancer {
     mutating func start(from saved: Saved, _ handover: RestartHandover?, in turn: inout Turn) {
         store = SavedStateStore(saved)
         state.setLifecycle(state.lifecycle, fallingBackOn: saved)
-        allocation.addToPacketFilter(state.hostAddresses.all, in: &turn)
+        allocation.setPacketFilterHostAddresses(state.hostAddresses.all, in: &turn)
         turn.log(.notice, .started, "started on node \"\(state.nodeName)\"", node: state.nodeName)
         guard let handover else { return }
-        nodes.markRestarted()
+        nodes.recordOwnDaemonRestart()
         guard (.zero...RestartHandover.validity).contains(handover.leftAt.duration(to: turn.now)) else { return }
         state.assumeChecksPass(for: handover.claims)
         layer2.inheritAddresses(from: handover, in: &turn)
@@ -29,31 +29,31 @@ extension LoadBalancer {
             let mayUseName = nodes.mayUseNodeName(state)
         {
             if !mayUseName, !state.lifecycle.hasDuplicateName { suspendForDuplicateName(in: &turn) }
-            if mayUseName, state.lifecycle.hasDuplicateName { restartAfterDuplicateName(in: &turn) }
+            if mayUseName, state.lifecycle.hasDuplicateName { resumeAfterDuplicateName(in: &turn) }
             if mayUseName, !state.lifecycle.isCurrent, state.settings.hasCluster { beginServing(in: &turn) }
         }
-        guard state.updateOfflineMode(in: &turn) else { return }
+        guard state.enterOrLeaveOfflineIfDue(in: &turn) else { return }
         nodes.setAliveWithoutLease(state.lifecycle.isOffline)
         guard state.lifecycle.isOffline else { return layer2.releaseSavedAddresses(state, store: &store, in: &turn) }
         layer2.beginStartupHold(at: turn.now)
-        handleOwnAttributesChanged(in: &turn)
+        gossipAttributesAndMarkAll(in: &turn)
     }
 
     private mutating func beginServing(in turn: inout Turn) {
         allocation.recordReleasesWhileDown(state, at: turn.now)
-        layer2.endOfflineMode(state, in: &turn)
+        layer2.markSavedAddressesForReconcile(state, in: &turn)
         state.setLifecycle(.current)
-        allocation.updateDHCPPools(state, in: &turn)
-        startLeases(in: &turn)
+        allocation.rebuildDHCPPoolsFromLeases(state, in: &turn)
+        startElectionAndNodeLease(in: &turn)
         layer2.beginStartupHold(at: turn.now)
-        bgp.selectPeers(from: allocation.pools, state, in: &turn)
+        bgp.peerWithMatchingRouters(from: allocation.pools, state, in: &turn)
         bgp.inherited = nil
-        turn.markNodes()
-        turn.markAllAddresses()
+        turn.markEligibleNodesStale()
+        turn.markAllAddressesForReconcile()
     }
 
     /// Enters the leader election and writes this node's Lease, if the Leases can be read.
-    mutating func startLeases(in turn: inout Turn) {
+    mutating func startElectionAndNodeLease(in turn: inout Turn) {
         guard state.cluster.isListed(.lease) else { return nodes.setAliveWithoutLease(true) }
         allocation.startLeaderElection(in: &turn)
         nodes.startLeaseRenewals(in: &turn)
@@ -63,16 +63,16 @@ extension LoadBalancer {
     private mutating func suspendForDuplicateName(in turn: inout Turn) {
         state.setLifecycle(.duplicateName, fallingBackOn: store.saved)
         layer2.releaseAllAddresses(state, store: &store, in: &turn)
-        bgp.setPeers([], in: &turn)
+        bgp.requestSessions(withOnly: [], in: &turn)
         nodes.suspendLeaseRenewals()
         turn.emit(.withdraw(true))
         turn.log(.error, .nameTaken, nodes.duplicateNameProblem(state) ?? "", node: state.nodeName)
     }
 
-    private mutating func restartAfterDuplicateName(in turn: inout Turn) {
+    private mutating func resumeAfterDuplicateName(in turn: inout Turn) {
         state.setLifecycle(.starting(offlineAt: nil))
         turn.emit(.withdraw(false))
-        turn.markAddresses(state.hostAddresses.all)
+        turn.markAddressesToReconcile(state.hostAddresses.all)
     }
 
     // MARK: The end
@@ -81,7 +81,7 @@ extension LoadBalancer {
         guard state.beginShutdown(isHostShutdown: isHostShutdown, in: &turn) else { return }
         allocation.leaveLeaderElection()
         bgp.advertiseGracefulShutdown(in: &turn)
-        nodes.deleteOwnLease(in: &turn)
+        nodes.scheduleOwnLeaseDeletion(in: &turn)
     }
 
     /// Continues a shutdown: the Leases are given up, the new owners take the addresses and say so, and then this node
@@ -90,16 +90,16 @@ extension LoadBalancer {
         guard var shutdown = state.lifecycle.shutdown else { return }
         let hasServer = state.cluster.isWatchLive(.lease)
         if hasServer { allocation.releaseLeadershipIfSafe(through: &api.outbox, in: &turn) }
-        let isHandedOver = shutdown.updateHandover(
+        let isHandedOver = shutdown.detectHandoverCompletion(
             isLeaseGone: nodes.isOwnLeaseDeleted || !hasServer, isSending: layer2.isSendingConnections,
-            hasSuccessor: layer2.awaitsSuccessor(state, nodes, allocation), at: turn.now)
-        state.setShutdown(shutdown)
+            hasSuccessor: layer2.canPeerTakeOverAnyAddress(state, nodes, allocation), at: turn.now)
+        state.storeShutdownProgress(shutdown)
         // Leaving the group would end the gossip about a host's shutdown, which makes up for a lost direct message.
         guard isHandedOver || state.mutations.contains(.stopsAtOnce), shutdown.earliestEnd <= turn.now else { return }
         // MetalLB's speakers take an address over when its node leaves the group, and do not report that.
         if nodes.election.usesMetalLBRule, !layer2.announcements.isEmpty {
             nodes.leaveGossipGroup(in: &turn)
-            guard shutdown.checkSpeakerGraceElapsed(at: turn.now) else { return state.setShutdown(shutdown) }
+            guard shutdown.startOrCheckMetalLBGrace(at: turn.now) else { return state.storeShutdownProgress(shutdown) }
         }
         layer2.releaseAllAddresses(state, store: &store, in: &turn)
         bgp.closeSessions(node: state.nodeName, in: &turn)

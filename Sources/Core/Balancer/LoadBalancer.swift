@@ -56,7 +56,7 @@ public struct LoadBalancer: Sendable {
         dispatch(event, in: &turn)
         if canWait { api.sendQueuedEvents(in: &turn) } else if !state.lifecycle.hasEnded { runDueWork(in: &turn) }
         if wasLeader, !allocation.isLeader, !state.lifecycle.isLeaving { allocation.clearLeaderState(in: &turn) }
-        if !canWait, !state.lifecycle.hasEnded { updateStatusAndTimer(in: &turn) }
+        if !canWait, !state.lifecycle.hasEnded { emitStatusAndSetWakeTimer(in: &turn) }
         if allocation.isLeader != wasLeader { changes.insert(.leadership) }
         if phase != oldPhase { changes.insert(.phase) }
         changes.formUnion(turn.changes)
@@ -72,40 +72,40 @@ public struct LoadBalancer: Sendable {
 
     /// Lets each part do what is due, or what the event has marked.
     private mutating func runDueWork(in turn: inout Turn) {
-        if layer2.updateShareOffer(state, allocation) { handleOwnAttributesChanged(in: &turn) }
-        layer2.handleShareTimers(state.cluster, in: &turn)
+        if layer2.updateShareOffer(state, allocation) { gossipAttributesAndMarkAll(in: &turn) }
+        layer2.defendSharesAndReportRefusals(state.cluster, in: &turn)
         advanceStartup(in: &turn)
         updateEligibleNodes(in: &turn)
         api.logDueProblems(in: &turn)
 
-        runAllocation(in: &turn)
+        runLeaderElectionAndAllocation(in: &turn)
 
-        if nodes.updateOwnHealth(state, in: &turn) { handleOwnAttributesChanged(in: &turn) }
-        runIsolationChecks(in: &turn)
+        if nodes.updateOwnHealth(state, in: &turn) { gossipAttributesAndMarkAll(in: &turn) }
+        probeIsolationAndGateTakeover(in: &turn)
         layer2.startReplyCheckIfDue(state, nodes, allocation, in: &turn)
         nodes.expireUnknownSenders(in: &turn)
         // The steps above may have changed this node's attributes.
         updateEligibleNodes(in: &turn)
 
-        advanceOwnerRecordSync(in: &turn)
-        layer2.handleConflictTimers(state.networks, in: &turn)
-        layer2.sendDueRecordMessages(in: &turn)
+        advanceResyncAndStartupHolds(in: &turn)
+        layer2.expireConflictsAndReprobe(state.networks, in: &turn)
+        layer2.sendDueNoticesAndSyncReplies(in: &turn)
         reconcileMarkedAddresses(in: &turn)
-        layer2.requestConnections(nodes, in: &turn)
+        layer2.sendQueuedConnectionFetches(nodes, in: &turn)
         layer2.offerAffinityFailbacks(state, nodes, allocation, in: &turn)
-        allocation.startDueProbes(state, in: &turn)
+        allocation.startDueConflictProbes(state, in: &turn)
         bgp.sendRoutesIfReady(state, nodes, allocation, in: &turn)
 
         let attributes = publishAttributesToGossip(in: &turn)
-        nodes.publishToLease(attributes, state, in: &turn)
-        nodes.configureFailureDetection(state, in: &turn)
+        nodes.setAttributesForOwnLease(attributes, state, in: &turn)
+        nodes.setGossipTimingAndIdleHeartbeats(state, in: &turn)
         layer2.updateHeartbeatInterfaces(state, nodes, in: &turn)
         layer2.publishOwnerRecords(in: &turn)
         layer2.reportOwnerChanges(state, nodes, allocation, in: &turn)
         if let outages = coverage.drainOutagesToReport(state, nodes, allocation, at: turn.now) {
             reporter.recordNotAnnouncedEvents(for: outages, in: &turn)
         }
-        layer2.updateWatchedInterfaces(state, allocation, in: &turn)
+        layer2.updateConflictWatchInterfaces(state, allocation, in: &turn)
 
         nodes.writeLeaseIfDue(through: &api.outbox, in: &turn)
         if resourceStatuses.writePoolStatusIfDue(state, allocation, through: &api.outbox, in: &turn) {
@@ -117,8 +117,8 @@ public struct LoadBalancer: Sendable {
     }
 
     /// Reports a new status line, and sets the timer to the next deadline of any part.
-    private mutating func updateStatusAndTimer(in turn: inout Turn) {
-        let status = StatusLine.describing(
+    private mutating func emitStatusAndSetWakeTimer(in turn: inout Turn) {
+        let status = StatusLine.summarizingDaemon(
             state, api, nodes, allocation, layer2, bgp, unservedCount: coverage.unserved.count)
         if status != lastStatus {
             lastStatus = status

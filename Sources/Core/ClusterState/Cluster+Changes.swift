@@ -4,10 +4,10 @@ import Wire
 extension Cluster {
     /// Applies a change from a watch, and marks what it affects. Services have `update` and `removeService` instead,
     /// since the other parts need their old versions.
-    package mutating func apply(_ change: Change, in turn: inout Turn) {
+    package mutating func cacheWatchChange(_ change: Change, in turn: inout Turn) {
         switch change {
-        case .upserted(let object): store(object, in: &turn)
-        case .deleted(let kind, let key): remove(kind, key, in: &turn)
+        case .upserted(let object): storeAndMarkAffected(object, in: &turn)
+        case .deleted(let kind, let key): removeAndMarkAffected(kind, key, in: &turn)
         case .synced(let kind): markSynced(kind)
         case .interrupted(let kind, _): markWatchInterrupted(kind)
         case .forbidden(let kind, _): markForbidden(kind)
@@ -17,29 +17,31 @@ extension Cluster {
         if change.kind == .service || change.kind == .endpointSlice { turn.changes.insert(.endpoints) }
     }
 
-    private mutating func store(_ object: Object, in turn: inout Turn) {
+    private mutating func storeAndMarkAffected(_ object: Object, in turn: inout Turn) {
         switch object {
-        case .endpointSlice(let slice): for key in update(slice) { markAddresses(of: key, in: &turn) }
+        case .endpointSlice(let slice):
+            for key in storeEndpointSlice(slice) { markAddressesToReconcile(ofService: key, in: &turn) }
         case .node(let node):
             let old = nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
-            if old?.labels != node.labels { turn.markAllAddresses() }
-            if update(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable {
-                turn.markNodes()
+            if old?.labels != node.labels { turn.markAllAddressesForReconcile() }
+            if storeNode(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable {
+                turn.markEligibleNodesStale()
                 turn.changes.insert(.nodes)
             }
         case .route(let route): routes.update(route)
         case .gateway(let gateway): routes.update(gateway)
-        case .namespace(let namespace): update(namespace)
+        case .namespace(let namespace): storeNamespaceLabels(namespace)
         case .service, .lease, .pod, .secret, .announcement, .configMap, .resource: break
         }
     }
 
-    private mutating func remove(_ kind: Kind, _ key: ObjectKey, in turn: inout Turn) {
+    private mutating func removeAndMarkAffected(_ kind: Kind, _ key: ObjectKey, in turn: inout Turn) {
         switch kind {
-        case .endpointSlice: if let service = removeSlice(key) { markAddresses(of: service, in: &turn) }
+        case .endpointSlice:
+            if let service = removeSlice(key) { markAddressesToReconcile(ofService: service, in: &turn) }
         case .node:
-            if removeNode(key.name) { turn.markNodes() }
+            if removeNode(key.name) { turn.markEligibleNodesStale() }
             turn.changes.insert(.nodes)
         case .ingress, .httpRoute, .gateway, .ingressRoute: routes.remove(kind, key)
         case .namespace: removeNamespace(key.name)
@@ -50,12 +52,12 @@ extension Cluster {
     }
 
     /// Marks the addresses of the Service `key` to be reconciled.
-    func markAddresses(of key: ObjectKey, in turn: inout Turn) {
-        if let service = services[key] { turn.markAddresses(service.ingressAddresses) }
+    func markAddressesToReconcile(ofService key: ObjectKey, in turn: inout Turn) {
+        if let service = services[key] { turn.markAddressesToReconcile(service.ingressAddresses) }
     }
 
     /// Records whether the API server accepts writes to this node's Lease.
-    package mutating func recordNodeLeaseWrite(_ sent: Outbox.InFlightWrite, _ outcome: Outcome) {
+    package mutating func recordWhetherNodeLeaseRefused(_ sent: Outbox.InFlightWrite, _ outcome: Outcome) {
         switch outcome {
         case .done: isNodeLeaseRefused = false
         case .forbidden, .rejected: isNodeLeaseRefused = true

@@ -85,7 +85,7 @@ package struct Cluster: Sendable {
 
     /// Stores a version of a Service. Returns false if it is older than the cached one: a list and a watch, or a
     /// write's response and the watch, may overtake each other.
-    package mutating func update(_ service: Service) -> Bool {
+    package mutating func storeServiceUnlessOlder(_ service: Service) -> Bool {
         let key = service.metadata.key
         if let known = services[key], service.metadata.isOlder(than: known.metadata) { return false }
         // With thousands of Services this saves a tenth of the memory.
@@ -117,7 +117,7 @@ package struct Cluster: Sendable {
     // MARK: Endpoints
 
     /// Stores a slice. Returns the Services whose endpoints may have changed.
-    mutating func update(_ slice: EndpointSlice) -> [ObjectKey] {
+    mutating func storeEndpointSlice(_ slice: EndpointSlice) -> [ObjectKey] {
         var slice = slice
         if slice.ports == latestPorts { slice.ports = latestPorts } else { latestPorts = slice.ports }
         let old = slices.update(slice)
@@ -169,7 +169,7 @@ package struct Cluster: Sendable {
     // MARK: Nodes
 
     /// Stores a Node. Returns whether anything that matters has changed.
-    mutating func update(_ node: Node) -> Bool {
+    mutating func storeNode(_ node: Node) -> Bool {
         let old = nodes.updateValue(node, forKey: node.metadata.key.name)
         return old?.isExcluded != node.isExcluded || old?.isNetworkUnavailable != node.isNetworkUnavailable
             || old?.internalAddresses != node.internalAddresses
@@ -179,7 +179,9 @@ package struct Cluster: Sendable {
 
     // MARK: Namespaces
 
-    mutating func update(_ namespace: Namespace) { namespaces[namespace.metadata.key.name] = namespace.labels }
+    mutating func storeNamespaceLabels(_ namespace: Namespace) {
+        namespaces[namespace.metadata.key.name] = namespace.labels
+    }
 
     mutating func removeNamespace(_ name: String) { namespaces[name] = nil }
 }

@@ -21,14 +21,14 @@ package struct Gateways: Sendable {
     mutating func scheduleEarlyLookup(at now: Instant) { nextLookupAt = now.advanced(by: Self.delay) }
 
     /// Whether to look them up now. If so, the next time is scheduled.
-    mutating func popDueLookup(at now: Instant) -> Bool {
+    mutating func advanceLookupTimerIfDue(at now: Instant) -> Bool {
         guard let due = nextLookupAt, due <= now else { return false }
         nextLookupAt = now.advanced(by: Self.period)
         return true
     }
 
     /// Stores the gateways that were found on some interfaces. Returns whether an address has changed.
-    mutating func update(_ gateways: [Gateway]) -> Bool {
+    mutating func storeLookupResult(_ gateways: [Gateway]) -> Bool {
         let before = byInterface
         detours = gateways.filter { $0.detour != nil }
         for (index, group) in Dictionary(grouping: gateways, by: \.interfaceIndex) {

@@ -30,9 +30,9 @@ package struct GracefulShutdown: Sendable {
 
     /// Records the progress of the handover, and returns whether it is over. If no other node would report that it has
     /// taken an address, the end of the grace period must do.
-    package mutating func updateHandover(isLeaseGone: Bool, isSending: Bool, hasSuccessor: Bool, at now: Instant)
-        -> Bool
-    {
+    package mutating func detectHandoverCompletion(
+        isLeaseGone: Bool, isSending: Bool, hasSuccessor: Bool, at now: Instant
+    ) -> Bool {
         let isLate = startedAt.advanced(by: Self.handoverTimeout) <= now
         if leftAt == nil, isLeaseGone || isLate { leftAt = now }
         let waitsForTransfer = isSending && now < startedAt.advanced(by: Self.connectionTransferTimeout)
@@ -42,7 +42,7 @@ package struct GracefulShutdown: Sendable {
     }
 
     /// Starts the time that MetalLB's speakers get to take over, unless it runs. Returns whether it is over.
-    package mutating func checkSpeakerGraceElapsed(at now: Instant) -> Bool {
+    package mutating func startOrCheckMetalLBGrace(at now: Instant) -> Bool {
         let start = gossipLeftAt ?? now
         gossipLeftAt = start
         return start.advanced(by: Self.speakerGrace) <= now

@@ -28,7 +28,7 @@ package struct HostAddresses: Sendable {
     package func includes(_ address: IPAddress) -> Bool { entryByAddress[address] != nil }
 
     /// The first address of the same entry. Its hash order is used for all of them, so that they go to one host.
-    package func electionKey(of address: IPAddress) -> IPAddress {
+    package func firstAddressInGroup(of address: IPAddress) -> IPAddress {
         entryByAddress[address].flatMap { entries[$0].addresses.first } ?? address
     }
 

@@ -41,7 +41,7 @@ package enum Lifecycle: Sendable {
 
     /// Switches between `starting` and `offline` once the API server has been unreachable (`isSilent`), or reachable,
     /// for long enough. Returns whether it switched.
-    mutating func updateOfflineMode(isUnreachable isSilent: Bool, at now: Instant) -> Bool {
+    mutating func enterOrLeaveOfflineIfDue(isUnreachable isSilent: Bool, at now: Instant) -> Bool {
         let wasOffline = isOffline
         switch self {
         case .starting(let due?) where isSilent && due <= now: self = .offline(until: nil)
@@ -55,7 +55,7 @@ package enum Lifecycle: Sendable {
         return isOffline != wasOffline
     }
 
-    /// When `updateOfflineMode` may have something to do.
+    /// When `enterOrLeaveOfflineIfDue` may have something to do.
     var offlineModeDeadline: Instant? {
         switch stateBeforeLeaving {
         case .starting(let due), .offline(let due): due

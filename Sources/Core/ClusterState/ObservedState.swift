@@ -57,19 +57,19 @@ package struct ObservedState: Sendable {
         let isFirst = lifecycle.shutdown == nil
         var shutdown = lifecycle.shutdown ?? GracefulShutdown(startedAt: turn.now)
         if isHostShutdown { shutdown.isHostShutdown = true }
-        setShutdown(shutdown)
+        storeShutdownProgress(shutdown)
         if isFirst { turn.log(.notice, .stopping, "stopping: handing over this node's addresses") }
         return isFirst
     }
 
     /// Stores the progress of the shutdown.
-    package mutating func setShutdown(_ shutdown: GracefulShutdown) { lifecycle.setLeaving(shutdown) }
+    package mutating func storeShutdownProgress(_ shutdown: GracefulShutdown) { lifecycle.setLeaving(shutdown) }
 
     /// Starts or stops serving `lastKnown`, if that is due: see `OfflineStart`. Returns whether it did either.
-    package mutating func updateOfflineMode(in turn: inout Turn) -> Bool {
+    package mutating func enterOrLeaveOfflineIfDue(in turn: inout Turn) -> Bool {
         let count = lastKnown.remembered.count
         guard !lifecycle.isCurrent, count > 0,
-            lifecycle.updateOfflineMode(
+            lifecycle.enterOrLeaveOfflineIfDue(
                 isUnreachable: cluster.isServerUnreachable || cluster.isEssentialKindForbidden, at: turn.now)
         else { return false }
         if lifecycle.isOffline {
@@ -96,29 +96,29 @@ package struct ObservedState: Sendable {
     // MARK: The network
 
     /// Stores this node's interfaces. Returns the previous ones; nil if nothing has changed.
-    package mutating func updateLinks(_ links: [Link], in turn: inout Turn) -> LocalNetworks? {
+    package mutating func storeLinksAndMarkIfChanged(_ links: [Link], in turn: inout Turn) -> LocalNetworks? {
         let (old, new) = (networks, LocalNetworks(links))
         guard new != old && !mutations.contains(.ignoresLinks) || !old.isKnown else { return nil }
         networks = new
         gateways.scheduleEarlyLookup(at: turn.now)
         turn.changes.insert(.networks)
-        turn.markNodes()
-        turn.markAllAddresses()
+        turn.markEligibleNodesStale()
+        turn.markAllAddressesForReconcile()
         return old
     }
 
     /// Has the gateways looked up, if that is due. Returns whether it was.
-    package mutating func lookUpGatewaysIfDue(in turn: inout Turn) -> Bool {
-        guard gateways.popDueLookup(at: turn.now) else { return false }
+    package mutating func requestGatewayLookupIfDue(in turn: inout Turn) -> Bool {
+        guard gateways.advanceLookupTimerIfDue(at: turn.now) else { return false }
         turn.emit(.network(.findGateways(on: networks.interfaces)))
         return true
     }
 
     /// Stores the result of a lookup. Returns whether a gateway's address has changed.
     package mutating func updateGateways(_ found: [Gateway], in turn: inout Turn) -> Bool {
-        guard gateways.update(found) else { return false }
+        guard gateways.storeLookupResult(found) else { return false }
         turn.changes.insert(.networks)
-        turn.markNodes()
+        turn.markEligibleNodesStale()
         return true
     }
 
@@ -161,7 +161,7 @@ package struct ObservedState: Sendable {
             let text = "\(check) \(state): \(result.reason ?? "reason unknown")"
             turn.log(.warning, .checkFailed, text, address: first, node: nodeName)
         }
-        turn.markAddresses(addresses)
+        turn.markAddressesToReconcile(addresses)
         return true
     }
 }

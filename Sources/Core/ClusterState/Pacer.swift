@@ -18,7 +18,7 @@ package struct Pacer: Sendable {
     package func itemBudget(at now: Instant) -> Int { pausedUntil <= now ? limit : 0 }
 
     /// Ends a turn. If it `yields`, further items wait for the timer.
-    package mutating func endTurn(yields: Bool, at now: Instant) {
+    package mutating func endBatch(pausing yields: Bool, at now: Instant) {
         dueAt = yields ? now.advanced(by: .milliseconds(1)) : nil
         if yields, pausedUntil <= now { pausedUntil = now.advanced(by: Self.pause) }
     }

@@ -15,7 +15,7 @@ package struct ReportedFaults: Sendable {
     package init() {}
 
     /// Records that `fault` is seen. Returns whether to log it: it is new, and there are not too many.
-    package mutating func insert(_ fault: Fault, at now: Instant) -> Bool {
+    package mutating func recordAndCheckIfNew(_ fault: Fault, at now: Instant) -> Bool {
         (lastSeenAt.count < Self.limit || lastSeenAt[fault] != nil) && lastSeenAt.updateValue(now, forKey: fault) == nil
     }
 

@@ -57,7 +57,7 @@ package struct Turn {
         }
     }
 
-    mutating func drainEvents() -> [EventRecord] {
+    mutating func drainKubernetesEvents() -> [EventRecord] {
         defer { events = [] }
         return events
     }
@@ -65,15 +65,15 @@ package struct Turn {
     // MARK: What to reconcile
 
     /// Marks `address` for reconciling: which node announces it, and how.
-    package mutating func markAddress(_ address: IPAddress) { marked.insert(address) }
+    package mutating func markAddressToReconcile(_ address: IPAddress) { marked.insert(address) }
 
-    package mutating func markAddresses(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
+    package mutating func markAddressesToReconcile(_ addresses: [IPAddress]) { marked.formUnion(addresses) }
 
     /// Marks every address.
-    package mutating func markAllAddresses() { areAllMarked = true }
+    package mutating func markAllAddressesForReconcile() { areAllMarked = true }
 
     /// Marks the eligible nodes for recomputing: a Node, a daemon or its network may have changed.
-    package mutating func markNodes() { areNodesMarked = true }
+    package mutating func markEligibleNodesStale() { areNodesMarked = true }
 
     /// Clears all marks on addresses. Returns those that were marked one by one.
     package mutating func drainMarkedAddresses() -> Set<IPAddress> {

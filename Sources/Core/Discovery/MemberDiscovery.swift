@@ -53,12 +53,12 @@ package struct MemberDiscovery {
     // MARK: Joining the group
 
     /// The events that give the gossip this node's metadata and user state before a new port opens.
-    package func initialGossipEvents() -> [SWIM.Event] {
+    package func ownMetadataAndStateEvents() -> [SWIM.Event] {
         (metadata.isEmpty ? [] : [.metadata(metadata)]) + [.userState(userState)]
     }
 
     /// Recomputes the seeds, and returns the event that makes the gossip join them.
-    package mutating func makeJoinEvent() -> SWIM.Event {
+    package mutating func refreshSeedsAndMakeJoinEvent() -> SWIM.Event {
         seeds = book.seedAddresses(own: ownAddresses)
         return .join(seeds)
     }
@@ -66,14 +66,14 @@ package struct MemberDiscovery {
     /// The same, but nil if the seeds have not changed.
     private mutating func joinEventIfSeedsChanged() -> SWIM.Event? {
         let old = seeds
-        let event = makeJoinEvent()
+        let event = refreshSeedsAndMakeJoinEvent()
         return seeds == old ? nil : event
     }
 
     // MARK: Input
 
     /// Handles a change of a Node, a Lease or a speaker's Pod. Returns the event for the gossip, if any.
-    package mutating func handleClusterChange(_ change: Change) -> SWIM.Event? {
+    package mutating func recordPeerAddresses(fromClusterChange change: Change) -> SWIM.Event? {
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name != node:
             book.setAddresses(ofNode: object.metadata.key.name, object.internalAddresses)
@@ -101,7 +101,7 @@ package struct MemberDiscovery {
     }
 
     /// Records a changed or forgotten member. Returns a join event if the seeds have changed.
-    package mutating func handleGossipReport(_ report: SWIM.Report, at now: Instant) -> SWIM.Event? {
+    package mutating func recordMemberChange(_ report: SWIM.Report, at now: Instant) -> SWIM.Event? {
         switch report {
         case .changed(let member) where member.name != node: book.updateMember(member, at: now)
         case .forgotten(let name): book.removeMember(name)
@@ -125,7 +125,7 @@ package struct MemberDiscovery {
     }
 
     /// Updates this host's addresses, and which interfaces use multicast or unicast.
-    package mutating func updateInterfaces(_ links: [Link]) {
+    package mutating func recordOwnAddressesAndLinks(_ links: [Link]) {
         ownAddresses = Set(links.flatMap(\.interface.addresses).map(\.address))
         let usable = links.filter { !$0.isExcluded && $0.interface.isUp && $0.interface.canBroadcast }
             .filter { !$0.interface.isLoopback && $0.interface.masterIndex == nil && !$0.interface.addresses.isEmpty }

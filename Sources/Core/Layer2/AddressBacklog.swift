@@ -17,7 +17,7 @@ struct AddressBacklog {
         let part = areAllDue ? waiting : Array(waiting.prefix(pacer.itemBudget(at: now)))
         waiting.removeFirst(part.count)
         if waiting.isEmpty { members = [] } else { members.subtract(part) }
-        pacer.endTurn(yields: !waiting.isEmpty, at: now)
+        pacer.endBatch(pausing: !waiting.isEmpty, at: now)
         return part
     }
 }

@@ -60,7 +60,7 @@ extension Layer2Speaker {
     }
 
     /// The interfaces on which this node is to announce `address`, which these Services have, ascending.
-    func ownInterfaces(
+    func interfacesToAnnounceOn(
         for address: IPAddress, of keys: [ObjectKey], _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController
     ) -> [UInt32] {

@@ -27,9 +27,8 @@ package struct AddressFacts: Sendable {
 extension Layer2Speaker {
     /// The facts for each of the `addresses`; nil where this node takes no part in the election. They are read at once,
     /// since a read between two changes may copy the whole speaker.
-    package func collectFacts(
-        about addresses: [IPAddress], _ state: ObservedState, _ nodes: ClusterMembership,
-        _ allocation: AddressController
+    package func collectElectionInputs(
+        for addresses: [IPAddress], _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
     ) -> [AddressFacts?] {
         let isLeftToMetalLB = allocation.leavesAddressesToMetalLB(state, nodes)
         let isEligible = nodes.ineligibleReason(for: state.cluster.nodes[nodeName]) == nil
@@ -49,8 +48,8 @@ extension Layer2Speaker {
                 AddressFacts(
                     readyServices: ready, services: services,
                     candidates: candidates(for: address, of: ready, selected: selected, state, nodes, allocation),
-                    isAddressOfHost: nodesAllowedByReservation(of: address, nodes, allocation) != .everywhere,
-                    interfaces: ownInterfaces(for: address, of: services, state, nodes, allocation),
+                    isAddressOfHost: nodesAllowedToAnnounce(reservedAddress: address, nodes, allocation) != .everywhere,
+                    interfaces: interfacesToAnnounceOn(for: address, of: services, state, nodes, allocation),
                     offlineServices: couldAnnounce ? services : [],
                     connectionSource: connectionSource(for: address, nodes, allocation),
                     isLeftToMetalLB: isLeftToMetalLB))
@@ -75,7 +74,7 @@ extension Layer2Speaker {
         _ allocation: AddressController
     ) -> Candidates {
         nodes.candidates(
-            forHostAddress: address, orderedBy: state.hostAddresses.electionKey(of: address),
+            forHostAddress: address, orderedBy: state.hostAddresses.firstAddressInGroup(of: address),
             own: state.networks.announcingInterfaces(for: address).isEmpty
                 ? nil : ownAttributes(state, nodes, allocation))
     }
@@ -87,7 +86,7 @@ extension Layer2Speaker {
         guard allocation.usesLayer2(address), let serving = TrafficNodes.forSharedAddress(of: services.map(\.nodes))
         else { return nil }
         let (keys, owner) = (services.map(\.key), recordedOwner(of: address))
-        let allowed = nodesAllowedByReservation(of: address, nodes, allocation)
+        let allowed = nodesAllowedToAnnounce(reservedAddress: address, nodes, allocation)
         var first: IPAddress?
         if let key = keys.min() { first = state.cluster.services[key]?.ingressAddresses.first }
         var candidates = nodes.election.candidates(
@@ -106,7 +105,7 @@ extension Layer2Speaker {
         }
         // A stalled owner cannot bypass failed pods, so it has to give the address up.
         if state.settings.beatsAlways, !nodes.live.stalled.isEmpty, candidates.nodes.contains(where: { !$0.isStalled }),
-            services.contains(where: { Self.needsBypass($0, hosts: nodes.hosts.states) })
+            services.contains(where: { Self.hasSomePodsOnFailedHosts($0, hosts: nodes.hosts.states) })
         {
             candidates.nodes.removeAll { nodes.live.stalled.contains($0.name) }
         }
@@ -117,7 +116,7 @@ extension Layer2Speaker {
     }
 
     /// Whether some of the pods of `service`, but not all, are on hosts that have failed.
-    private static func needsBypass(_ service: AddressUser, hosts: [String: HostState]) -> Bool {
+    private static func hasSomePodsOnFailedHosts(_ service: AddressUser, hosts: [String: HostState]) -> Bool {
         let failedCount = service.readyNodes.compactMap { hosts[$0] }
             .count { $0.reachability == .unreachable || $0.daemon == .shuttingDown }
         return service.nodes == .everywhere && failedCount > 0 && failedCount < service.readyNodes.count
@@ -125,10 +124,10 @@ extension Layer2Speaker {
 
     /// The nodes that may announce `address`, given the node or gateway that has it too. A dead node does not count:
     /// nobody can say whether it still has the address.
-    func nodesAllowedByReservation(of address: IPAddress, _ nodes: ClusterMembership, _ allocation: AddressController)
-        -> TrafficNodes
-    {
-        switch allocation.reservation(of: address) {
+    func nodesAllowedToAnnounce(
+        reservedAddress address: IPAddress, _ nodes: ClusterMembership, _ allocation: AddressController
+    ) -> TrafficNodes {
+        switch allocation.reservedReason(for: address) {
         case .node, .gateway, .host: .only([])
         case .leftover(_, on: let name): nodes.live.byName[name] == nil ? .everywhere : .only([name])
         case .network, .broadcast, .external, .buggy, nil: .everywhere

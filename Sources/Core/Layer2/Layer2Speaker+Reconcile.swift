@@ -25,11 +25,11 @@ extension Layer2Speaker {
     package var hasBacklog: Bool { !announcer.backlog.waiting.isEmpty }
 
     /// The timer has fired, so the next addresses of the backlog may be reconciled.
-    package mutating func resumeBacklog() { announcer.backlog.pacer.resume() }
+    package mutating func allowNextBacklogBatch() { announcer.backlog.pacer.resume() }
 
     /// Takes or releases `address`, as the election says. Returns true if it has to be probed before it is taken.
-    package mutating func reconcile(
-        _ address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
+    package mutating func reconcileAnnouncement(
+        of address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController, store: inout SavedStateStore, faults: inout ReportedFaults, in turn: inout Turn
     ) -> Bool {
         var new: Announcement?
@@ -42,21 +42,22 @@ extension Layer2Speaker {
             }
         } else if let facts {
             if state.lifecycle.isCurrent { store.setOfflineServices(facts.offlineServices, at: address, now: turn.now) }
-            reportLeftover(at: address, of: facts.services, state, allocation, faults: &faults, in: &turn)
+            warnOfLeftoverOnInterface(at: address, of: facts.services, state, allocation, faults: &faults, in: &turn)
             let wasAnnouncing = isAnnouncing(address) && !facts.interfaces.isEmpty
             if runElection(for: address, facts, state, nodes, allocation, at: turn.now) {
                 let isFree =
-                    state.lifecycle.isCurrent || wasAnnouncing || checkSavedAddress(address, allocation, at: turn.now)
+                    state.lifecycle.isCurrent || wasAnnouncing
+                    || confirmSavedAddressOrWithdraw(address, allocation, at: turn.now)
                 needsProbe = !isFree && !allocation.isUsedByOtherHost(address)
                 if isFree { new = Announcement(interfaces: facts.interfaces, services: facts.services) }
             }
         } else {
-            new = announcementWithoutElection(of: address, state.networks)
+            new = stillValidAnnouncement(of: address, state.networks)
         }
         // No broadcast may leave between a change of the share and that of the announcement.
         let share = decideShare(of: address, isAnnouncing: new != nil, state, nodes, allocation, at: turn.now)
         if share != nil { announcer.shares.applyShare(share, for: address, in: &turn) }
-        setAnnouncement(new, at: address, state, store: &store, in: &turn)
+        startOrStopAnnouncing(new, at: address, state, store: &store, in: &turn)
         announcer.shares.applyShare(share, for: address, in: &turn)
         updateProxyARP(for: address, among: facts?.candidates, state, nodes, in: &turn)
         return needsProbe
@@ -120,7 +121,7 @@ extension Layer2Speaker {
 
     /// What this node still announces while it stops, or before it takes part: what it has, unless the interface is
     /// down or another node has taken it.
-    private func announcementWithoutElection(of address: IPAddress, _ networks: LocalNetworks) -> Announcement? {
+    private func stillValidAnnouncement(of address: IPAddress, _ networks: LocalNetworks) -> Announcement? {
         guard !ownership.isOwnedByOther(address) else { return nil }
         guard networks.isKnown, var current = announcer.current[address] else { return announcer.current[address] }
         current.interfaces = current.interfaces.filter { networks.canAnnounce(address, on: $0) }
@@ -130,13 +131,13 @@ extension Layer2Speaker {
     // MARK: The announcement
 
     /// Starts, changes or stops the announcement of `address`, and reports that.
-    private mutating func setAnnouncement(
+    private mutating func startOrStopAnnouncing(
         _ new: Announcement?, at address: IPAddress, _ state: ObservedState, store: inout SavedStateStore,
         in turn: inout Turn
     ) {
         let old = announcer.current[address]
         guard new != old else { return }
-        let change = announcer.setAnnouncement(new, for: address, at: turn.now)
+        let change = announcer.recordAnnouncement(new, for: address, at: turn.now)
         turn.changes.insert(.owned)
         if new == nil, !ownership.isConflicted(address) { conflicts.forget(address) }
         // At other times than a shutdown, the process may have been paused and the waiting requests may be old.
@@ -160,7 +161,7 @@ extension Layer2Speaker {
         _ new: Announcement?, at address: IPAddress, services: [ObjectKey], _ networks: LocalNetworks,
         in turn: inout Turn
     ) {
-        let subject = "\(address)\(Move.ofServicesText(services))"
+        let subject = "\(address)\(Move.messageSuffix(namingServices: services))"
         let interfaces = new?.interfaces.compactMap(networks.interfaceName).joined(separator: ", ")
         turn.log(
             .info, new == nil ? .addressReleased : .addressTaken,
@@ -177,7 +178,7 @@ extension Layer2Speaker {
     package mutating func releaseAllAddresses(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn)
     {
         for address in announcer.current.keys.sorted() {
-            setAnnouncement(nil, at: address, state, store: &store, in: &turn)
+            startOrStopAnnouncing(nil, at: address, state, store: &store, in: &turn)
         }
         announcer.shares.endAll(in: &turn)
     }
@@ -189,18 +190,19 @@ extension Layer2Speaker {
         _ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn
     ) {
         for address in announcer.current.keys.sorted() where state.lastKnown.remembered[address] != nil {
-            setAnnouncement(nil, at: address, state, store: &store, in: &turn)
+            startOrStopAnnouncing(nil, at: address, state, store: &store, in: &turn)
         }
     }
 
     /// The lists are complete, and decide about the saved addresses from now on.
-    package mutating func endOfflineMode(_ state: ObservedState, in turn: inout Turn) {
-        turn.markAddresses(Array(state.lastKnown.remembered.keys))
+    package mutating func markSavedAddressesForReconcile(_ state: ObservedState, in turn: inout Turn) {
+        turn.markAddressesToReconcile(Array(state.lastKnown.remembered.keys))
         guard state.lifecycle.isOffline else { return }
         for address in state.lastKnown.remembered.keys { conflicts.forget(address) }
         // As after a restart, the lists will add the Services.
         for (address, announcement) in announcer.current {
-            _ = announcer.setAnnouncement(Announcement(interfaces: announcement.interfaces), for: address, at: turn.now)
+            _ = announcer.recordAnnouncement(
+                Announcement(interfaces: announcement.interfaces), for: address, at: turn.now)
         }
     }
 }

@@ -89,7 +89,7 @@ package struct Layer2Speaker: Sendable {
     {
         guard !nodes.isolation.isCutOff else { return .noNetwork }
         let settings = state.settings
-        var attributes = nodes.baseAttributes(state)
+        var attributes = nodes.ownNetworkAndHealthAttributes(state)
         attributes.isWireless =
             settings.election.putsWiredFirst && state.networks.isWirelessOnly(for: allocation.poolRanges)
         attributes.chosenInterfaces = state.networks.usableInterfaceNames(among: allocation.selectedInterfaces)
@@ -128,7 +128,7 @@ package struct Layer2Speaker: Sendable {
         for (address, claims) in Dictionary(grouping: handover.claims, by: \.address).sorted(by: { $0.key < $1.key }) {
             // The lists will add the Services, whose Kubernetes Events the previous daemon has sent.
             let interfaces = Set(claims.map(\.interfaceIndex)).sorted()
-            let change = announcer.setAnnouncement(Announcement(interfaces: interfaces), for: address, at: turn.now)
+            let change = announcer.recordAnnouncement(Announcement(interfaces: interfaces), for: address, at: turn.now)
             for index in change.taken { turn.emit(.network(.take(ScopedAddress(address, on: index)))) }
             if let epoch = handover.epochs[address], epoch > 0, epoch <= OwnerRecord.maximumEpoch {
                 ownership.restoreOwnRecord(for: address, epoch: epoch)

@@ -105,21 +105,21 @@ package struct HostMonitor: Sendable {
     }
 
     /// Starts probes, because the heartbeats of the owner `name` are overdue.
-    package mutating func handleOverdueHeartbeats(of name: String, at now: Instant) {
-        hosts[name]?.handleOverdueHeartbeats(in: localNode, at: now)
+    package mutating func scheduleProbesForLateHeartbeats(of name: String, at now: Instant) {
+        hosts[name]?.scheduleProbesForLateHeartbeats(in: localNode, at: now)
         hasNewInput = true
     }
 
     /// Handles a reply to ARP or NDP, or the end of a request, also if another part of the daemon sent it.
-    package mutating func handleResolverReport(_ report: Resolver.Report, at now: Instant) {
+    package mutating func recordNeighborProbeResult(_ report: Resolver.Report, at now: Instant) {
         if case .answered(let address, _) = report, localNode.gateways.contains(address) { gatewayRepliedAt = now }
-        updateEachHost(at: now) { $0.handleResolverReport(report, period: $1, at: now) }
+        updateEachHost(at: now) { $0.recordNeighborProbeResult(report, period: $1, at: now) }
     }
 
     /// Handles the outcome of a `Directive.connect`.
-    package mutating func handleConnectOutcome(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant)
+    package mutating func recordTCPProbeResult(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant)
     {
-        updateEachHost(at: now) { $0.probe.handleConnectOutcome(outcome, from: address, period: $1, at: now) }
+        updateEachHost(at: now) { $0.probe.recordTCPProbeResult(outcome, from: address, period: $1, at: now) }
     }
 
     private mutating func updateEachHost(at now: Instant, _ change: (inout MonitoredHost, _ period: Duration) -> Void) {
@@ -127,7 +127,7 @@ package struct HostMonitor: Sendable {
         for index in hosts.values.indices {
             let wasPolling = hosts.values[index].probe.isPolling
             change(&hosts.values[index], period)
-            if wasPolling { hosts.values[index].probeToLearnMACAddresses(in: localNode, at: now) }
+            if wasPolling { hosts.values[index].scheduleMACLearningProbe(in: localNode, at: now) }
         }
         hasNewInput = true
     }
@@ -144,7 +144,9 @@ package struct HostMonitor: Sendable {
     }
 
     /// Whether `probeAndUpdateStates` may do or change anything.
-    package func isDue(at now: Instant) -> Bool { hasNewInput || nextDeadline.map { $0 <= now } ?? false }
+    package func hasNewInputOrDueTimer(at now: Instant) -> Bool {
+        hasNewInput || nextDeadline.map { $0 <= now } ?? false
+    }
 
     /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
     package mutating func probeAndUpdateStates(at now: Instant, slices: EndpointSlices) -> [Directive] {
@@ -182,7 +184,7 @@ package struct HostMonitor: Sendable {
     /// Begins and continues the rounds that are due.
     private mutating func startDueProbes(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
         let (period, port) = (period, localNode.port)
-        var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.drainDueRequests() })
+        var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.drainAddressesToProbe() })
         let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
         let room = max(0, Self.probeLimit - hosts.values.count(where: \.probe.isRunning))
         for (_, name) in due.sorted(by: <).prefix(room) {

@@ -92,7 +92,7 @@ struct HostProbe {
     }
 
     /// The daemon is not alive. `isSudden` says that its heartbeats have stopped, on a link that delays no reply.
-    mutating func handleDaemonLost(isSudden: Bool, at now: Instant) {
+    mutating func markDaemonLostAndScheduleProbe(isSudden: Bool, at now: Instant) {
         let start = step == .resolving ? roundStartedAt : now
         // The resolver joins a request to one that is still open, and does not report that one's reply again.
         let recent = reply.flatMap { start.advanced(by: .zero - Resolver.patience) <= $0.at ? $0 : nil }
@@ -106,7 +106,7 @@ struct HostProbe {
     }
 
     /// Handles the deadlines that have passed.
-    mutating func handleExpiredTimers(at now: Instant) {
+    mutating func markUnreachableOrStaleIfDue(at now: Instant) {
         if let due = replyDeadline, due <= now { markUnreachable(at: now) }
         guard let due = resultDueAt, due <= now, reachability == .unreachable else { return }
         (resultDueAt, isStale, fastProbingUntil) = (nil, true, now.advanced(by: HostState.graceTime))
@@ -143,7 +143,7 @@ struct HostProbe {
     }
 
     /// Handles a reply to ARP or NDP, or the end of a round. The next is after `period`, unless a change is expected.
-    mutating func handleResolverReport(_ report: Resolver.Report, period: Duration, at now: Instant) {
+    mutating func recordNeighborProbeResult(_ report: Resolver.Report, period: Duration, at now: Instant) {
         guard target == .neighbour(report.question) else { return }
         switch report {
         case .answered(_, by: let sender):
@@ -165,7 +165,7 @@ struct HostProbe {
     }
 
     /// Handles the outcome of a connection attempt.
-    mutating func handleConnectOutcome(
+    mutating func recordTCPProbeResult(
         _ outcome: ConnectOutcome, from address: SocketAddress, period: Duration, at now: Instant
     ) {
         guard case .connecting(let addresses) = step, addresses.contains(address) else { return }

@@ -106,7 +106,7 @@ package struct IsolationDetector: Sendable {
     }
 
     /// Other nodes are known, and none is reachable any more. Returns whether to probe the gateways now.
-    package mutating func handleAllPeersLost() -> Bool {
+    package mutating func beginCheckAndBlockTakeover() -> Bool {
         guard state == .peersReachable else { return false }
         state = .checking
         openRequests = []
@@ -115,12 +115,12 @@ package struct IsolationDetector: Sendable {
     }
 
     /// Another node's heartbeats have stopped.
-    package mutating func handlePeerLost() {
+    package mutating func recordPeerLossDuringCheck() {
         if state == .checking { state = .checkingAfterPeerLoss }
     }
 
     /// Another node is reachable.
-    package mutating func handlePeerReachable(at now: Instant) -> Transition {
+    package mutating func transitionToPeersReachable(at now: Instant) -> Transition {
         transition(to: .peersReachable, at: now)
     }
 
@@ -132,7 +132,7 @@ package struct IsolationDetector: Sendable {
     ) -> (requests: [ScopedAddress], transition: Transition) {
         guard isCheckingOrCutOff else { return ([], .unchanged) }
         lastProbe = (now, true)
-        guard hasInterfaces else { return ([], handleNoProbeReply(at: now)) }
+        guard hasInterfaces else { return ([], markIsolatedAndScheduleReprobe(at: now)) }
         let gateways = gateways.filter { !known.unresponsive.contains($0.address) }
         self.gateways = gateways.isEmpty ? self.gateways : gateways
         lastProbe.hasGateway = !gateways.isEmpty
@@ -147,7 +147,7 @@ package struct IsolationDetector: Sendable {
 
     /// The requests for those of the `gateways` that have not replied yet. They are sent while another node is
     /// reachable.
-    package func initialGatewayProbes(for gateways: [Gateway]) -> [ScopedAddress] {
+    package func probesForUnverifiedGateways(among gateways: [Gateway]) -> [ScopedAddress] {
         guard state == .peersReachable else { return [] }
         return gateways.filter { !known.responsive.contains($0.address) }
             .map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) }
@@ -171,7 +171,7 @@ package struct IsolationDetector: Sendable {
     }
 
     /// Handles a reply or the end of a request, also of one that was sent for another reason.
-    package mutating func handleResolverReport(_ report: ARP.Resolver.Report, at now: Instant) -> Transition {
+    package mutating func updateStateFromGatewayProbe(_ report: ARP.Resolver.Report, at now: Instant) -> Transition {
         recordGatewayResponsiveness(report)
         guard isCheckingOrCutOff else { return .unchanged }
         switch report {
@@ -186,17 +186,17 @@ package struct IsolationDetector: Sendable {
             guard openRequests.remove(request) != nil, openRequests.isEmpty else { return .unchanged }
             // This says nothing about the gateway, but the carrier may be gone: the kernel reports that up to 1 s late.
             lastProbe.hasGateway = isCutOff
-            return handleNoProbeReply(at: now)
+            return markIsolatedAndScheduleReprobe(at: now)
         case .ended(let request, answers: let answers):
             // The request was open already for another reason, and its reply came before this check began.
             if !answers.isEmpty, openRequests.contains(request) { nextProbeAt = now }
             guard answers.isEmpty, openRequests.remove(request) != nil, openRequests.isEmpty else { return .unchanged }
-            return handleNoProbeReply(at: now)
+            return markIsolatedAndScheduleReprobe(at: now)
         }
     }
 
     /// An interface has come back. If no other node was reachable without it, their addresses may seem free.
-    package mutating func handleLinkUp(at now: Instant) {
+    package mutating func holdTakeoversAfterLinkUp(at now: Instant) {
         guard state != .peersReachable else { return }
         startTakeoverHold(at: now)
         // A switch's port may forward nothing for a while, and earlier replies came by another interface.
@@ -208,7 +208,7 @@ package struct IsolationDetector: Sendable {
     }
 
     /// Another node has sent its owner records after this one came back, so the hold may end early.
-    package mutating func handleOwnerRecordsReceived(at now: Instant) {
+    package mutating func allowEarlyEndOfTakeoverHold(at now: Instant) {
         if heldUntil != nil, earlyHoldEnd == nil { earlyHoldEnd = now.advanced(by: HostMonitor.heartbeatTime) }
     }
 
@@ -226,7 +226,7 @@ package struct IsolationDetector: Sendable {
     /// Whether the gateways are being probed to find out if this node is cut off.
     package var isCheckingOrCutOff: Bool { isChecking || state == .cutOff || state == .unanswered }
 
-    private mutating func handleNoProbeReply(at now: Instant) -> Transition {
+    private mutating func markIsolatedAndScheduleReprobe(at now: Instant) -> Transition {
         let new: State = lastProbe.hasGateway ? .cutOff : .unanswered
         defer { (state, nextProbeAt) = (new, now.advanced(by: Self.probePeriod)) }
         guard state != new else { return .unchanged }
@@ -275,7 +275,7 @@ package struct IsolationDetector: Sendable {
     // MARK: Timers
 
     /// Returns whether the gateways are to be probed again now, and if so schedules the next round.
-    package mutating func startProbeRoundIfDue(at now: Instant) -> Bool {
+    package mutating func popGatewayProbeTimerIfDue(at now: Instant) -> Bool {
         guard let due = nextProbeAt, due <= now else { return false }
         // A reply clears this.
         nextProbeAt = now.advanced(by: Self.probePeriod)

@@ -34,7 +34,7 @@ struct MonitoredHost {
         let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
         evidence = new
         updateProbeTarget(in: localNode, at: now)
-        grace.handleEvidenceChange(new, after: old, in: localNode, at: now)
+        grace.startOrEndGracePeriod(for: new, after: old, in: localNode, at: now)
         blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: HostMonitor.heartbeatTime) : nil
         if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
             != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
@@ -44,26 +44,26 @@ struct MonitoredHost {
             } else {
                 // Missed heartbeats say little on Wi-Fi, and heartbeats end before a shutdown does.
                 let isSudden = new.hasMissedHeartbeats && new.attributes?.isWireless != true && !new.isShuttingDown
-                probe.handleDaemonLost(isSudden: isSudden, at: now)
+                probe.markDaemonLostAndScheduleProbe(isSudden: isSudden, at: now)
             }
         }
         if new.isShuttingDown, !old.isShuttingDown { probe.fastProbingUntil = now.advanced(by: Self.shutdownTime) }
-        if wasPolling || !hadTarget { probeToLearnMACAddresses(in: localNode, at: now) }
+        if wasPolling || !hadTarget { scheduleMACLearningProbe(in: localNode, at: now) }
     }
 
     /// Starts probes, because the daemon's heartbeats are overdue.
-    mutating func handleOverdueHeartbeats(in localNode: HostMonitor.LocalNode, at now: Instant) {
+    mutating func scheduleProbesForLateHeartbeats(in localNode: HostMonitor.LocalNode, at now: Instant) {
         if case .neighbour = probe.target { probe.requestRound(at: now) }
-        grace.handleOverdueHeartbeats(evidence, in: localNode, at: now)
+        grace.scheduleOwnerHostProbes(evidence, in: localNode, at: now)
     }
 
-    mutating func handleResolverReport(_ report: Resolver.Report, period: Duration, at now: Instant) {
-        probe.handleResolverReport(report, period: period, at: now)
-        grace.handleResolverReport(report, at: now)
+    mutating func recordNeighborProbeResult(_ report: Resolver.Report, period: Duration, at now: Instant) {
+        probe.recordNeighborProbeResult(report, period: period, at: now)
+        grace.recordProbeReplyOrEndGrace(report, at: now)
     }
 
     /// Probes a host once while all is well, so that `HostLinks` knows its interfaces.
-    mutating func probeToLearnMACAddresses(in localNode: HostMonitor.LocalNode, at now: Instant) {
+    mutating func scheduleMACLearningProbe(in localNode: HostMonitor.LocalNode, at now: Instant) {
         if !probe.isPolling, localNode.isClusterSmall, case .neighbour = probe.target { probe.requestRound(at: now) }
     }
 
@@ -80,7 +80,7 @@ struct MonitoredHost {
 
     /// Handles the deadlines that have passed, and updates the daemon's state.
     mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool) {
-        probe.handleExpiredTimers(at: now)
+        probe.markUnreachableOrStaleIfDue(at: now)
         // The grace time of an unreachable host begins when this node is no longer isolated.
         if isIsolated, probe.reachability == .unreachable {
             probe.fastProbingUntil = now.advanced(by: HostState.graceTime)

@@ -22,7 +22,7 @@ struct Partition {
 
     /// A partition from `process`, whose host has not replied in the round that began at `round`.
     init(from process: UInt64?, in round: Instant, gatewayRepliedAt: Instant?) {
-        (self.process, hasGateway) = (process, Self.isReplyInRound(round, gatewayRepliedAt))
+        (self.process, hasGateway) = (process, Self.didGatewayReplyInRound(round, gatewayRepliedAt))
         hasKeptGateway = hasGateway
     }
 
@@ -35,7 +35,7 @@ struct Partition {
     mutating func recordMissedRound(_ round: Instant, gatewayRepliedAt: Instant?) {
         // A later reply in the same round may come from after the partition's end.
         guard round != lastRound else { return }
-        hasGateway = Self.isReplyInRound(round, gatewayRepliedAt)
+        hasGateway = Self.didGatewayReplyInRound(round, gatewayRepliedAt)
         hasKeptGateway = (hasKeptGateway || lastRound == nil) && hasGateway
         lastRound = round
     }
@@ -46,7 +46,7 @@ struct Partition {
     mutating func markHealed(at now: Instant) { forgottenAt = forgottenAt ?? now.advanced(by: Self.exchangeTime) }
 
     /// The resolver joins a request to one that is still open, and does not report that one's reply again.
-    private static func isReplyInRound(_ round: Instant, _ reply: Instant?) -> Bool {
+    private static func didGatewayReplyInRound(_ round: Instant, _ reply: Instant?) -> Bool {
         reply.map { round <= $0.advanced(by: Resolver.patience) } ?? false
     }
 }

@@ -46,7 +46,7 @@ struct StalledOwnerGrace {
     }
 
     /// Starts to probe the owner's kernel, because its daemon's heartbeats are overdue.
-    mutating func handleOverdueHeartbeats(
+    mutating func scheduleOwnerHostProbes(
         _ evidence: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant
     ) {
         if case .running = phase { return }
@@ -56,8 +56,8 @@ struct StalledOwnerGrace {
         phase = .overdue(until: now.advanced(by: Self.probeRoundTimeout))
     }
 
-    mutating func handleEvidenceChange(
-        _ new: NodeEvidence, after old: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant
+    mutating func startOrEndGracePeriod(
+        for new: NodeEvidence, after old: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant
     ) {
         let isOtherProcess = new.process == nil || new.process != old.process
         switch phase {
@@ -103,7 +103,7 @@ struct StalledOwnerGrace {
     /// Ends the grace period until the daemon is alive again. A later reply may come from a host that has rebooted.
     mutating func endGracePeriod() { (phase, addresses, dueRequests, replies) = (.idle, [], [], [:]) }
 
-    mutating func handleResolverReport(_ report: Resolver.Report, at now: Instant) {
+    mutating func recordProbeReplyOrEndGrace(_ report: Resolver.Report, at now: Instant) {
         guard addresses.contains(report.question) else { return }
         switch report {
         case .answered(let address, by: let sender):
@@ -119,7 +119,7 @@ struct StalledOwnerGrace {
     }
 
     /// Removes and returns the addresses to resolve now.
-    mutating func drainDueRequests() -> [ScopedAddress] {
+    mutating func drainAddressesToProbe() -> [ScopedAddress] {
         defer { dueRequests = [] }
         return dueRequests
     }

@@ -4,14 +4,15 @@ import Wire
 /// If two hosts use one node's name, only one of them takes part: see `DuplicateNodeName`.
 extension ClusterMembership {
     /// The random number of the daemon that has written a node's Lease, and its addresses; nil if the Lease has none.
-    package static func daemon(inLease lease: Lease) -> (number: UInt64, addresses: Set<IPAddress>)? {
+    package static func daemonIDAndAddresses(inLease lease: Lease) -> (number: UInt64, addresses: Set<IPAddress>)? {
         guard let text = lease.addresses, let version = AttributesVersion(inAnnotation: text) else { return nil }
         return (version.instance, Set(NodeAttributes(text).prefixes.map(\.address)))
     }
 
     /// Records another host that has written `lease`, if that is this node's own.
     mutating func detectDuplicateName(in lease: Lease, _ state: ObservedState, at now: Instant) {
-        guard lease.metadata.key == daemonLeases.ownKey, let (number, listed) = Self.daemon(inLease: lease),
+        guard lease.metadata.key == daemonLeases.ownKey,
+            let (number, listed) = Self.daemonIDAndAddresses(inLease: lease),
             number != state.settings.instance, !state.networks.addresses.isEmpty
         else { return }
         let isRenewal = daemonLeases.lastRenewalTime(of: ownName) == now
@@ -37,7 +38,7 @@ extension ClusterMembership {
             at: [address],
             isCertain: state.lifecycle.isCurrent || !hasCluster || duplicateName.hasSeenHost(at: address),
             winsTieBreak: hasCluster ? nil : own.map { address < $0 } ?? true, now: now)
-        return !duplicateName.isLongKnownHost(address, at: now) && rightfulNameHolders(state).isEmpty
+        return !duplicateName.isLongKnownHost(address, at: now) && rightfulNameHolderAddresses(state).isEmpty
     }
 
     /// Forgets the hosts with this node's name that are gone. Returns whether any is left.
@@ -48,13 +49,13 @@ extension ClusterMembership {
 
     /// Whether this host may use the node's name; nil until it is known whether the other host is alive.
     package func mayUseNodeName(_ state: ObservedState) -> Bool? {
-        guard rightfulNameHolders(state).isEmpty else { return false }
+        guard rightfulNameHolderAddresses(state).isEmpty else { return false }
         return duplicateName.hasUnconfirmedHost && state.networks.addresses.isDisjoint(with: state.nodeAddresses)
             ? nil : true
     }
 
     /// The addresses of the other hosts that take precedence for this node's name, ascending.
-    private func rightfulNameHolders(_ state: ObservedState) -> [IPAddress] {
+    private func rightfulNameHolderAddresses(_ state: ObservedState) -> [IPAddress] {
         state.networks.addresses.isDisjoint(with: state.nodeAddresses)
             ? duplicateName.rightfulHostAddresses(nodeAddresses: state.nodeAddresses) : []
     }
@@ -64,7 +65,7 @@ extension ClusterMembership {
         guard state.lifecycle.hasDuplicateName else {
             return duplicateName.isEmpty ? nil : duplicateNameWarning(state.settings)
         }
-        let holders = rightfulNameHolders(state)
+        let holders = rightfulNameHolderAddresses(state)
         let places = (holders.isEmpty ? duplicateName.addresses : holders).map(\.description).joined(separator: ", ")
         guard state.settings.hasCluster else {
             return "another host, at \(places), already has the name \"\(ownName)\", so this one announces "

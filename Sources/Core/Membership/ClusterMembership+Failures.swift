@@ -20,7 +20,7 @@ extension ClusterMembership {
             default: false
             }
         if !state.mutations.contains(.trustsLeasesAlone) { memberTable.handleHeartbeatReport(report, in: &turn) }
-        turn.markNodes()
+        turn.markEligibleNodesStale()
         return isOwnerChange
     }
 
@@ -40,8 +40,8 @@ extension ClusterMembership {
     }
 
     /// Starts probing a host whose heartbeats are overdue, to tell a dead host from a stalled daemon.
-    package mutating func probeOverdueHost(_ name: String, at now: Instant) {
-        hosts.handleOverdueHeartbeats(of: name, at: now)
+    package mutating func scheduleProbeOfOverdueHost(_ name: String, at now: Instant) {
+        hosts.scheduleProbesForLateHeartbeats(of: name, at: now)
     }
 
     // MARK: Gossip and direct messages
@@ -69,51 +69,51 @@ extension ClusterMembership {
 
     /// Stores the metadata that the node `name` has sent directly, if they are newer.
     package mutating func updatePeerMetadata(_ bytes: [UInt8], from name: String, in turn: inout Turn) {
-        if memberTable.updateMetadataIfNewer(bytes, from: name) { turn.markNodes() }
+        if memberTable.updateMetadataIfNewer(bytes, from: name) { turn.markEligibleNodesStale() }
     }
 
     /// The node `name` has replied to a sync request, so it is reachable. Returns whether that is news.
     package mutating func markReachableAfterReply(from name: String, in turn: inout Turn) -> Bool {
-        guard memberTable.recordUnknownSender(name, at: turn.now) else { return false }
-        turn.markNodes()
+        guard memberTable.recordReplyFromNonMember(name, at: turn.now) else { return false }
+        turn.markEligibleNodesStale()
         return true
     }
 
     /// The node `name` has claimed an address, so it is reachable. Returns whether that is news.
     package mutating func markReachableAfterClaim(by name: String, in turn: inout Turn) -> Bool {
         guard memberTable.markReachableAfterClaim(by: name) else { return false }
-        turn.markNodes()
+        turn.markEligibleNodesStale()
         return true
     }
 
     /// Stores which unreachable owners still reply for their addresses, and so count as alive.
-    package mutating func setOwnersThatReply(_ names: Set<String>, in turn: inout Turn) {
+    package mutating func setOwnersReplyingToProbes(_ names: Set<String>, in turn: inout Turn) {
         memberTable.nodesReplyingToProbes = names
-        turn.markNodes()
+        turn.markEligibleNodesStale()
     }
 
     /// Forgets the daemons that replied directly and have not joined the gossip in time.
     package mutating func expireUnknownSenders(in turn: inout Turn) {
-        if memberTable.expireUnknownSenders(at: turn.now) { turn.markNodes() }
+        if memberTable.expireUnknownSenders(at: turn.now) { turn.markEligibleNodesStale() }
     }
 
     // MARK: Probes of hosts
 
     /// Starts from the hosts that the previous daemon found unreachable, with their addresses.
-    package mutating func restoreUnreachableHosts(_ addresses: [String: [IPAddress]], in turn: inout Turn) {
+    package mutating func loadSavedUnreachableHosts(_ addresses: [String: [IPAddress]], in turn: inout Turn) {
         inheritedAddresses = addresses
         hosts.restoreUnreachableHosts(Set(addresses.keys), at: turn.now)
-        turn.markNodes()
+        turn.markEligibleNodesStale()
     }
 
     /// Records the result of an ARP or NDP probe.
     package mutating func recordHostProbe(_ report: Resolver.Report, at now: Instant) {
-        hosts.handleResolverReport(report, at: now)
+        hosts.recordNeighborProbeResult(report, at: now)
     }
 
     /// Records the result of a TCP probe.
     package mutating func recordHostProbe(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant) {
-        hosts.handleConnectOutcome(outcome, from: address, at: now)
+        hosts.recordTCPProbeResult(outcome, from: address, at: now)
     }
 
     /// Gives the host monitor what the gossip, the Leases and the Node objects show about each other node.
@@ -147,7 +147,7 @@ extension ClusterMembership {
         let isTrusting = state.mutations.contains(.trustsOldRenewals)
         for name in all.keys {
             all[name]?.leaseRenewedAt =
-                isTrusting ? daemonLeases.lastRenewalTime(of: name) : daemonLeases.earliestRenewalTime(of: name)
+                isTrusting ? daemonLeases.lastRenewalTime(of: name) : daemonLeases.lastRenewalLowerBound(of: name)
             all[name]?.leaseProcess = isTrusting ? nil : daemonLeases.attributesVersion(of: name)?.instance
             all[name]?.lacksGateway = daemonLeases.attributes(of: name)?.lacksGateway == true
             // A host that has been taken out of the cluster may never return.
@@ -167,7 +167,7 @@ extension ClusterMembership {
 
     /// Updates each host's state; nil if nothing is due. Pass the result to `sendHostProbesAndLog`.
     package mutating func updateHostStatesIfDue(_ cluster: Cluster, at now: Instant) -> HostUpdate? {
-        guard hosts.isDue(at: now) else { return nil }
+        guard hosts.hasNewInputOrDueTimer(at: now) else { return nil }
         let before = (hosts.states, hosts.stalledOwners)
         return HostUpdate(directives: hosts.probeAndUpdateStates(at: now, slices: cluster.slices), before: before)
     }
@@ -182,9 +182,9 @@ extension ClusterMembership {
             }
         }
         guard (hosts.states, hosts.stalledOwners) != update.before else { return }
-        turn.markNodes()
+        turn.markEligibleNodesStale()
         guard !hosts.stalledOwners.isEmpty || !update.before.stalled.isEmpty else { return }
-        turn.markAllAddresses()
+        turn.markAllAddressesForReconcile()
         logStalledOwnerChanges(since: Set(update.before.stalled.keys), in: &turn)
     }
 

@@ -16,7 +16,7 @@ extension ClusterMembership {
     }
 
     /// Records that this daemon has replaced another at once, so kube-proxy's rules are in place.
-    package mutating func markRestarted() { dataPath.isRestart = true }
+    package mutating func recordOwnDaemonRestart() { dataPath.isRestart = true }
 
     /// Records whether this host has booted so recently that it is the last choice for an address.
     package mutating func setJustBooted(_ hasJustBooted: Bool) { dataPath.hasJustBooted = hasJustBooted }
@@ -27,7 +27,7 @@ extension ClusterMembership {
     /// Evaluates kube-proxy, the view of the cluster and the defects. Returns whether this node's attributes change.
     package mutating func updateOwnHealth(_ state: ObservedState, in turn: inout Turn) -> Bool {
         let (wasCurrent, oldDiagnosis) = (freshness.isCurrent, dataPath.diagnosis)
-        freshness.update(
+        freshness.reevaluateStaleness(
             lastWatchEventAt: state.areServicesWatched ? daemonLeases.lastWatchEventAt : nil,
             isOtherCurrent: { [ownName, live = live.byName] in
                 // A server that has just booted reaches its own API server long before its agents do.

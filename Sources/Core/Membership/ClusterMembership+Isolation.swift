@@ -23,11 +23,11 @@ extension ClusterMembership {
     {
         switch report {
         case .silent:
-            defer { isolation.handlePeerLost() }
+            defer { isolation.recordPeerLossDuringCheck() }
             return areAllPeersLost ? startIsolationCheck(state) : nil
         // The only owner would otherwise wait for the gossip, which takes longer than the grace time.
         case .lost:
-            defer { isolation.handlePeerLost() }
+            defer { isolation.recordPeerLossDuringCheck() }
             return memberTable.reachablePeerCount == 0 ? startIsolationCheck(state) : nil
         case .alone(true): return startIsolationCheck(state)
         case .heard, .alone(false): return endIsolation(in: &turn)
@@ -48,8 +48,8 @@ extension ClusterMembership {
 
     /// Updates the isolation state by the result of an ARP or NDP probe.
     package mutating func updateIsolation(after report: Resolver.Report, in turn: inout Turn) -> IsolationRequest? {
-        let change = isolation.handleResolverReport(report, at: turn.now)
-        return applyIsolationChange(change, in: &turn)
+        let change = isolation.updateStateFromGatewayProbe(report, at: turn.now)
+        return logIsolationAndMuteOrResync(change, in: &turn)
     }
 
     private var areAllPeersLost: Bool { memberTable.hasPeers && !memberTable.hasReachablePeers }
@@ -57,29 +57,30 @@ extension ClusterMembership {
     /// No other node is reachable: blocks takeovers until probes show which side has failed.
     mutating func startIsolationCheck(_ state: ObservedState) -> IsolationRequest? {
         let isServing = (state.lifecycle.isParticipating || servesHostAddresses) && !state.lifecycle.isLeaving
-        return isServing && isolation.handleAllPeersLost() ? .probeNetwork : nil
+        return isServing && isolation.beginCheckAndBlockTakeover() ? .probeNetwork : nil
     }
 
     /// Another node is reachable, so this one is not isolated.
     package mutating func endIsolation(in turn: inout Turn) -> IsolationRequest? {
-        let change = isolation.handlePeerReachable(at: turn.now)
-        return applyIsolationChange(change, in: &turn)
+        let change = isolation.transitionToPeersReachable(at: turn.now)
+        return logIsolationAndMuteOrResync(change, in: &turn)
     }
 
     /// An interface is up again. Other nodes may have taken over its addresses meanwhile.
-    package mutating func handleLinkUp(_ state: ObservedState, at now: Instant) -> IsolationRequest? {
+    package mutating func requestResyncAfterLinkUp(_ state: ObservedState, at now: Instant) -> IsolationRequest? {
         guard state.lifecycle.isParticipating || servesHostAddresses, memberTable.hasPeers else { return nil }
-        isolation.handleLinkUp(at: now)
+        isolation.holdTakeoversAfterLinkUp(at: now)
         return .resync
     }
 
     /// This node may announce `hostAddresses` from now on. If it reaches no other node, it may be isolated.
-    package mutating func beginServingHostAddresses(_ state: ObservedState) -> IsolationRequest? {
+    package mutating func allowHostAddressesAndCheckIsolation(_ state: ObservedState) -> IsolationRequest? {
         servesHostAddresses = true
         return memberTable.hasReachablePeers ? nil : startIsolationCheck(state)
     }
 
-    private func applyIsolationChange(_ change: IsolationDetector.Transition, in turn: inout Turn) -> IsolationRequest?
+    private func logIsolationAndMuteOrResync(_ change: IsolationDetector.Transition, in turn: inout Turn)
+        -> IsolationRequest?
     {
         switch change {
         case .unchanged: break
@@ -101,10 +102,12 @@ extension ClusterMembership {
     // MARK: Gateway probes
 
     /// Whether to probe the gateways again now. If so, the next time is scheduled.
-    package mutating func popDueGatewayProbe(at now: Instant) -> Bool { isolation.startProbeRoundIfDue(at: now) }
+    package mutating func startGatewayProbeRoundIfDue(at now: Instant) -> Bool {
+        isolation.popGatewayProbeTimerIfDue(at: now)
+    }
 
     /// Looks up the gateways on these interfaces, for `probeGatewaysIfRequested`.
-    package mutating func findGatewaysToProbe(on interfaces: [UInt32], in turn: inout Turn) {
+    package mutating func requestGatewayLookup(on interfaces: [UInt32], in turn: inout Turn) {
         isAwaitingGateways = true
         turn.emit(.network(.findGateways(on: interfaces)))
     }
@@ -112,7 +115,7 @@ extension ClusterMembership {
     /// Probes the gateways that have never replied, while the network is known to work.
     package func probeNewGateways(_ gateways: [Gateway], in turn: inout Turn) {
         guard memberTable.hasReachablePeers else { return }
-        for probe in isolation.initialGatewayProbes(for: gateways) { turn.emit(.network(.ask(probe))) }
+        for probe in isolation.probesForUnverifiedGateways(among: gateways) { turn.emit(.network(.ask(probe))) }
     }
 
     /// Probes the `gateways`, recent `clients` or other nodes, if the lookup was made for that.
@@ -131,13 +134,13 @@ extension ClusterMembership {
             probes += gateways.map { ScopedAddress(.v4($0.address), on: $0.interfaceIndex) }
         }
         for probe in probes { turn.emit(.network(.ask(probe))) }
-        return applyIsolationChange(change, in: &turn)
+        return logIsolationAndMuteOrResync(change, in: &turn)
     }
 
     // MARK: The hold on takeovers
 
     /// Another node has sent its owner records, so the hold after an isolation may end early.
-    package mutating func shortenTakeoverHold(at now: Instant) { isolation.handleOwnerRecordsReceived(at: now) }
+    package mutating func shortenTakeoverHold(at now: Instant) { isolation.allowEarlyEndOfTakeoverHold(at: now) }
 
     /// Ends the hold after an isolation when its time is over, or all nodes and these `owners` are reachable.
     package mutating func endTakeoverHoldIfDue(owners: [String], _ state: ObservedState, at now: Instant)
@@ -153,7 +156,7 @@ extension ClusterMembership {
 
     /// Updates whether this node may take addresses over. Returns whether that has changed.
     package mutating func updateTakeoverBlock(isAwaitingOwner: Bool, in turn: inout Turn) -> Bool {
-        if hosts.mayBeCutOff != reported.isCutOff { turn.markNodes() }
+        if hosts.mayBeCutOff != reported.isCutOff { turn.markEligibleNodesStale() }
         isolation.isAwaitingOwner = isAwaitingOwner
         return isolation.updateTakeoverBlock()
     }

@@ -4,7 +4,7 @@ import Wire
 /// What this node publishes about itself: by gossip, by heartbeats and in its Lease.
 extension ClusterMembership {
     /// This node's networks and health. Layer 2 adds its own attributes.
-    package func baseAttributes(_ state: ObservedState) -> NodeAttributes {
+    package func ownNetworkAndHealthAttributes(_ state: ObservedState) -> NodeAttributes {
         let hasRoute = state.routingProblem == nil
         var attributes = state.networks.nodeAttributes
         attributes.isPreferred = state.settings.election.isPreferred
@@ -36,7 +36,7 @@ extension ClusterMembership {
         // Before its lists are complete, a daemon may announce what it has inherited or saved.
         let isActive = state.lifecycle.isCurrent ? isAlive : state.lifecycle.isParticipating || isAnnouncing
         let takesPart = isActive && !state.lifecycle.isLeaving
-        memberTable.publishMetadataAndMembers(
+        memberTable.publishMetadataAndSetMonitored(
             GossipMetadata(instance: state.settings.instance, isParticipating: takesPart, attributes: attributes),
             in: &turn)
     }
@@ -48,7 +48,7 @@ extension ClusterMembership {
     }
 
     /// Chooses the gossip's timing, and whether to send heartbeats without having an address.
-    package mutating func configureFailureDetection(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func setGossipTimingAndIdleHeartbeats(_ state: ObservedState, in turn: inout Turn) {
         memberTable.updateGossipTiming(in: &turn)
         memberTable.setIdleHeartbeats(enabled: state.settings.beatsAlways && !state.lifecycle.isLeaving, in: &turn)
     }
@@ -68,7 +68,9 @@ extension ClusterMembership {
 
     /// Sets the attributes in this node's Lease. Call it after `publishToGossip`: a node that is known by its Lease
     /// alone counts as one that exchanges no owner records.
-    package mutating func publishToLease(_ attributes: NodeAttributes, _ state: ObservedState, in turn: inout Turn) {
+    package mutating func setAttributesForOwnLease(
+        _ attributes: NodeAttributes, _ state: ObservedState, in turn: inout Turn
+    ) {
         guard state.networks.isKnown else { return }
         var attributes = attributes
         // These will no longer be true when the Lease is read. The host addresses are listed all the same, so that no
@@ -79,7 +81,7 @@ extension ClusterMembership {
         (attributes.view, attributes.followsPods, attributes.supportsHandover) = (nil, false, false)
         (attributes.waitsForStalledOwner, attributes.macAddresses) = (false, [])
         attributes.lacksGateway = hosts.lacksGateway
-        daemonLeases.publishAttributes(
+        daemonLeases.scheduleAttributesWrite(
             hosts.isolation.isReturning ? .noNetwork : attributes, version: memberTable.publishedVersion, in: &turn)
     }
 
@@ -87,14 +89,14 @@ extension ClusterMembership {
     package mutating func applyLeaseChange(_ change: Change, _ state: ObservedState, in turn: inout Turn) {
         switch change {
         case .upserted(.lease(let lease)):
-            daemonLeases.handleLeaseUpdate(lease, in: &turn)
+            daemonLeases.storeLeaseAndExpireStale(lease, in: &turn)
             detectDuplicateName(in: lease, state, at: turn.now)
         case .deleted(.lease, let key):
             // It may not be possible to create it again, as when its namespace is being deleted.
             if key == daemonLeases.ownKey, state.lifecycle.phase == .current { lacksLease = true }
-            if daemonLeases.handleLeaseDeletion(key, in: &turn) { turn.markNodes() }
-        case .synced(.lease): daemonLeases.handleWatchSynced(in: &turn)
-        case .interrupted(.lease, _), .forbidden(.lease, _): daemonLeases.handleWatchInterrupted()
+            if daemonLeases.removeMemberOfDeletedLease(key, in: &turn) { turn.markEligibleNodesStale() }
+        case .synced(.lease): daemonLeases.markWatchLiveAndRestartExpiry(in: &turn)
+        case .interrupted(.lease, _), .forbidden(.lease, _): daemonLeases.markWatchInterrupted()
         default: break
         }
     }
@@ -117,14 +119,16 @@ extension ClusterMembership {
     package mutating func handleLeaseWriteResult(
         _ sent: Outbox.InFlightWrite, _ outcome: Outcome, _ state: ObservedState, in turn: inout Turn
     ) {
-        daemonLeases.applyWriteResult(sent, outcome, in: &turn)
+        daemonLeases.finishWriteAndScheduleNext(sent, outcome, in: &turn)
         guard state.lifecycle.phase == .current, sent.isRefusedLeaseCreation(outcome) else { return }
         lacksLease = true
-        turn.markNodes()
+        turn.markEligibleNodesStale()
     }
 
     /// Has this node's Lease deleted, so that the others take over at once.
-    package mutating func deleteOwnLease(in turn: inout Turn) { daemonLeases.scheduleOwnLeaseDeletion(in: &turn) }
+    package mutating func scheduleOwnLeaseDeletion(in turn: inout Turn) {
+        daemonLeases.scheduleOwnLeaseDeletion(in: &turn)
+    }
 
     /// Whether that is done.
     package var isOwnLeaseDeleted: Bool { daemonLeases.hasLeft }

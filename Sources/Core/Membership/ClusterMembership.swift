@@ -90,7 +90,7 @@ package struct ClusterMembership: Sendable {
     }
 
     /// The attributes of all known nodes, alive or not: a node that is switched off keeps its address.
-    package func allAttributes(_ state: ObservedState) -> [String: NodeAttributes] {
+    package func attributesOfAllKnownNodes(_ state: ObservedState) -> [String: NodeAttributes] {
         var all = Dictionary(daemonsWithLease(in: state.cluster).map { ($0.node, $0.attributes) }) { $1 }
         all.merge(live.byName) { $1 }
         all[ownName] = state.networks.nodeAttributes
@@ -107,14 +107,14 @@ package struct ClusterMembership: Sendable {
             isCutOff: hosts.mayBeCutOff)
         if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
-        if !fresh.participants.isSubset(of: reported.participants) { turn.markAllAddresses() }
+        if !fresh.participants.isSubset(of: reported.participants) { turn.markAllAddressesForReconcile() }
         for name in fresh.participants.subtracting(reported.participants) { joinedAt[name] = turn.now }
         joinedAt = joinedAt.filter { fresh.participants.contains($0.key) }
         reported = fresh
     }
 
     /// The participants that have just returned. An owner that has failed since may not have fetched their connections.
-    package func recentHandoverParticipants(at now: Instant) -> Set<String> {
+    package func recentlyJoinedHandoverPeers(at now: Instant) -> Set<String> {
         Set(joinedAt.filter { $0.value.duration(to: now) < HostMonitor.graceLimit + HostState.graceTime }.keys)
     }
 
@@ -161,7 +161,7 @@ package struct ClusterMembership: Sendable {
                 "every eligible node has the label node.kubernetes.io/exclude-from-external-load-balancers, so lbd "
                     + "ignores the label")
         }
-        if new != election { turn.markAllAddresses() }
+        if new != election { turn.markAllAddressesForReconcile() }
         election = new
         let wasUnknown = lacksNodeObject
         lacksNodeObject = objects != nil && objects?[ownName] == nil

@@ -69,7 +69,7 @@ struct DaemonLeases {
     }
 
     /// The earliest that this renewal can have been written.
-    func earliestRenewalTime(of name: String) -> Instant? {
+    func lastRenewalLowerBound(of name: String) -> Instant? {
         members[name].flatMap { $0.isExpired ? nil : $0.writtenAfter }
     }
 
@@ -89,7 +89,7 @@ struct DaemonLeases {
     // MARK: Watch events
 
     /// Handles a created or changed Lease. Any Lease, also one that is no node's, shows that the watch works.
-    mutating func handleLeaseUpdate(_ lease: Lease, in turn: inout Turn) {
+    mutating func storeLeaseAndExpireStale(_ lease: Lease, in turn: inout Turn) {
         recordWatchActivity(at: turn.now)
         if let name = memberName(ofLease: lease.metadata.key) { storeLease(of: name, lease, in: &turn) }
         expireStaleLeases(in: &turn)
@@ -113,7 +113,7 @@ struct DaemonLeases {
             writtenAfter: old == nil ? nil : writtenAfter, attributes: NodeAttributes(text),
             version: AttributesVersion(inAnnotation: text))
         // Even a mere renewal matters: it shows that a node lives whose gossip does not reach this one.
-        turn.markNodes()
+        turn.markEligibleNodesStale()
         if old?.isExpired ?? true { turn.log(.notice, .peerAlive, "node \"\(name)\" is alive", node: name) }
     }
 
@@ -124,7 +124,7 @@ struct DaemonLeases {
             let limit = Duration.seconds(min(max(member.lease.durationSeconds, 1), 3_600))
             guard member.changedAt.duration(to: lastWatchEventAt) > limit else { continue }
             members[name]?.isExpired = true
-            turn.markNodes()
+            turn.markEligibleNodesStale()
             turn.log(
                 .warning, .peerDead,
                 "node \"\(name)\" is dead: its Lease was not renewed for \(limit.components.seconds) s", node: name)
@@ -132,7 +132,7 @@ struct DaemonLeases {
     }
 
     /// Removes the node of a deleted Lease: its daemon has shut down gracefully. Returns whether it was alive.
-    mutating func handleLeaseDeletion(_ key: ObjectKey, in turn: inout Turn) -> Bool {
+    mutating func removeMemberOfDeletedLease(_ key: ObjectKey, in turn: inout Turn) -> Bool {
         recordWatchActivity(at: turn.now)
         guard let name = memberName(ofLease: key), let member = members.removeValue(forKey: name) else { return false }
         if name == nodeName, !isLeaving { nextWrite = turn.now }
@@ -141,9 +141,9 @@ struct DaemonLeases {
         return true
     }
 
-    mutating func handleWatchInterrupted() { isWatchLive = false }
+    mutating func markWatchInterrupted() { isWatchLive = false }
 
-    mutating func handleWatchSynced(in turn: inout Turn) {
+    mutating func markWatchLiveAndRestartExpiry(in turn: inout Turn) {
         restartExpiryTimers(at: turn.now)
         lastWatchEventAt = turn.now
         isWatchLive = true
@@ -166,7 +166,9 @@ struct DaemonLeases {
     mutating func suspendRenewals() { isSuspended = true }
 
     /// Sets the attributes to write to the Lease, and the version under which the gossip has published them.
-    mutating func publishAttributes(_ attributes: NodeAttributes, version: AttributesVersion?, in turn: inout Turn) {
+    mutating func scheduleAttributesWrite(
+        _ attributes: NodeAttributes, version: AttributesVersion?, in turn: inout Turn
+    ) {
         guard attributes != published else { return }
         published = attributes
         self.publishedVersion = version
@@ -179,7 +181,7 @@ struct DaemonLeases {
         isWriting = true
         nextWrite = turn.now.advanced(by: turn.rng.jittered(Self.renewPeriod, by: 0.05))
         guard var lease = members[nodeName]?.lease else {
-            guard !isLeaving else { return finishLeaving() }
+            guard !isLeaving else { return markLeftAndStopWrites() }
             outbox.send(
                 .createLease(leaseWithOwnFields(Lease(metadata: ObjectMeta(key: ownKey)))), for: .nodeLease, in: &turn)
             return
@@ -211,20 +213,20 @@ struct DaemonLeases {
 
     /// Has this node's Lease deleted, so that the others take over at once.
     mutating func scheduleOwnLeaseDeletion(in turn: inout Turn) {
-        guard !isSuspended else { return finishLeaving() }
+        guard !isSuspended else { return markLeftAndStopWrites() }
         isLeaving = true
         nextWrite = turn.now
     }
 
-    private mutating func finishLeaving() {
+    private mutating func markLeftAndStopWrites() {
         isWriting = false
         nextWrite = nil
         hasLeft = true
     }
 
-    mutating func applyWriteResult(_ sent: Outbox.InFlightWrite, _ outcome: Outcome, in turn: inout Turn) {
+    mutating func finishWriteAndScheduleNext(_ sent: Outbox.InFlightWrite, _ outcome: Outcome, in turn: inout Turn) {
         isWriting = false
-        if case .deleteLease = sent.write, outcome.isDone || outcome == .notFound { return finishLeaving() }
+        if case .deleteLease = sent.write, outcome.isDone || outcome == .notFound { return markLeftAndStopWrites() }
         if isLeaving {
             nextWrite = turn.now.advanced(by: .milliseconds(50))
             if case .done(let metadata?) = outcome, sent.write?.lease != nil { adoptNewerResourceVersion(metadata) }

@@ -241,7 +241,7 @@ struct MemberTable {
 
     /// Records that the daemon on `name`, not yet a member, has replied to a direct request: it is reachable and
     /// exchanges owner records. Returns whether it was added.
-    mutating func recordUnknownSender(_ name: String, at now: Instant) -> Bool {
+    mutating func recordReplyFromNonMember(_ name: String, at now: Instant) -> Bool {
         guard members[name] == nil, unknownSenders[name] == nil, unknownSenders.count < Self.unknownSenderLimit else {
             return false
         }
@@ -277,7 +277,7 @@ struct MemberTable {
     }
 
     /// Publishes this node's metadata, the members to monitor and those known to be alive, each if it has changed.
-    mutating func publishMetadataAndMembers(_ metadata: GossipMetadata, in turn: inout Turn) {
+    mutating func publishMetadataAndSetMonitored(_ metadata: GossipMetadata, in turn: inout Turn) {
         var metadata = metadata
         metadata.sequence = sequence
         if metadata != publishedMetadata {

@@ -17,7 +17,7 @@ package struct ViewFreshness: Sendable {
 
     /// Re-evaluates the view. `lastWatchEventAt` is nil if a watch is broken. `isOtherCurrent` says whether another
     /// live node reports its own view as current.
-    mutating func update(lastWatchEventAt: Instant?, isOtherCurrent: () -> Bool, at now: Instant) {
+    mutating func reevaluateStaleness(lastWatchEventAt: Instant?, isOtherCurrent: () -> Bool, at now: Instant) {
         if let limit = lastWatchEventAt?.advanced(by: Self.watchTimeout), now < limit {
             (isCurrent, isOutdated, nextDeadline) = (true, false, limit)
             return

@@ -96,12 +96,12 @@ public struct Settings: Hashable, Sendable {
     package func serves(_ service: Service) -> Bool {
         guard service.isLoadBalancer else { return false }
         if service.loadBalancerClass == loadBalancerClass { return true }
-        // The leader has taken it over: see `Allocator.shouldTakeOverUnserved`.
-        return mayTakeOver(service) && service.annotations[Service.poolAnnotation] != nil
+        // The leader has taken it over: see `Allocator.shouldTakeOverOtherClassService`.
+        return mayServeForeignClass(of: service) && service.annotations[Service.poolAnnotation] != nil
     }
 
     /// Whether lbd may serve `service`, of another load balancer's class, if nobody else does.
-    package func mayTakeOver(_ service: Service) -> Bool {
+    package func mayServeForeignClass(of service: Service) -> Bool {
         service.isLoadBalancer && loadBalancerClass == nil
             && service.loadBalancerClass.map(Self.othersClasses.contains) ?? false
     }

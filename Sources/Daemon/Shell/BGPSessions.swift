@@ -69,11 +69,11 @@ final class BGPSessions {
     }
 
     /// Executes a directive of the Balancer.
-    func handle(_ speaking: BGPDirective) {
+    func executeDirective(_ speaking: BGPDirective) {
         switch speaking {
         case .with(let fresh):
             wanted = fresh
-            passwords?.setRequiredSecrets(Set(fresh.compactMap(\.peer.passwordSecret)))
+            passwords?.setAndFetchRequiredSecrets(Set(fresh.compactMap(\.peer.passwordSecret)))
             reconcileSessions()
         case .routes(let all):
             routes = all
@@ -86,7 +86,7 @@ final class BGPSessions {
             }
         case .end(let text):
             isEnding = true
-            passwords?.setRequiredSecrets([])
+            passwords?.setAndFetchRequiredSecrets([])
             stopSessions(peerings, .shutdown(text: text))
             sweeper?.schedule()
         case .pause: stopForGracefulRestart()
@@ -131,9 +131,9 @@ final class BGPSessions {
 
     private func startSession(_ peering: Peering) {
         do throws(Errno) {
-            let transport = try BGP.Transport(settings(of: peering), peering.peer.way, loop: loop)
+            let transport = try BGP.Transport(sessionSettings(for: peering), peering.peer.way, loop: loop)
             transport.onReport = { [unowned self, unowned transport] report in
-                handleSessionReport(report, of: peering, transport)
+                forwardReportOrReleaseSession(report, of: peering, transport)
             }
             transports[peering] = transport
             if let routes { transport.handle(.wanted(routes.paths(for: peering.peer))) }
@@ -163,7 +163,7 @@ final class BGPSessions {
         watch.handle(.start)
     }
 
-    private func settings(of peering: Peering) -> BGP.Settings {
+    private func sessionSettings(for peering: Peering) -> BGP.Settings {
         let peer = peering.peer
         var timing = BGP.Timing()
         if let seconds = peer.connectTimeSeconds { timing.longestRetry = .seconds(Int(seconds)) }
@@ -183,7 +183,7 @@ final class BGPSessions {
         }
     }
 
-    private func handleSessionReport(_ report: BGP.Report, of peering: Peering, _ transport: BGP.Transport) {
+    private func forwardReportOrReleaseSession(_ report: BGP.Report, of peering: Peering, _ transport: BGP.Transport) {
         guard report == .ended else { return reportToBalancer(report, of: peering) }
         ended.append(ObjectIdentifier(transport))
         sweeper?.schedule()

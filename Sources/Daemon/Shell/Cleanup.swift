@@ -16,7 +16,7 @@ package enum Cleanup {
     /// Prints what it does and what fails. Returns whether nothing remains.
     ///
     /// - Throws: `DaemonError` if the daemon runs, or the interfaces cannot be listed.
-    package static func run(_ configuration: Configuration) throws(DaemonError) -> Bool {
+    package static func removeTablesAddressesAndForwards(_ configuration: Configuration) throws(DaemonError) -> Bool {
         // Root must create no file there: the daemon could not open it.
         let state = File.exists("\(configuration.state)/instance") ? try StateFolder(configuration.state) : nil
         var isDone = true

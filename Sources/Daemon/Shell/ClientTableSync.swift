@@ -30,21 +30,21 @@ final class ClientTableSync {
         }
         announcer.onClients = { [unowned self] in publishToPeers($0) }
         gossip.onHosts = { [announcer] in announcer.learn(nodes: $0) }
-        gossip.onClientMessage = { [unowned self] in receive($0, from: $1) }
+        gossip.onClientMessage = { [unowned self] in mergeClientsOrAnswerRequest($0, from: $1) }
     }
 
-    private func receive(_ message: ClientMessage, from source: SocketAddress) {
+    private func mergeClientsOrAnswerRequest(_ message: ClientMessage, from source: SocketAddress) {
         switch message {
         case .clients(let clients):
             isUnsaved = true
             announcer.learn(clients)
-        case .wanted: gossip.send(ClientMessage.parts(of: announcer.ownClients), to: source)
+        case .wanted: gossip.sendClientTableMessages(ClientMessage.parts(of: announcer.ownClients), to: source)
         }
     }
 
     private func publishToPeers(_ clients: [Client]) {
         isUnsaved = true
-        gossip.send(ClientMessage.parts(of: clients))
+        gossip.sendClientTableMessages(ClientMessage.parts(of: clients))
         if savedAt.duration(to: loop.now) > Self.savePeriod { saveIfChanged() }
     }
 

@@ -62,7 +62,7 @@ final class ClusterConnection {
         self.onOutcome = onOutcome
         let (folder, name) = FilePath.split(path)
         do {
-            debounceTimer = try loop.timer { [unowned self] in reloadKubeconfig() }
+            debounceTimer = try loop.timer { [unowned self] in reloadKubeconfigAndReconnect() }
             watch = try loop.watch(folder: folder) { [unowned self] changed in
                 if changed == name { debounceTimer?.arm(at: loop.now.advanced(by: Self.debounceTime)) }
             }
@@ -70,20 +70,20 @@ final class ClusterConnection {
             // Not a lasting problem: the kubeconfig is read every `pollPeriod` in any case.
             report.warn("\(error): it may take up to a minute to detect a new kubeconfig")
         }
-        pollTimer = try? loop.timer(slack: Self.pollSlack) { [unowned self] in reloadKubeconfig() }
+        pollTimer = try? loop.timer(slack: Self.pollSlack) { [unowned self] in reloadKubeconfigAndReconnect() }
         joiner = try? KubeconfigFetcher(loop: loop) { [unowned self] answer in
             advice = answer
-            reloadKubeconfig()
+            reloadKubeconfigAndReconnect()
         }
     }
 
     /// Reads the kubeconfig, and connects anew if it has changed.
-    func reloadKubeconfig() {
+    func reloadKubeconfigAndReconnect() {
         pollTimer?.arm(at: loop.now.advanced(by: Self.pollPeriod))
         if access(path, R_OK) != 0, Sandbox.isActive, let objection = Sandbox.objection(toReading: path) {
             return report.problem(.kubeconfig, "no kubeconfig at \(path): \(objection)")
         }
-        if access(path, F_OK) != 0, errno == ENOENT { return handleMissingKubeconfig() }
+        if access(path, F_OK) != 0, errno == ENOENT { return fetchOrReportMissingKubeconfig() }
         isFileMissing = false
         if let objection = DaemonUser.objection(toReading: path) {
             return report.problem(.kubeconfig, "\(path): \(objection)")
@@ -91,13 +91,13 @@ final class ClusterConnection {
         do {
             let fresh = try Kubeconfig.load(path)
             guard fresh != credentials else {
-                fetchKubeconfigIfRejected()
+                scheduleOrCancelKubeconfigFetch()
                 return report.problem(.kubeconfig, advice)
             }
             credentials = fresh
             advice = nil
             acceptance = KubeconfigAcceptance()
-            joiner?.start(after: Self.rejoinTimeout, anew: true)
+            joiner?.schedulePeriodicFetch(after: Self.rejoinTimeout, anew: true)
             connect(fresh)
         } catch {
             // The present connection goes on: the file may be in the middle of an edit.
@@ -106,21 +106,21 @@ final class ClusterConnection {
     }
 
     /// Reports the missing kubeconfig. The first time, it has lbd-join@.service try to fetch one instead.
-    private func handleMissingKubeconfig() {
+    private func fetchOrReportMissingKubeconfig() {
         if !isFileMissing, let joiner {
             isFileMissing = true
-            return joiner.start(after: .zero, anew: true)
+            return joiner.schedulePeriodicFetch(after: .zero, anew: true)
         }
         let advice = advice ?? "run `lbd enroll` on a host where kubectl works, and save its output at this path"
         report.problem(.kubeconfig, "no kubeconfig at \(path): \(advice)")
     }
 
     /// Has a new kubeconfig fetched while the server does not accept this one, and stops that once it does.
-    private func fetchKubeconfigIfRejected() {
+    private func scheduleOrCancelKubeconfigFetch() {
         // Open connections outlive the file.
         guard !isFileMissing else { return }
         guard acceptance.isAccepted else {
-            joiner?.start(after: Self.rejoinTimeout)
+            joiner?.schedulePeriodicFetch(after: Self.rejoinTimeout)
             return
         }
         joiner?.stop()
@@ -155,13 +155,13 @@ final class ClusterConnection {
     }
 
     /// Reads the Secret `name` in the namespace of the pools; the result goes to `onChange`.
-    func readSecret(_ name: String) {
+    func requestSecret(named name: String) {
         // Nobody waits for the outcome, and no other write has the number 0.
         write(0, .readSecret(ObjectKey(namespace: settings.namespace, name: name)))
     }
 
     /// Begins to watch the routes. Further calls do nothing.
-    func watchRoutes() {
+    func startWatchingWebRoutes() {
         guard !watchesRoutes else { return }
         watchesRoutes = true
         for kind in Kind.routes { write(0, .relist(kind)) }
@@ -196,12 +196,12 @@ final class ClusterConnection {
                     loop: loop, credentials: credentials, configuration: scope,
                     onChange: { [unowned self] change in
                         acceptance.recordWatchEvent(change)
-                        fetchKubeconfigIfRejected()
+                        scheduleOrCancelKubeconfigFetch()
                         onChange(change)
                     },
                     onOutcome: { [unowned self] number, outcome in
                         acceptance.recordWriteOutcome(outcome)
-                        fetchKubeconfigIfRejected()
+                        scheduleOrCancelKubeconfigFetch()
                         onOutcome(number, outcome)
                     })
             }

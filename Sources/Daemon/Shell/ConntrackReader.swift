@@ -26,10 +26,12 @@ final class ConntrackReader {
     init(for announcer: AnnouncerTransport, loop: Loop) throws(Errno) {
         self.loop = loop
         worker = try Worker(loop: loop)
-        announcer.onSendersWanted = { [unowned self, unowned announcer] in readSenders(to: $0, for: announcer) }
+        announcer.onSendersWanted = { [unowned self, unowned announcer] in
+            reportClientsInBackground(of: $0, to: announcer)
+        }
     }
 
-    private func readSenders(to addresses: Set<IPAddress>, for announcer: AnnouncerTransport) {
+    private func reportClientsInBackground(of addresses: Set<IPAddress>, to announcer: AnnouncerTransport) {
         guard !isReading else { return }
         isReading = true
         let limit = loop.now.advanced(by: Self.timeLimit)
@@ -51,7 +53,7 @@ final class ConntrackReader {
             hasEntries = true
             guard addresses.contains(flow.destination.address), found.count <= senderLimit else { return false }
             let id = Client.ID(of: flow.destination.address, host: flow.client.address)
-            found[id] = sender(of: flow.connection, adding: found[id])
+            found[id] = clientActivity(of: flow.connection, mergedWith: found[id])
             return false
         }
         // A refused request looks like an empty list, and kube-proxy's health check alone leaves entries.
@@ -59,14 +61,14 @@ final class ConntrackReader {
         let hops = try Routes.nextHops(to: Set(found.keys.map(\.host)))
         var senders = Dictionary(uniqueKeysWithValues: addresses.map { ($0, [Sender]()) })
         for (id, var sender) in found {
-            sender.path = path(by: hops[id.host], uplinks: uplinks)
+            sender.path = classifyClientPath(nextHop: hops[id.host], uplinks: uplinks)
             senders[id.address]?.append(sender)
         }
         return senders
     }
 
     /// What `connection` shows of its client, together with what `others` have shown.
-    static func sender(of connection: TrackedConnection, adding others: Sender? = nil) -> Sender {
+    static func clientActivity(of connection: TrackedConnection, mergedWith others: Sender? = nil) -> Sender {
         let isOver =
             connection.transport == TrackedConnection.tcp && connection.state == timeWait
             && connection.timeoutSeconds < recentTimeoutSeconds
@@ -75,7 +77,7 @@ final class ConntrackReader {
             isTranslated: connection.server != connection.destination || others?.isTranslated == true)
     }
 
-    static func path(by hop: NextHop?, uplinks: Set<UInt32>) -> Sender.Path {
+    static func classifyClientPath(nextHop hop: NextHop?, uplinks: Set<UInt32>) -> Sender.Path {
         guard let hop else { return .direct }
         return hop.gateway.map { .router($0) } ?? (uplinks.contains(hop.interfaceIndex) ? .direct : .local)
     }

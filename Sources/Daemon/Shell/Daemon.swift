@@ -74,23 +74,26 @@ package final class Daemon: FeatureHost {
         supervision.enableRealTimeAndLockMemory()
         do throws(Errno) {
             try supervision.watchSignals(
-                deliver: { [unowned self] in handle($0) }, reload: { [unowned self] in reloadSettings(path) })
+                deliver: { [unowned self] in runBalancerAndFeatures(on: $0) },
+                reload: { [unowned self] in reloadSettings(path) })
             // This timer runs before everything else that is ready. A leader that wakes past its deadline must close
             // its connections before their sockets are served.
             deadline = try loop.timer(priority: -100) { [unowned self] in
                 self.network?.readQueuedARPReplies()
-                handle(.timer)
+                runBalancerAndFeatures(on: .timer)
             }
             report.problem(.state, state.problem)
             let handover = RuntimeFolder(configuration.runtime).readAndDeleteHandover()
-            let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in handle($0) }
+            let network = try LocalNetwork(configuration, loop: loop, report: report) { [unowned self] in
+                runBalancerAndFeatures(on: $0)
+            }
             self.network = network
             var tables: NFTables?
             ServiceManager.takeStored { (name: String, descriptor: consuming FileDescriptor) in
                 if name == NFTables.storedName {
                     tables = NFTables(adopting: descriptor)
                 } else {
-                    network.adoptSocket(descriptor, storedAs: name)
+                    network.adoptInheritedSocket(descriptor, storedAs: name)
                 }
             }
             let gossip = try startGossip()
@@ -100,11 +103,12 @@ package final class Daemon: FeatureHost {
             }
             bgpSessions = try BGPSessions(
                 loop: loop, listenAt: configuration.bgpListen, report: report, isRestart: handover != nil,
-                handovers: handover?.watches ?? [:], readSecret: { [unowned self] name in cluster?.readSecret(name) }
-            ) { [unowned self] in handle(.peering($0)) }
+                handovers: handover?.watches ?? [:],
+                readSecret: { [unowned self] name in cluster?.requestSecret(named: name) }
+            ) { [unowned self] in runBalancerAndFeatures(on: .peering($0)) }
             // Before the previous daemon's addresses are taken: checks run more often for announced addresses.
             try startHostChecks(network)
-            handle(.started(saved: state.saved, handover: handover))
+            runBalancerAndFeatures(on: .started(saved: state.saved, handover: handover))
             if configuration.kubernetes.isEnabled {
                 // Without encryption, any host could make this node rewrite connections.
                 if configuration.gossip.isEncrypted { features.append(try ConnectionMover(host: self)) }
@@ -113,19 +117,19 @@ package final class Daemon: FeatureHost {
                     for feature in features { feature.update([.kubeProxy]) }
                 }
                 proxyHealth = try KubeProxyHealth(loop: loop, rules: rules) { [unowned self] in
-                    handle(.kubeProxy(isHealthy: $0))
+                    runBalancerAndFeatures(on: .kubeProxy(isHealthy: $0))
                 }
             }
-            try network.start { [unowned self] links in
-                if let links { gossip.updateLinks(links) }
+            try network.startPlacementAndLinkMonitor { [unowned self] links in
+                if let links { gossip.setInterfacesAndJoin(links) }
                 monitor.web?.ownAddress = balancer.ownAddress
                 supervision.notifySystemdReady()
             }
-            if configuration.kubernetes.isEnabled { try startPoolsAndCluster() }
+            if configuration.kubernetes.isEnabled { try startPoolsClusterAndFeatures() }
             if configuration.kubernetes.isEnabled, configuration.bypasses {
                 features.append(try Bypasser(host: self, inherited: tables))
             }
-            try startAppsAndNotifications()
+            try startAppReporterAndNotifier()
             // Otherwise an inherited table would stay although the bypass is switched off now.
             tables = nil
             features.append(
@@ -137,7 +141,7 @@ package final class Daemon: FeatureHost {
         } catch { throw .system(error) }
     }
 
-    private func startAppsAndNotifications() throws(Errno) {
+    private func startAppReporterAndNotifier() throws(Errno) {
         let apps = try AppReporter(host: self, hasCluster: configuration.kubernetes.isEnabled) { [unowned self] in
             baseStatusBuilder
         }
@@ -226,7 +230,7 @@ package final class Daemon: FeatureHost {
             deliver: { [unowned self] event in
                 if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
                 if case .heartbeat(.silent) = event { network?.readQueuedARPReplies() }
-                handle(event)
+                runBalancerAndFeatures(on: event)
             })
     }
 
@@ -239,30 +243,30 @@ package final class Daemon: FeatureHost {
                 entry, loop: loop, isOwn: isOwn,
                 findPort: {
                     APIServerPort.find(server: try? Kubeconfig.load(path).server) { isOwn($0) || ours.contains($0) }
-                }, onResult: { [unowned self] in handle(.checked($0, entry: number)) })
+                }, onResult: { [unowned self] in runBalancerAndFeatures(on: .checked($0, entry: number)) })
             if let check { hostChecks.append(check) }
         }
     }
 
-    private func startPoolsAndCluster() throws(Errno) {
+    private func startPoolsClusterAndFeatures() throws(Errno) {
         let kubernetes = configuration.kubernetes
         let poolsFile = try PoolsFile(
             configuration.pools, mirroring: kubernetes.configMapName, loop: loop, files: files,
-            report: report, deliver: { [unowned self] event in handle(event) })
+            report: report, deliver: { [unowned self] event in runBalancerAndFeatures(on: event) })
         self.poolsFile = poolsFile
-        poolsFile.reload(again: true)
+        poolsFile.reloadOrRestoreMirror(force: true)
         poolResources = try PoolResources(
-            loop: loop, onRead: { resources in poolsFile.parseClusterPools(.resources(resources)) },
-            onConfigMap: { [unowned self] change in handleClusterChange(change) })
+            loop: loop, onRead: { resources in poolsFile.enqueueForParsing(.resources(resources)) },
+            onConfigMap: { [unowned self] change in dispatchClusterChange(change) })
         let cluster = ClusterConnection(
             kubernetes, allocation: configuration.allocate, watchesSecret: configuration.gossip.isEncrypted, loop: loop,
-            report: report, onChange: { [unowned self] change in handleClusterChange(change) },
+            report: report, onChange: { [unowned self] change in dispatchClusterChange(change) },
             onOutcome: { [unowned self] number, outcome in
                 monitor.counts.finish(number, outcome, at: loop.now)
-                handle(.wrote(WriteID(number), outcome))
+                runBalancerAndFeatures(on: .wrote(WriteID(number), outcome))
             })
         self.cluster = cluster
-        cluster.reloadKubeconfig()
+        cluster.reloadKubeconfigAndReconnect()
         if configuration.publishesNames {
             features.append(try NamePublisher(host: self, leaseNamespace: balancer.settings.leaseNamespace))
         }
@@ -279,10 +283,10 @@ package final class Daemon: FeatureHost {
                 return .failure(error)
             }
         }
-        monitor.worker.run(load) { [unowned self] in finishReload(with: $0) }
+        monitor.worker.run(load) { [unowned self] in applySettingsAndRereadFiles($0) }
     }
 
-    private func finishReload(with settings: Result<Configuration, ConfigurationError>) {
+    private func applySettingsAndRereadFiles(_ settings: Result<Configuration, ConfigurationError>) {
         do {
             let fresh = try settings.get()
             if fresh.needsRestart(after: configuration) {
@@ -297,28 +301,28 @@ package final class Daemon: FeatureHost {
             report.problem(.settings, "keeping the previous settings: \(first)")
         }
         openStatusSocket()
-        poolsFile?.reload(again: true)
+        poolsFile?.reloadOrRestoreMirror(force: true)
         gossip?.readSecretFile()
-        cluster?.reloadKubeconfig()
+        cluster?.reloadKubeconfigAndReconnect()
         ServiceManager.ready()
     }
 
-    private func handleClusterChange(_ change: Change) {
+    private func dispatchClusterChange(_ change: Change) {
         monitor.counts.countChange(change)
-        if poolResources?.applyOrDeferChange(change) == true { return }
+        if poolResources?.storeResourceOrDeferConfigMap(change) == true { return }
         if case .upserted(.secret(let secret)) = change, secret.metadata.key != cluster?.gossipSecret {
             bgpSessions?.updatePassword(from: secret)
             return
         }
-        gossip?.handleClusterChange(change)
+        gossip?.updateSeedsAddressAndSecret(from: change)
         if change.kind == .configMap {
-            poolsFile?.parseClusterPools(.configMap(change))
+            poolsFile?.enqueueForParsing(.configMap(change))
         } else {
-            handle(.change(change))
+            runBalancerAndFeatures(on: .change(change))
         }
     }
 
-    private func handle(_ event: Balancer.Event) {
+    private func runBalancerAndFeatures(on event: Balancer.Event) {
         events.append(event)
         var changes: Set<ViewPart> = []
         while let event = events.begin() {
@@ -338,14 +342,14 @@ package final class Daemon: FeatureHost {
             monitor.counts.begin(id.rawValue, at: loop.now)
             cluster?.write(id.rawValue, write)
         case .createSecret(let id, _): cluster?.createGossipSecret(id.rawValue, gossip?.fileSecret)
-        case .gossip(let event): gossip?.handle(event)
+        case .gossip(let event): gossip?.forwardToSWIM(event)
         case .withdraw(let isWithdrawn): gossip?.isWithdrawn = isWithdrawn
-        case .heartbeat(let event): gossip?.handle(event)
+        case .heartbeat(let event): gossip?.runFailureDetector(on: event)
         case .post(let bytes, to: let audience): gossip?.sendDatagram(bytes, to: audience)
         case .beat(on: let interfaces): gossip?.setHeartbeatInterfaces(interfaces)
         case .fetchConnections(let request): for feature in features { feature.prepare(request) }
         case .dhcp(let event): forwardToDHCPClient(event)
-        case .speak(let speaking): bgpSessions?.handle(speaking)
+        case .speak(let speaking): bgpSessions?.executeDirective(speaking)
         case .network(let directive):
             network?.execute(directive)
             for check in hostChecks { check.adjustCheckRate(for: directive) }
@@ -376,7 +380,9 @@ package final class Daemon: FeatureHost {
     private func forwardToDHCPClient(_ event: DHCP.Client.Event) {
         do throws(Errno) {
             if dhcp == nil {
-                let client = try DHCP.ClientTransport(loop: loop) { [unowned self] report in handle(.dhcp(report)) }
+                let client = try DHCP.ClientTransport(loop: loop) { [unowned self] report in
+                    runBalancerAndFeatures(on: .dhcp(report))
+                }
                 client.onProblem = { [report] error in
                     report.problem(.dhcp, error.map { "\($0): cannot request DHCP leases" })
                 }
@@ -409,13 +415,13 @@ package final class Daemon: FeatureHost {
     package var hasKubeProxyRules: Bool { proxyHealth?.rules?.areFound == true }
     package var wereKubeProxyRulesMissing: Bool { proxyHealth?.rules?.wereMissing == true }
 
-    package func watchRoutes() { cluster?.watchRoutes() }
+    package func watchRoutes() { cluster?.startWatchingWebRoutes() }
 
     package func call(_ call: APICall, completion: @escaping (Reply?) -> Void) {
         cluster?.call(call, completion: completion)
     }
 
-    package func reportToBalancer(_ report: FeatureReport) { handle(.feature(report)) }
+    package func reportToBalancer(_ report: FeatureReport) { runBalancerAndFeatures(on: .feature(report)) }
 
     package func sendDatagram(_ bytes: [UInt8], to node: String) { gossip?.sendDatagram(bytes, to: .member(node)) }
 
@@ -433,7 +439,7 @@ package final class Daemon: FeatureHost {
     }
 
     private func saveBalancerState(_ saved: Saved) {
-        writeStateFile(state.encode(saved), at: state.savedPath, "the list of announced addresses is")
+        writeStateFile(state.encodeSavedState(saved), at: state.savedPath, "the list of announced addresses is")
     }
 
     /// Writes a file of the state folder. `subject` names the contents in the message about a failure.

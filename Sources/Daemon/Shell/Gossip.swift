@@ -131,7 +131,7 @@ final class Gossip {
             // Read queued heartbeats first, so that no node is declared dead because of unread ones.
             transport?.receiveMulticast()
             if heartbeat.hasOverduePeer(at: loop.now) { transport?.receiveAll() }
-            handle(Heartbeat.Event.timer)
+            runFailureDetector(on: Heartbeat.Event.timer)
         }
         runPeriodicTasks()
         readSecretFile()
@@ -148,16 +148,16 @@ final class Gossip {
             }
             otherForms = file.otherForms
             fileSecret = file.secret
-            adoptSecret(file.secret)
+            beginSecretRotation(to: file.secret)
         } catch { report.problem(.gossipSecret, "\(error): keeping the previous gossip secret") }
     }
 
     /// Handles a change of the Nodes, the Leases or the Secret from the API server.
-    func handleClusterChange(_ change: Change) {
-        for (host, name) in outsiders.applyClusterChange(change, at: loop.now) {
+    func updateSeedsAddressAndSecret(from change: Change) {
+        for (host, name) in outsiders.recordChangeAndUnblockHosts(change, at: loop.now) {
             if let event = rendezvous.addSeed(forNode: name, at: host) { transport?.handle(event) }
         }
-        if let event = rendezvous.handleClusterChange(change) { transport?.handle(event) }
+        if let event = rendezvous.recordPeerAddresses(fromClusterChange: change) { transport?.handle(event) }
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name == node:
             nodeAddresses = object.internalAddresses
@@ -172,21 +172,21 @@ final class Gossip {
                 clusterSecrets = [bytes]
                 return runPeriodicTasks()
             }
-            adoptSecret(bytes)
+            beginSecretRotation(to: bytes)
         default: break
         }
     }
 
-    private func adoptSecret(_ secret: [UInt8]) {
+    private func beginSecretRotation(to secret: [UInt8]) {
         secrets.beginRotation(to: secret, at: loop.now)
         report.problem(.gossipSecret, nil)
         runPeriodicTasks()
     }
 
     /// Sets the current interfaces.
-    func updateLinks(_ fresh: [Link]) {
+    func setInterfacesAndJoin(_ fresh: [Link]) {
         links = fresh
-        rendezvous.updateInterfaces(fresh)
+        rendezvous.recordOwnAddressesAndLinks(fresh)
         transport?.hear(on: rendezvous.multicastInterfaces)
         updateAddressAndJoin()
     }
@@ -194,7 +194,7 @@ final class Gossip {
     // MARK: Directives of the Balancer
 
     /// Passes an event to the gossip protocol.
-    func handle(_ event: SWIM.Event) {
+    func forwardToSWIM(_ event: SWIM.Event) {
         rendezvous.cacheOwnGossipState(from: event)
         if case .metadata(let bytes) = event, waitsUntilReady, Balancer.LoadBalancer.takesPart(by: bytes) {
             waitsUntilReady = false
@@ -213,7 +213,8 @@ final class Gossip {
         for destination in rendezvous.destinations(for: audience, at: loop.now) {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
-            case .member(let address): if admitPeer(address) { transport.sendDirectly(bytes, to: address) }
+            case .member(let address):
+                if recordNamesAndAdmitPeer(address) { transport.sendDirectly(bytes, to: address) }
             }
         }
     }
@@ -222,7 +223,7 @@ final class Gossip {
     func setHeartbeatInterfaces(_ interfaces: [UInt32]) { rendezvous.heartbeatInterfaces = Set(interfaces) }
 
     /// Passes an event to the failure detector, and executes its directives.
-    func handle(_ event: Heartbeat.Event) {
+    func runFailureDetector(on event: Heartbeat.Event) {
         heartbeatEvents.append(event)
         while let event = heartbeatEvents.begin() {
             for directive in heartbeat.handle(event, at: loop.now, using: &rng) {
@@ -237,30 +238,30 @@ final class Gossip {
     }
 
     /// Handles a direct message that came from `source` and waited for `age`.
-    private func handleDatagram(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
+    private func dispatchDirectMessage(_ bytes: [UInt8], from source: SocketAddress, age: Duration) {
         let packet = try? Heartbeat.Packet(bytes)
         if let packet {
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
-            guard packet.sender != node else { return handleDuplicateName(packet, from: source) }
+            guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
-        guard admitPeer(source) else { return }
+        guard recordNamesAndAdmitPeer(source) else { return }
         guard let packet else {
             let message = try? ClientMessage(bytes, at: loop.now)
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
         }
         if let event = rendezvous.recordSenderAddress(packet.sender, at: source) { transport?.handle(event) }
-        handle(.received(packet, age: age))
+        runFailureDetector(on: .received(packet, age: age))
     }
 
     /// Records the node names that `peer` claims in `members`, and returns whether to exchange gossip with it.
-    private func admitPeer(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
+    private func recordNamesAndAdmitPeer(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
         if let own = members.first(where: { $0.address.address == peer.address }) {
             recordNodeNameClaim(
                 to: own.node, by: Balancer.LoadBalancer.daemon(inMetadata: own.metadata), at: peer.address)
         }
         for member in members where member.node == node && !rendezvous.ownAddresses.contains(member.address.address) {
             guard let daemon = Balancer.LoadBalancer.daemon(inMetadata: member.metadata) else { continue }
-            duplicateNames.addSuspect(daemon, at: member.address)
+            duplicateNames.scheduleProbes(ofDaemon: daemon, at: member.address)
         }
         return !isWithdrawn && !outsiders.isBlocked(peer.address, at: loop.now)
     }
@@ -271,10 +272,10 @@ final class Gossip {
         outsiders.recordNodeNameClaim(name, daemon: daemon, at: host, now: loop.now)
     }
 
-    private func handleDuplicateName(_ packet: Heartbeat.Packet, from source: SocketAddress) {
+    private func confirmAndReportDuplicateName(_ packet: Heartbeat.Packet, from source: SocketAddress) {
         guard let address, !rendezvous.ownAddresses.contains(source.address) else { return }
         let own = SocketAddress(address, port: settings.port)
-        guard let other = duplicateNames.handlePacket(packet, from: source, own: own) else { return }
+        guard let other = duplicateNames.answerProbeOrConfirmDuplicate(packet, from: source, own: own) else { return }
         // Without a Node the lower address keeps the name, so both hosts have to compare the same two.
         if !hasCluster { deliver(.gossip(.changed(Member(name: node, listeningAt: own)))) }
         deliver(.gossip(.nameTaken(by: other)))
@@ -283,16 +284,16 @@ final class Gossip {
     // MARK: Clients
 
     /// Sends these messages to all other daemons, or to the one that listens at `address`.
-    func send(_ messages: [ClientMessage], to address: SocketAddress? = nil) {
+    func sendClientTableMessages(_ messages: [ClientMessage], to address: SocketAddress? = nil) {
         for bytes in messages.map({ $0.bytes(at: loop.now) }) {
             if let address { transport?.sendDirectly(bytes, to: address) } else { sendDatagram(bytes, to: .group) }
         }
     }
 
     /// Updates the set of node addresses, and requests the client table from each daemon once.
-    private func syncNodesAndRequestClients() {
+    private func refreshHostsAndRequestClientTables() {
         if hosts != rendezvous.hosts { hosts = rendezvous.hosts }
-        for address in rendezvous.drainDaemonsToAskForClients() { send([.wanted], to: address) }
+        for address in rendezvous.drainDaemonsToAskForClients() { sendClientTableMessages([.wanted], to: address) }
     }
 
     // MARK: Membership
@@ -301,11 +302,11 @@ final class Gossip {
     private func runPeriodicTasks() {
         if isPortOutdated { transport = nil }
         isPortOutdated = false
-        secrets.advance(to: loop.now)
+        secrets.promoteAndExpireSecrets(at: loop.now)
         updateAddressAndJoin()
         if mayGossip { applySecretsToTransport() }
         saveStateIfChanged()
-        syncNodesAndRequestClients()
+        refreshHostsAndRequestClientTables()
         if transport == nil, startedAt.advanced(by: Self.missingSecretTimeout) <= loop.now {
             reportMissingSecretOrAddress()
         }
@@ -335,17 +336,19 @@ final class Gossip {
                 timerSlack: Heartbeat.Timing().interval)
             self.transport = transport
             applySecretsToTransport()
-            for event in rendezvous.initialGossipEvents() { transport.handle(event) }
-            transport.onDirect = { [unowned self] bytes, source, age in handleDatagram(bytes, from: source, age: age) }
-            transport.admits = { [unowned self] peer, members in admitPeer(peer, members: members) }
+            for event in rendezvous.ownMetadataAndStateEvents() { transport.handle(event) }
+            transport.onDirect = { [unowned self] bytes, source, age in
+                dispatchDirectMessage(bytes, from: source, age: age)
+            }
+            transport.admits = { [unowned self] peer, members in recordNamesAndAdmitPeer(peer, members: members) }
             transport.hear(on: rendezvous.multicastInterfaces)
-            transport.onReport = { [unowned self] report in handleGossipReport(report) }
+            transport.onReport = { [unowned self] report in recordAndForwardSWIMReport(report) }
             transport.onTrouble = { [report, deliver] error in
                 report.problem(.gossipPort, error.map { "\($0): no gossip; trying again" })
                 deliver(.gossipPort(isOpen: error == nil))
             }
             transport.open()
-            transport.handle(rendezvous.makeJoinEvent())
+            transport.handle(rendezvous.refreshSeedsAndMakeJoinEvent())
         } catch { report.problem(.gossipPort, "\(error): no gossip") }
     }
 
@@ -365,15 +368,15 @@ final class Gossip {
         return usable.flatMap(\.interface.addresses).map(\.address).first { families.contains($0.family) }
     }
 
-    private func handleGossipReport(_ report: SWIM.Report) {
+    private func recordAndForwardSWIMReport(_ report: SWIM.Report) {
         // That may be an old address of this very host. Only a reply to `duplicateNames` counts.
         if case .nameTaken = report { return }
         if case .changed(let member) = report, member.name != node, member.status == .alive {
             secrets.markCurrentSecretInUse()
         }
-        if let event = rendezvous.handleGossipReport(report, at: loop.now) { transport?.handle(event) }
+        if let event = rendezvous.recordMemberChange(report, at: loop.now) { transport?.handle(event) }
         saveStateIfChanged()
-        syncNodesAndRequestClients()
+        refreshHostsAndRequestClientTables()
         deliver(.gossip(report))
     }
 
@@ -423,7 +426,7 @@ final class Gossip {
     /// A second cluster on the same network is reported once. A host of this group with another secret is a problem.
     private func reportUnreadableGossip() {
         guard let transport else { return }
-        for host in unreadable.recordSenders(
+        for host in unreadable.recordAndReturnNewSenders(
             transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now)
         {
             report.inform(

@@ -48,7 +48,7 @@ final class KubeProxyHealth {
         if pendingProbe != nil {
             guard askedAt.advanced(by: Self.responseTimeout) <= loop.now else { return }
             pendingProbe = nil
-            recordResult(false)
+            reportHealthAndDetectRules(false)
         }
         askedAt = loop.now
         requestHealthz(from: Self.hosts[...])
@@ -56,21 +56,21 @@ final class KubeProxyHealth {
 
     /// Sends the request to the first of `hosts`, and if that fails to the next.
     private func requestHealthz(from hosts: ArraySlice<IPAddress>) {
-        guard let host = hosts.first else { return recordResult(false) }
+        guard let host = hosts.first else { return reportHealthAndDetectRules(false) }
         let probe = TCPProbe(SocketAddress(host, port: port), request: Self.request)
         pendingProbe = probe
         probe.wait(on: loop) { [unowned self] answer in
             pendingProbe = nil
             let status = (try? answer.get()) ?? ""
             if status.hasPrefix("HTTP/1."), status.hasSuffix(" 200") {
-                recordResult(true)
+                reportHealthAndDetectRules(true)
             } else {
                 requestHealthz(from: hosts.dropFirst())
             }
         }
     }
 
-    private func recordResult(_ isHealthy: Bool) {
+    private func reportHealthAndDetectRules(_ isHealthy: Bool) {
         if isHealthy || self.isHealthy == nil { rules?.detect() }
         guard isHealthy != self.isHealthy else { return }
         if self.isHealthy == true { timer?.arm(at: loop.now.advanced(by: Self.firstRetry)) }

@@ -28,7 +28,7 @@ final class KubeProxyRules {
     func detect() {
         guard !areFound else { return }
         if [AddressFamily.ipv4, .ipv6].contains(where: { (try? tables?.hasKubeProxyRules($0)) == true }) {
-            return markFound()
+            return markFoundAndNotify()
         }
         // Asking iptables-legacy for its table would create one. But only kube-proxy itself has this page.
         guard pendingProbe == nil else { return }
@@ -36,11 +36,11 @@ final class KubeProxyRules {
         pendingProbe = probe
         probe.wait(on: loop, timeout: .seconds(20)) { [unowned self] answer in
             pendingProbe = nil
-            if (try? answer.get())?.hasSuffix(" 200") == true { markFound() } else { wereMissing = true }
+            if (try? answer.get())?.hasSuffix(" 200") == true { markFoundAndNotify() } else { wereMissing = true }
         }
     }
 
-    private func markFound() {
+    private func markFoundAndNotify() {
         areFound = true
         onFound()
     }

@@ -30,7 +30,7 @@ final class KubeconfigFetcher {
     }
 
     /// Starts the requests after `delay`. If they have already started, only `anew` reschedules them.
-    func start(after delay: Duration, anew: Bool = false) {
+    func schedulePeriodicFetch(after delay: Duration, anew: Bool = false) {
         guard anew || !isNeeded else { return }
         isNeeded = true
         if !isAsking { timer?.arm(at: loop.now.advanced(by: delay)) }
@@ -47,7 +47,7 @@ final class KubeconfigFetcher {
         isAsking = true
         hasAsked = true
         worker.run { [socket] in
-            Self.readResponse(from: socket)
+            Self.connectAndReadResponse(from: socket)
         } completion: { [unowned self] answer in
             isAsking = false
             guard isNeeded else { return }
@@ -57,7 +57,7 @@ final class KubeconfigFetcher {
     }
 
     /// Connects to `socket` and reads the response; nil if there is none, as where lbd runs without systemd.
-    private static func readResponse(from socket: String) -> String? {
+    private static func connectAndReadResponse(from socket: String) -> String? {
         var bytes: [UInt8] = []
         do throws(Errno) {
             let connection = try UnixSocket(connectingTo: socket, timeoutSeconds: timeoutSeconds)

@@ -14,7 +14,7 @@ final class LocalNetwork {
 
     /// The settings `interfaces`.
     var patterns: InterfacePatterns {
-        didSet { if let interfaces { updateInterfaces(interfaces) } }
+        didSet { if let interfaces { propagateInterfaceChange(interfaces) } }
     }
 
     private let loop: Loop
@@ -61,7 +61,7 @@ final class LocalNetwork {
     }
 
     /// Takes over a socket that the previous daemon left.
-    func adoptSocket(_ descriptor: consuming FileDescriptor, storedAs name: String) {
+    func adoptInheritedSocket(_ descriptor: consuming FileDescriptor, storedAs name: String) {
         if ProberTransport.isStored(as: name) {
             prober.adopt(descriptor, storedAs: name)
         } else {
@@ -74,11 +74,11 @@ final class LocalNetwork {
     /// read at present.
     ///
     /// - Throws: `Errno` if the kernel gives no socket.
-    func start(onLinks: @escaping ([Link]?) -> Void) throws(Errno) {
+    func startPlacementAndLinkMonitor(onLinks: @escaping ([Link]?) -> Void) throws(Errno) {
         self.onLinks = onLinks
         placement.start()
         logPlacementWarnings()
-        let monitor = try MonitorTransport(loop: loop) { [unowned self] in updateInterfaces($0) }
+        let monitor = try MonitorTransport(loop: loop) { [unowned self] in propagateInterfaceChange($0) }
         monitor.onProblem = { [report] text in
             report.warn(text)
             onLinks(nil)
@@ -92,7 +92,7 @@ final class LocalNetwork {
         (interfaces ?? []).contains { $0.addresses.contains { $0.address == address } }
     }
 
-    private func updateInterfaces(_ fresh: [Interface]) {
+    private func propagateInterfaceChange(_ fresh: [Interface]) {
         let used = senders.uplinks
         interfaces = fresh
         let links = patterns.links(for: fresh)
@@ -150,7 +150,7 @@ final class LocalNetwork {
         case .answerWaiting: announcer.replyToQueuedRequests()
         case .announceAll: announcer.announceAll()
         case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
-        case .findGateways(on: let interfaces): findGateways(on: interfaces)
+        case .findGateways(on: let interfaces): reportGatewaysAndClients(on: interfaces)
         case .ask(let target): resolver.resolve(target)
         case .connect(let address): startTCPProbe(to: address)
         case .probe(let probe): prober.probe(probe)
@@ -186,9 +186,9 @@ final class LocalNetwork {
         if !isOn { placement.answer(false) }
     }
 
-    private func findGateways(on interfaces: [UInt32]) {
+    private func reportGatewaysAndClients(on interfaces: [UInt32]) {
         do throws(Errno) {
-            deliver(.gateways(try Routes.gateways(on: interfaces), hosts: latestClients(on: interfaces)))
+            deliver(.gateways(try Routes.gateways(on: interfaces), hosts: recentClientsToProbe(on: interfaces)))
         } catch {
             report.warn("\(error): this node does not know its gateways")
             deliver(.gateways([]))
@@ -199,7 +199,7 @@ final class LocalNetwork {
     private static let clientCount = 8
 
     /// The most recently seen clients on these interfaces, as targets for ARP requests.
-    private func latestClients(on indexes: [UInt32]) -> [ScopedAddress] {
+    private func recentClientsToProbe(on indexes: [UInt32]) -> [ScopedAddress] {
         var targets: [ScopedAddress] = []
         for client in announcer.clients where targets.count < Self.clientCount && client.id.host.family == .ipv4 {
             let near = interfaces?.first { interface in

@@ -41,7 +41,7 @@ final class PeerPasswords {
     }
 
     /// Sets the Secrets that hold the routers' passwords, and reads them if the set has changed.
-    func setRequiredSecrets(_ secrets: Set<String>) {
+    func setAndFetchRequiredSecrets(_ secrets: Set<String>) {
         guard secrets != needed else { return }
         needed = secrets
         known = known.filter { secrets.contains($0.key) }

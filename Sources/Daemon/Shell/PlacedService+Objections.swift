@@ -4,5 +4,5 @@ import Model
 
 extension PlacedService {
     /// The Balancer's objections, for `lbd check`: only the Shell may import it.
-    package func objections(to pools: Pools) -> [String] { service.requestProblems(with: pools) }
+    package func requestProblems(with pools: Pools) -> [String] { service.requestProblems(with: pools) }
 }

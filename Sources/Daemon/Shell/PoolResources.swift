@@ -34,12 +34,12 @@ final class PoolResources {
         self.onRead = onRead
         self.onConfigMap = onConfigMap
         debounceTimer = try loop.timer { [unowned self] in deliverResourcesIfChanged() }
-        limit = try loop.timer { [unowned self] in flushConfigMapChanges() }
+        limit = try loop.timer { [unowned self] in stopDeferringConfigMapChanges() }
     }
 
     /// Applies a change of a custom resource. Returns true if the change is deferred: one of the ConfigMap, until it is
     /// known whether there are custom resources.
-    func applyOrDeferChange(_ change: Change) -> Bool {
+    func storeResourceOrDeferConfigMap(_ change: Change) -> Bool {
         if waiting != nil, change.kind == .configMap {
             if waiting?.isEmpty == true { limit?.arm(at: loop.now.advanced(by: Self.configMapTimeout)) }
             waiting?.append(change)
@@ -58,10 +58,10 @@ final class PoolResources {
             active = manifests.activeResources
             onRead(active)
         }
-        flushConfigMapChanges()
+        stopDeferringConfigMapChanges()
     }
 
-    private func flushConfigMapChanges() {
+    private func stopDeferringConfigMapChanges() {
         let changes = waiting ?? []
         waiting = nil
         changes.forEach(onConfigMap)

@@ -43,13 +43,13 @@ package final class PoolsFile {
         self.files = files
         self.report = report
         parser = try PoolsParser(loop: loop, report: report) { [unowned self] input, event in
-            updateMirrorSource(input)
+            recordMirrorSourceChange(input)
             deliver(event)
         }
         let (folder, name) = FilePath.split(path)
         do {
             watch = try loop.watch(folder: folder) { [unowned self] changed in
-                if changed == name { reload(again: false) }
+                if changed == name { reloadOrRestoreMirror(force: false) }
             }
         } catch {
             watchProblem = "\(error): changes to \(path) take effect only after `systemctl reload lbd`"
@@ -58,14 +58,14 @@ package final class PoolsFile {
     }
 
     /// Reads the file and delivers its pools; with `again`, even if it has not changed.
-    func reload(again: Bool) {
+    func reloadOrRestoreMirror(force again: Bool) {
         let bytes: [UInt8]
         do {
             bytes = try File.read(path, limit: YAML.maximumLength + 1)
         } catch {
             let wasThere = contents != nil
             contents = nil
-            if error.code == ENOENT, mirrored != nil { return restoreMirror() }
+            if error.code == ENOENT, mirrored != nil { return revertEditsToMirrorFile() }
             isUnreadable = error.code != ENOENT || wasThere
             let gone = "\(path) was deleted, so its pools are lost when lbd restarts: write it again"
             report.problem(.pools, error.code != ENOENT ? "\(error)" : wasThere ? gone : watchProblem)
@@ -76,13 +76,13 @@ package final class PoolsFile {
         guard again || bytes != contents else { return }
         contents = bytes
         if let mirrored {
-            if bytes != mirrored.bytes { restoreMirror() }
+            if bytes != mirrored.bytes { revertEditsToMirrorFile() }
         } else {
-            parser?.parse(.file(bytes, path: path))
+            parser?.enqueue(.file(bytes, path: path))
         }
     }
 
-    private func restoreMirror() {
+    private func revertEditsToMirrorFile() {
         guard let mirrored else { return }
         report.warn(
             "\(path) mirrors the \(mirrored.origin), so make your edits there; the file has been restored",
@@ -91,9 +91,9 @@ package final class PoolsFile {
     }
 
     /// Parses and delivers the cluster's pools, or an event of their watch.
-    func parseClusterPools(_ input: PoolsParser.Input) { parser?.parse(input) }
+    func enqueueForParsing(_ input: PoolsParser.Input) { parser?.enqueue(input) }
 
-    private func updateMirrorSource(_ input: PoolsParser.Input) {
+    private func recordMirrorSourceChange(_ input: PoolsParser.Input) {
         switch input {
         case .resources(let resources):
             hasResources = !resources.isEmpty

@@ -48,14 +48,14 @@ final class PoolsParser {
     }
 
     /// Delivers the event for `input` after those of all earlier inputs.
-    func parse(_ input: Input) {
+    func enqueue(_ input: Input) {
         let index = waiting.firstIndex(where: input.replaces) ?? waiting.count
         waiting.removeAll(where: input.replaces)
         waiting.insert(input, at: index)
-        parseNext()
+        parseAndDeliverNextInput()
     }
 
-    private func parseNext() {
+    private func parseAndDeliverNextInput() {
         guard let before = lastValid, !waiting.isEmpty else { return }
         let input = waiting.removeFirst()
         lastValid = nil
@@ -66,7 +66,7 @@ final class PoolsParser {
                 new.forEach { report.warn($0.description) }
             }
             deliver(input, parsed.event)
-            parseNext()
+            parseAndDeliverNextInput()
         }
     }
 }

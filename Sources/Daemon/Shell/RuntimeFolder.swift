@@ -80,7 +80,7 @@ struct RuntimeFolder {
     }
 
     /// The contents of the file.
-    static func encode(_ handover: RestartHandover) -> [UInt8] {
+    static func encodeHandover(_ handover: RestartHandover) -> [UInt8] {
         let claims = handover.claims.map {
             File.Entry(
                 address: $0.address.description, interfaceIndex: $0.interfaceIndex, epoch: handover.epochs[$0.address])
@@ -108,7 +108,7 @@ struct RuntimeFolder {
     }
 
     /// Reads the contents of the file; nil if `bytes` are something else. Invalid entries are left out.
-    static func decode(_ bytes: [UInt8]) -> RestartHandover? {
+    static func decodeHandover(_ bytes: [UInt8]) -> RestartHandover? {
         guard let file = try? JSONDecoder().decode(File.self, from: Data(bytes)) else { return nil }
         let claims = file.claims.compactMap { entry in
             IPAddress(entry.address).map { ScopedAddress($0, on: entry.interfaceIndex) }
@@ -141,13 +141,13 @@ struct RuntimeFolder {
     /// Writes the handover for the next daemon. The file exists when this returns: writes that are queued for a slow SD
     /// card do not delay it.
     func writeHandover(_ handover: RestartHandover) throws(Errno) {
-        try AtomicFile.write(path: handoverPath, contents: Self.encode(handover), mode: 0o600, isDurable: false)
+        try AtomicFile.write(path: handoverPath, contents: Self.encodeHandover(handover), mode: 0o600, isDurable: false)
     }
 
     /// Reads what the last daemon left, and deletes it: a later start finds nothing.
     func readAndDeleteHandover() -> RestartHandover? {
         let bytes = try? System.File.read(handoverPath, limit: Self.limitBytes)
         unlink(handoverPath)
-        return bytes.flatMap(Self.decode)
+        return bytes.flatMap(Self.decodeHandover)
     }
 }

@@ -40,7 +40,7 @@ final class StateFolder {
     init(_ path: String) throws(DaemonError) {
         self.path = path
         do throws(Errno) {
-            (lock, installationID) = try Self.createAndLock(path)
+            (lock, installationID) = try Self.lockAndLoadInstallationID(path)
             problem = nil
         } catch {
             if error.code == EWOULDBLOCK { throw .alreadyRunning(path: path) }
@@ -64,7 +64,7 @@ final class StateFolder {
     }
 
     /// The contents of the file with the Balancer's data and the `tables`.
-    func encode(_ saved: Saved) -> [UInt8] {
+    func encodeSavedState(_ saved: Saved) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .prettyPrinted]
         let remembered = saved.remembered.map { ($0.key.description, $0.value.map(\.description)) }
@@ -101,7 +101,7 @@ final class StateFolder {
         return leases
     }
 
-    private static func createAndLock(_ path: String) throws(Errno) -> (LockFile, String) {
+    private static func lockAndLoadInstallationID(_ path: String) throws(Errno) -> (LockFile, String) {
         try Folder.make(path, mode: 0o700)
         let lock = try LockFile("\(path)/lock")
         return (lock, try loadOrCreateInstallationID(in: path))

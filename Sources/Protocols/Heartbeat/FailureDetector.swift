@@ -75,11 +75,11 @@ public struct FailureDetector: Sendable {
     /// Handles an event and returns what to do about it, in order.
     public mutating func handle(_ event: Event, at now: Instant, using rng: inout PRNG) -> [Directive] {
         var directives: [Directive] = []
-        detectOwnStall(at: now, &directives)
+        restartTimeoutsIfSelfStalled(at: now, &directives)
         switch event {
         case .claims(let count, let digest):
             self.digest = digest
-            updateOwnAddressCount(UInt32(clamping: count), at: now)
+            setAdvertisedAddressCount(UInt32(clamping: count), at: now)
         case .steady(let isOn):
             guard isOn != isSteady else { break }
             isSteady = isOn
@@ -89,12 +89,12 @@ public struct FailureDetector: Sendable {
             self.digests = digests
             // A new owner gets a full timeout: it was just alive, and this node's link may have been down.
             for name in steady where isKnownAddressOwner(name) { peers[name]?.restartTimeout(at: now) }
-            monitorAddressOwners(at: now)
+            monitorOwnersNotYetHeardFrom(at: now)
         case .members(let members):
             self.members = members
             for name in peers.keys where members[name] != peers[name]?.instance { stopMonitoringPeer(name) }
             retractStaleAnnouncingReports(&directives)
-            monitorAddressOwners(at: now)
+            monitorOwnersNotYetHeardFrom(at: now)
         case .received(let packet, age: let age): handlePacket(packet, age: age, at: now, &directives)
         case .pause(let duration):
             let milliseconds = UInt16(clamping: duration.nanoseconds / 1_000_000)
@@ -114,7 +114,7 @@ public struct FailureDetector: Sendable {
     }
 
     /// Detects from a late timer that this process was stopped or starved, and restarts all peers' timeouts.
-    private mutating func detectOwnStall(at now: Instant, _ directives: inout [Directive]) {
+    private mutating func restartTimeoutsIfSelfStalled(at now: Instant, _ directives: inout [Directive]) {
         guard let due = wakeAt, due.duration(to: now) > timing.interval else { return }
         wakeAt = nil
         for name in peers.keys {
@@ -127,7 +127,7 @@ public struct FailureDetector: Sendable {
 
     // MARK: This node
 
-    private mutating func updateOwnAddressCount(_ count: UInt32, at now: Instant) {
+    private mutating func setAdvertisedAddressCount(_ count: UInt32, at now: Instant) {
         guard count != claimCount else { return }
         let hasBegun = claimCount == 0
         claimCount = count
@@ -187,7 +187,7 @@ public struct FailureDetector: Sendable {
         }
         reportIfDigestDiffers(packet, at: now, &directives)
         guard members[packet.sender] == packet.instance else {
-            return handleUnknownSender(packet, at: now, &directives)
+            return recordAndReportUnknownSender(packet, at: now, &directives)
         }
         let before = peers[packet.sender]
         var peer = before ?? Peer(packet, at: heardAt)
@@ -226,13 +226,13 @@ public struct FailureDetector: Sendable {
                     .finding(number: number, node: node, silenceMilliseconds: milliseconds), to: .member(packet.sender))
             )
         case .finding(let number, let node, let silence):
-            handleIndirectProbeReply(number, node, silenceMilliseconds: silence, at: now)
+            confirmOrClearSuspicion(number, node, silenceMilliseconds: silence, at: now)
         }
     }
 
     /// Monitors the members that are believed to announce addresses but have sent nothing yet: one may fail before
     /// its first heartbeat.
-    private mutating func monitorAddressOwners(at now: Instant) {
+    private mutating func monitorOwnersNotYetHeardFrom(at now: Instant) {
         for (name, peer) in peers where peer.awaitsFirstHeartbeat && !isKnownAddressOwner(name) { peers[name] = nil }
         for (name, instance) in members where peers[name] == nil && isKnownAddressOwner(name) {
             peers[name] = Peer(instance: instance, former: unknownSenders[name], at: now)
@@ -259,7 +259,9 @@ public struct FailureDetector: Sendable {
 
     /// Handles a packet of a node that the gossip does not call alive. After a network failure the gossip may not have
     /// reached this node again yet, and the sender's addresses are not free.
-    private mutating func handleUnknownSender(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
+    private mutating func recordAndReportUnknownSender(
+        _ packet: Packet, at now: Instant, _ directives: inout [Directive]
+    ) {
         let sender = packet.sender
         droppedCount += 1
         guard unknownSenders[sender]?.isReplay(packet) != true else {
@@ -366,7 +368,7 @@ public struct FailureDetector: Sendable {
     }
 
     /// Handles another node's reply to a probe about `node`, even if it is late.
-    private mutating func handleIndirectProbeReply(
+    private mutating func confirmOrClearSuspicion(
         _ number: UInt32, _ node: String, silenceMilliseconds: UInt32, at now: Instant
     ) {
         guard var peer = peers[node], var round = peer.probeRound, round.includesProbeNumber(number) else { return }

@@ -23,7 +23,7 @@ enum CleanupCommand {
             configuration = Configuration(hostname: "")
         }
         do {
-            return try Cleanup.run(configuration) ? ExitStatus.done : ExitStatus.failed
+            return try Cleanup.removeTablesAddressesAndForwards(configuration) ? ExitStatus.done : ExitStatus.failed
         } catch {
             var text = "\(error)"
             if case .alreadyRunning = error { text = "the daemon is running: stop it with `sudo systemctl stop lbd`" }

@@ -61,7 +61,7 @@ struct PoolsReport {
     /// A repository may have several clusters, so it is enough that the Service fits one configuration.
     private mutating func check(_ placed: PlacedService) {
         guard errorCount == 0 else { return }
-        let objections: [[String]] = valid.filter { !$0.pools.isEmpty }.map { placed.objections(to: $0) }
+        let objections: [[String]] = valid.filter { !$0.pools.isEmpty }.map { placed.requestProblems(with: $0) }
         for objection in objections.min(by: { $0.count < $1.count }) ?? [] { warn(placed.warning(objection)) }
     }
 

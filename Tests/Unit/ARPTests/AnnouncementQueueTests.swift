@@ -7,7 +7,7 @@ import Wire
     @Test func everyAddressIsAnnouncedHoweverOftenTheRoundsRestart() {
         let addresses = (0..<500).map { IPAddress.v4(IPv4Address(rawValue: 0x0A00_0000 + $0)) }
         var announcements = AnnouncementQueue()
-        for address in addresses { announcements.add(address, at: .zero) }
+        for address in addresses { announcements.scheduleFirstRound(for: address, at: .zero) }
         var rng = PRNG(seed: 1)
         var announced: Set<IPAddress> = []
         for step in 1...50 {

@@ -76,7 +76,7 @@ private let table: [String: [UInt8]] = {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let hosts = ["192.168.2.50", "fd00:2::50"].compactMap { IPAddress($0) }
         let sent = zip(Self.addresses, hosts).flatMap { address, host in
-            Frame.unicastUpdate(
+            Frame.unicastUpdateFrames(
                 to: Client(Client.ID(of: address, host: host), at: asker, heardAt: .zero, belief: .zero, toldAt: .zero),
                 withMAC: Self.own)
         }

@@ -46,7 +46,8 @@ import Wire
         // Eviction visits eight entries per client, whether the address is shared or not.
         #expect(clients.visitCount <= 9 * Int(Self.count))
         #expect(
-            clients.all(at: driver.now).count <= ClientTable.limit && clients.macIndexCount <= 2 * ClientTable.limit)
+            clients.unexpiredClients(at: driver.now).count <= ClientTable.limit
+                && clients.macIndexCount <= 2 * ClientTable.limit)
     }
 
     @Test func aHostThatKeepsAskingKeepsItsShareNode() {

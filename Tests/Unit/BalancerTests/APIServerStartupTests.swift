@@ -31,7 +31,8 @@ import Wire
         var rig = rig(refusedWith: status)
         rig.pass(.seconds(90))
         #expect(!advisesEnrolling(rig) && rig.node.problems.first?.hasSuffix(Remedy.patience) == true)
-        #expect(rig.node.api.isReadRefused(.configMap, at: rig.now) == (status == 403), "only the report waits")
+        #expect(
+            rig.node.api.isReadPersistentlyRefused(.configMap, at: rig.now) == (status == 403), "only the report waits")
         rig.sync()
         rig.pass(.seconds(60))
         #expect(rig.node.problems.isEmpty && !rig.records.contains(.readRefused))

@@ -120,10 +120,11 @@ import Wire
     @Test func aDelayedFailoverRenewsTheGraceTimeButDoesNotWaitAgain() {
         var handovers = Handovers()
         let address = IPAddress(.ipv4, rawValue: 1)
-        #expect(handovers.startResetProtection(for: address, from: "pi2", at: .zero) != nil)
+        #expect(handovers.queueOrAwaitTCPResetProtection(for: address, from: "pi2", at: .zero) != nil)
         _ = handovers.drainFetchRequests()
         #expect(
-            handovers.startResetProtection(for: address, from: "pi2", at: Instant.zero.advanced(by: .seconds(2))) == nil
+            handovers.queueOrAwaitTCPResetProtection(
+                for: address, from: "pi2", at: Instant.zero.advanced(by: .seconds(2))) == nil
         )
         #expect(handovers.drainFetchRequests().map(\.addresses) == [[address]])
     }
@@ -131,7 +132,9 @@ import Wire
     @Test func addressesBeyondTheLimitFailOverWithoutWaiting() {
         var handovers = Handovers()
         let addresses = (1...1_500).map { IPAddress(.ipv4, rawValue: UInt128($0)) }
-        let waiting = addresses.filter { handovers.startResetProtection(for: $0, from: "pi2", at: .zero) != nil }
+        let waiting = addresses.filter {
+            handovers.queueOrAwaitTCPResetProtection(for: $0, from: "pi2", at: .zero) != nil
+        }
         #expect(waiting.count == 1_000)
         #expect(handovers.drainFetchRequests().map(\.addresses) == [waiting])
     }

@@ -249,14 +249,14 @@ import Wire
         let logged = [0, 50, 100, 161].map { minutes in
             let now = Instant.zero.advanced(by: .seconds(60 * minutes))
             faults.expireConflicts(at: now)
-            return faults.insert(.conflict("a host"), at: now)
+            return faults.recordAndCheckIfNew(.conflict("a host"), at: now)
         }
         #expect(logged == [true, false, false, true])
     }
 
     @Test func theLoggedFaultsHaveALimit() {
         var faults = ReportedFaults()
-        let logged = (0..<5_000).count { faults.insert(.conflict("host \($0)"), at: .zero) }
+        let logged = (0..<5_000).count { faults.recordAndCheckIfNew(.conflict("host \($0)"), at: .zero) }
         #expect(logged == 1_024)
     }
 

@@ -64,17 +64,17 @@ import Wire
         var refusals = APIRefusals(Settings(nodeName: "pi1", installationID: "a"))
         for errand in [RequestPurpose.event, .controllerLease, .secret, .resourceStatus(of: nil), .status(.named("a"))]
         {
-            refusals.recordWriteResult(errand, .forbidden(message: "no"), at: .zero)
+            refusals.recordOrClearWriteRefusal(errand, .forbidden(message: "no"), at: .zero)
         }
         refusals.clearReadRefusal(of: .node, at: .zero)
-        refusals.recordWriteResult(.nodeLease, .done(nil), at: .zero)
+        refusals.recordOrClearWriteRefusal(.nodeLease, .done(nil), at: .zero)
         #expect(refusals.nextDeadline != nil, "these were never refused")
         if isRead {
             refusals.recordReadForbidden(.node, message: "no", at: .zero)
             refusals.clearReadRefusal(of: .node, at: .zero)
         } else {
-            refusals.recordWriteResult(.nodeLease, .forbidden(message: "no"), at: .zero)
-            refusals.recordWriteResult(.nodeLease, .done(nil), at: .zero)
+            refusals.recordOrClearWriteRefusal(.nodeLease, .forbidden(message: "no"), at: .zero)
+            refusals.recordOrClearWriteRefusal(.nodeLease, .done(nil), at: .zero)
         }
         #expect(refusals.nextDeadline == nil)
     }

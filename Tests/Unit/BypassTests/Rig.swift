@@ -30,9 +30,9 @@ struct Rig: Clocked {
     var isCutOff = false {
         didSet {
             if isCutOff {
-                _ = hosts.isolation.handleAllPeersLost()
+                _ = hosts.isolation.beginCheckAndBlockTakeover()
             } else {
-                _ = hosts.isolation.handlePeerReachable(at: now)
+                _ = hosts.isolation.transitionToPeersReachable(at: now)
             }
             judgeHosts()
         }
@@ -131,15 +131,15 @@ struct Rig: Clocked {
             case .resolve(let address):
                 let answers = isHostUp ? links : []
                 for link in answers {
-                    after(1) { $0.hosts.handleResolverReport(.answered(address, by: link), at: $0.now) }
+                    after(1) { $0.hosts.recordNeighborProbeResult(.answered(address, by: link), at: $0.now) }
                 }
                 after(isHostUp ? 100 : 300) {
-                    $0.hosts.handleResolverReport(.ended(address, answers: answers), at: $0.now)
+                    $0.hosts.recordNeighborProbeResult(.ended(address, answers: answers), at: $0.now)
                 }
             case .connect(let address):
                 let outcome = outcome(at: address)
                 after(outcome == .failed ? 500 : 1) {
-                    $0.hosts.handleConnectOutcome(outcome, from: address, at: $0.now)
+                    $0.hosts.recordTCPProbeResult(outcome, from: address, at: $0.now)
                 }
             case .resynchronize: break
             }

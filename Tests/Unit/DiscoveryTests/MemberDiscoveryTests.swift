@@ -37,43 +37,45 @@ import Wire
 
     @Test func aJoinIsSentOnlyWhenTheSeedsChange() {
         var rendezvous = rendezvous()
-        #expect(rendezvous.makeJoinEvent() == .join([]))
-        #expect(rendezvous.handleClusterChange(node("b", at: "10.0.0.2")) == .join([b]))
-        #expect(rendezvous.handleClusterChange(node("b", at: "10.0.0.2")) == nil)
-        #expect(rendezvous.handleClusterChange(node("a", at: "10.0.0.1")) == nil, "this node does not look for itself")
-        #expect(rendezvous.handleGossipReport(.changed(daemon("b", b)), at: .zero) == .join([]), "it is found")
+        #expect(rendezvous.refreshSeedsAndMakeJoinEvent() == .join([]))
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: node("b", at: "10.0.0.2")) == .join([b]))
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: node("b", at: "10.0.0.2")) == nil)
+        #expect(
+            rendezvous.recordPeerAddresses(fromClusterChange: node("a", at: "10.0.0.1")) == nil,
+            "this node does not look for itself")
+        #expect(rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero) == .join([]), "it is found")
         #expect(rendezvous.recordSenderAddress("c", at: c) == .join([c]))
         #expect(rendezvous.recordSenderAddress("c", at: c) == nil)
-        #expect(rendezvous.makeJoinEvent() == .join([c]), "a new port is told all")
+        #expect(rendezvous.refreshSeedsAndMakeJoinEvent() == .join([c]), "a new port is told all")
     }
 
     /// A speaker only looks for other speakers, and would take every address.
     @Test func aSpeakerThatStartsIsContactedAtOnce() {
         var rendezvous = rendezvous()
-        _ = rendezvous.handleClusterChange(node("b", at: "10.0.0.2"))
+        _ = rendezvous.recordPeerAddresses(fromClusterChange: node("b", at: "10.0.0.2"))
         let metadata = ObjectMeta(key: ObjectKey(namespace: "metallb-system", name: "speaker"))
         var pod = Pod(metadata: metadata, nodeName: "b", phase: "Pending", component: .speaker)
-        #expect(rendezvous.handleClusterChange(.upserted(.pod(pod))) == nil)
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: .upserted(.pod(pod))) == nil)
         pod.phase = "Running"
-        #expect(rendezvous.handleClusterChange(.upserted(.pod(pod))) == .received([], from: b))
-        #expect(rendezvous.handleClusterChange(.upserted(.pod(pod))) == nil, "once")
-        _ = rendezvous.handleClusterChange(.deleted(.pod, metadata.key))
-        #expect(rendezvous.handleClusterChange(.upserted(.pod(pod))) == .received([], from: b))
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: .upserted(.pod(pod))) == .received([], from: b))
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: .upserted(.pod(pod))) == nil, "once")
+        _ = rendezvous.recordPeerAddresses(fromClusterChange: .deleted(.pod, metadata.key))
+        #expect(rendezvous.recordPeerAddresses(fromClusterChange: .upserted(.pod(pod))) == .received([], from: b))
     }
 
     @Test func aNewPortGetsTheCachedGossipState() {
         var rendezvous = rendezvous()
-        #expect(rendezvous.initialGossipEvents() == [.userState([])])
+        #expect(rendezvous.ownMetadataAndStateEvents() == [.userState([])])
         rendezvous.cacheOwnGossipState(from: .metadata([1]))
         rendezvous.cacheOwnGossipState(from: .userState([2]))
         rendezvous.cacheOwnGossipState(from: .leave)
-        #expect(rendezvous.initialGossipEvents() == [.metadata([1]), .userState([2])])
+        #expect(rendezvous.ownMetadataAndStateEvents() == [.metadata([1]), .userState([2])])
     }
 
     @Test func heartbeatsGoByMulticastWhereThatReachesAll() {
         var rendezvous = rendezvous()
-        _ = rendezvous.handleGossipReport(.changed(daemon("b", b)), at: .zero)
-        rendezvous.updateInterfaces([link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isWireless: true)])
+        _ = rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero)
+        rendezvous.recordOwnAddressesAndLinks([link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isWireless: true)])
         rendezvous.heartbeatInterfaces = [1]
         #expect(rendezvous.destinations(for: .network, at: .zero) == [.links([1])])
         #expect(rendezvous.destinations(for: .unreached("b"), at: .zero) == [.member(b)])
@@ -85,16 +87,16 @@ import Wire
     /// The multicast group is an IPv4 address.
     @Test func heartbeatsGoByUnicastWhereMembersMayHaveOnlyIPv6() {
         var rendezvous = rendezvous([.ipv4, .ipv6])
-        _ = rendezvous.handleGossipReport(.changed(daemon("b", b)), at: .zero)
-        rendezvous.updateInterfaces([link(1, "10.0.0.1/24", "fd00::1/64")])
+        _ = rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero)
+        rendezvous.recordOwnAddressesAndLinks([link(1, "10.0.0.1/24", "fd00::1/64")])
         rendezvous.heartbeatInterfaces = [1]
         #expect(rendezvous.destinations(for: .network, at: .zero) == [.links([]), .member(b)])
     }
 
     @Test func messagesGoToOneOrToAll() {
         var rendezvous = rendezvous()
-        _ = rendezvous.handleGossipReport(.changed(daemon("b", b)), at: .zero)
-        _ = rendezvous.handleGossipReport(.changed(daemon("c", c)), at: .zero)
+        _ = rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero)
+        _ = rendezvous.recordMemberChange(.changed(daemon("c", c)), at: .zero)
         #expect(rendezvous.destinations(for: .group, at: .zero) == [.member(b), .member(c)])
         #expect(rendezvous.destinations(for: .member("c"), at: .zero) == [.member(c)])
         #expect(rendezvous.destinations(for: .member("d"), at: .zero) == [])
@@ -103,11 +105,11 @@ import Wire
     /// Also one that joins later; MetalLB's speakers know no clients.
     @Test func eachDaemonIsAskedForItsClientsOnce() {
         var rendezvous = rendezvous()
-        _ = rendezvous.handleGossipReport(.changed(daemon("b", b)), at: .zero)
+        _ = rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero)
         #expect(rendezvous.drainDaemonsToAskForClients() == [b])
-        _ = rendezvous.handleGossipReport(.changed(daemon("c", c)), at: .zero)
+        _ = rendezvous.recordMemberChange(.changed(daemon("c", c)), at: .zero)
         let speaker = SocketAddress(.v4(IPv4Address(rawValue: 0x0A00_0004)), port: 7946)
-        _ = rendezvous.handleGossipReport(
+        _ = rendezvous.recordMemberChange(
             .changed(Member(name: "d", address: speaker, metadata: [], status: .alive)), at: .zero)
         #expect(rendezvous.drainDaemonsToAskForClients() == [c])
         #expect(rendezvous.drainDaemonsToAskForClients() == [])
@@ -115,7 +117,9 @@ import Wire
 
     @Test func heartbeatsAreReceivedOnUsableLinksOnly() {
         var rendezvous = rendezvous()
-        rendezvous.updateInterfaces([link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isExcluded: true), link(3)])
+        rendezvous.recordOwnAddressesAndLinks([
+            link(1, "10.0.0.1/24"), link(2, "10.0.1.1/24", isExcluded: true), link(3),
+        ])
         #expect(rendezvous.multicastInterfaces == [1])
         #expect(rendezvous.ownAddresses.map(\.description).sorted() == ["10.0.0.1", "10.0.1.1"])
     }
@@ -125,10 +129,10 @@ import Wire
         var rendezvous = rendezvous()
         var lease = Lease(metadata: ObjectMeta(key: ObjectKey(namespace: "kube-system", name: "lbd-node-b")))
         lease.addresses = "10.0.5.2/24,new,10.0.6.2/24"
-        _ = rendezvous.handleClusterChange(.upserted(.lease(lease)))
+        _ = rendezvous.recordPeerAddresses(fromClusterChange: .upserted(.lease(lease)))
         #expect(rendezvous.hosts.contains(try #require(IPAddress("10.0.6.2"))))
         #expect(!rendezvous.hosts.contains(try #require(IPAddress("10.0.6.3"))))
-        _ = rendezvous.handleClusterChange(.deleted(.lease, lease.metadata.key))
+        _ = rendezvous.recordPeerAddresses(fromClusterChange: .deleted(.lease, lease.metadata.key))
         #expect(!rendezvous.hosts.contains(try #require(IPAddress("10.0.6.2"))))
     }
 }

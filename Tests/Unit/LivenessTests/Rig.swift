@@ -39,7 +39,7 @@ struct Rig: Clocked {
 
     /// Stops pi2's heartbeats; the probe round ends without a reply.
     mutating func loseHeartbeats() {
-        hosts.handleOverdueHeartbeats(of: "pi2", at: now)
+        hosts.scheduleProbesForLateHeartbeats(of: "pi2", at: now)
         runProbes()
         pass(.milliseconds(25))
         var new = evidence
@@ -56,7 +56,7 @@ struct Rig: Clocked {
     mutating func pass(_ duration: Duration) {
         pass(duration) { rig in
             for each in rig.reports where each.at <= rig.now {
-                rig.hosts.handleResolverReport(each.report, at: rig.now)
+                rig.hosts.recordNeighborProbeResult(each.report, at: rig.now)
             }
             rig.reports.removeAll { [now = rig.now] in $0.at <= now }
             rig.runProbes()
@@ -78,8 +78,8 @@ struct Rig: Clocked {
     private mutating func runProbes() {
         let new = hosts.probeAndUpdateStates(at: now, slices: EndpointSlices())
         directives += new
-        for case .connect(let address) in new { hosts.handleConnectOutcome(.failed, from: address, at: now) }
-        if hosts.isDue(at: now) { runProbes() }
+        for case .connect(let address) in new { hosts.recordTCPProbeResult(.failed, from: address, at: now) }
+        if hosts.hasNewInputOrDueTimer(at: now) { runProbes() }
         for case .resolve(let address) in new where !reports.contains(where: { $0.report.question == address }) {
             let senders = address != gateway ? links : hasGateway ? [MACAddress(rawValue: 0x0200_0000_00FF)] : []
             reports += senders.map { (now.advanced(by: .milliseconds(1)), .answered(address, by: $0)) }

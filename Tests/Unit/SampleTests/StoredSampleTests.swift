@@ -86,7 +86,7 @@ import Wire
                 expected.leases.clusterID = try #require(services["kubernetes"]).metadata.uid
             }
             #expect(state.saved == expected && state.tables["names"] ?? [:] == names)
-            try expectJSON(state.encode(expected), contains: release.bytes("state/saved.json"))
+            try expectJSON(state.encodeSavedState(expected), contains: release.bytes("state/saved.json"))
 
             #expect(try state.gossip.secrets == [release.secret()])
             let peers = state.gossip.peers.mapValues(\.description)
@@ -124,7 +124,7 @@ import Wire
             #expect(handover.routed?.labels["kubernetes.io/hostname"] == "gooseberry")
             #expect(handover.watches.keys.map(\.description) == (release.isAtLeast("0.2") ? ["192.168.2.1"] : []))
             #expect(handover.shares.values.map(\.carriers.count) == (release.isAtLeast("0.3") ? [3] : []))
-            try expectJSON(RuntimeFolder.encode(handover), contains: release.bytes("run/inheritance.json"))
+            try expectJSON(RuntimeFolder.encodeHandover(handover), contains: release.bytes("run/inheritance.json"))
         }
     }
 

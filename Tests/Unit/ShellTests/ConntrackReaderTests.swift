@@ -20,24 +20,24 @@ import Wire
 
     @Test func onlyAConnectionThatEndedAWhileAgoIsOver() {
         for state in UInt8(0)...9 {
-            #expect(ConntrackReader.sender(of: entry(state: state, timeout: 5)).isActive == (state != 7))
+            #expect(ConntrackReader.clientActivity(of: entry(state: state, timeout: 5)).isActive == (state != 7))
         }
-        #expect(ConntrackReader.sender(of: entry(state: 7, timeout: 115)).isActive)
-        #expect(ConntrackReader.sender(of: entry(TrackedConnection.udp, state: 0, timeout: 1)).isActive)
+        #expect(ConntrackReader.clientActivity(of: entry(state: 7, timeout: 115)).isActive)
+        #expect(ConntrackReader.clientActivity(of: entry(TrackedConnection.udp, state: 0, timeout: 1)).isActive)
     }
 
     @Test func oneOpenConnectionMakesASenderActive() {
         let (open, over) = (entry(state: 3, timeout: 86_400), entry(state: 7, timeout: 5, server: 2))
-        #expect(!ConntrackReader.sender(of: over).isTranslated)
-        let sender = ConntrackReader.sender(of: over, adding: ConntrackReader.sender(of: open))
+        #expect(!ConntrackReader.clientActivity(of: over).isTranslated)
+        let sender = ConntrackReader.clientActivity(of: over, mergedWith: ConntrackReader.clientActivity(of: open))
         #expect(sender.isActive && sender.isTranslated)
     }
 
     @Test func onlyAHostOnAnotherLinkOfTheNodeIsLocal() {
-        #expect(ConntrackReader.path(by: nil, uplinks: [2]) == .direct)
-        #expect(ConntrackReader.path(by: NextHop(interfaceIndex: 2), uplinks: [2]) == .direct)
-        #expect(ConntrackReader.path(by: NextHop(interfaceIndex: 5), uplinks: [2]) == .local)
+        #expect(ConntrackReader.classifyClientPath(nextHop: nil, uplinks: [2]) == .direct)
+        #expect(ConntrackReader.classifyClientPath(nextHop: NextHop(interfaceIndex: 2), uplinks: [2]) == .direct)
+        #expect(ConntrackReader.classifyClientPath(nextHop: NextHop(interfaceIndex: 5), uplinks: [2]) == .local)
         let hop = NextHop(interfaceIndex: 5, gateway: Self.router)
-        #expect(ConntrackReader.path(by: hop, uplinks: [2]) == .router(Self.router))
+        #expect(ConntrackReader.classifyClientPath(nextHop: hop, uplinks: [2]) == .router(Self.router))
     }
 }

@@ -18,7 +18,7 @@ import Wire
         var lease = Lease(metadata: ObjectMeta(key: key))
         lease.addresses = text
         lease.renewTime = "\(seconds)"
-        return outsiders.applyClusterChange(.upserted(.lease(lease)), at: at(seconds))
+        return outsiders.recordChangeAndUnblockHosts(.upserted(.lease(lease)), at: at(seconds))
     }
 
     private func blockingOtherHost() -> ForeignHosts {
@@ -39,7 +39,7 @@ import Wire
         #expect(outsiders.isBlocked(other, at: at(1)))
         renew(&outsiders, at: 10)
         outsiders.recordNodeNameClaim("b", daemon: 8, at: other, now: at(11))
-        _ = outsiders.applyClusterChange(.deleted(.lease, key), at: at(12))
+        _ = outsiders.recordChangeAndUnblockHosts(.deleted(.lease, key), at: at(12))
         #expect(outsiders.isBlocked(other, at: at(1_000)))
         #expect(ForeignHosts(kept: outsiders.kept).isBlocked(other, at: .zero))
     }
@@ -60,7 +60,7 @@ import Wire
         #expect(!outsiders.isBlocked(other, at: .zero))
         outsiders = blockingOtherHost()
         let node = Node(metadata: ObjectMeta(key: ObjectKey(namespace: "", name: "b")), internalAddresses: [other])
-        #expect(outsiders.applyClusterChange(.upserted(.node(node)), at: at(2)) == [other: "b"])
+        #expect(outsiders.recordChangeAndUnblockHosts(.upserted(.node(node)), at: at(2)) == [other: "b"])
         outsiders.recordNodeNameClaim("b", daemon: nil, at: other, now: at(2))
         #expect(!outsiders.isBlocked(other, at: at(2)))
     }

@@ -38,15 +38,15 @@ import Wire
     @Test func twoFailuresInARowCount() {
         var pace = HealthCheckTiming()
         pace.isUrgent = true
-        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
-        let first = pace.recordResult(Self.failure, after: .milliseconds(1))
+        #expect(pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5)).news == Self.pass)
+        let first = pace.recordResultAndPlanNextCheck(Self.failure, after: .milliseconds(1))
         #expect(first.news == nil && first.pause == HealthCheckTiming.repeatPause)
-        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == nil, "one may be chance")
-        _ = pace.recordResult(Self.failure, after: .milliseconds(1))
-        let second = pace.recordResult(Self.failure, after: .milliseconds(1))
+        #expect(pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5)).news == nil, "one may be chance")
+        _ = pace.recordResultAndPlanNextCheck(Self.failure, after: .milliseconds(1))
+        let second = pace.recordResultAndPlanNextCheck(Self.failure, after: .milliseconds(1))
         #expect(second.news == Self.failure && second.pause == HealthCheckTiming.period - .milliseconds(1))
-        #expect(pace.recordResult(Self.failure, after: .milliseconds(1)).news == nil, "it is told once")
-        #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
+        #expect(pace.recordResultAndPlanNextCheck(Self.failure, after: .milliseconds(1)).news == nil, "it is told once")
+        #expect(pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5)).news == Self.pass)
     }
 
     /// A hung program is detected within a second of its first missing response.
@@ -56,9 +56,9 @@ import Wire
 
     @Test func aSlowProgramGetsMoreTime() {
         var pace = HealthCheckTiming()
-        for _ in 0..<20 { _ = pace.recordResult(Self.pass, after: .milliseconds(200)) }
+        for _ in 0..<20 { _ = pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(200)) }
         #expect(pace.timeout == .milliseconds(800))
-        for _ in 0..<40 { _ = pace.recordResult(Self.pass, after: .seconds(2)) }
+        for _ in 0..<40 { _ = pace.recordResultAndPlanNextCheck(Self.pass, after: .seconds(2)) }
         #expect(pace.timeout == HealthCheckTiming.timeoutBounds.most)
     }
 
@@ -67,24 +67,24 @@ import Wire
         var pace = HealthCheckTiming()
         pace.isUrgent = true
         let late = CheckResult(.fails, reason: "no answer within 350 ms")
-        _ = pace.recordResult(Self.pass, after: .milliseconds(5))
+        _ = pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5))
         var limits = [pace.timeout]
         for _ in 0..<4 {
-            for _ in 0..<2 { _ = pace.recordResult(late, after: pace.timeout, isLate: true) }
-            #expect(pace.recordResult(Self.pass, after: .milliseconds(5)).news == Self.pass)
+            for _ in 0..<2 { _ = pace.recordResultAndPlanNextCheck(late, after: pace.timeout, isLate: true) }
+            #expect(pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5)).news == Self.pass)
             limits.append(pace.timeout)
         }
         #expect(limits == [.milliseconds(350), .milliseconds(1_400), .milliseconds(5_600), .seconds(8), .seconds(8)])
         // A minute later it is forgotten, step by step.
-        for _ in 0..<450 { _ = pace.recordResult(Self.pass, after: .milliseconds(5)) }
+        for _ in 0..<450 { _ = pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5)) }
         #expect(pace.timeout == .milliseconds(350))
     }
 
     /// A crash is no sign that the timeout was too short.
     @Test func aCrashDoesNotRaiseTheTimeout() {
         var pace = HealthCheckTiming()
-        for _ in 0..<2 { _ = pace.recordResult(Self.failure, after: .milliseconds(1)) }
-        _ = pace.recordResult(Self.pass, after: .milliseconds(5))
+        for _ in 0..<2 { _ = pace.recordResultAndPlanNextCheck(Self.failure, after: .milliseconds(1)) }
+        _ = pace.recordResultAndPlanNextCheck(Self.pass, after: .milliseconds(5))
         #expect(pace.timeout == .milliseconds(350))
     }
 

@@ -42,8 +42,8 @@ import Wire
         }
         var answers: [String?] = []
         let joiner = try KubeconfigFetcher(loop: loop, socket: path) { answers.append($0) }
-        joiner.start(after: .zero)
-        joiner.start(after: .zero)
+        joiner.schedulePeriodicFetch(after: .zero)
+        joiner.schedulePeriodicFetch(after: .zero)
         while answers.isEmpty { try loop.turn() }
         #expect(answers == ["no"])
         withExtendedLifetime(source) {}

@@ -17,7 +17,7 @@ import Wire
         var peer = Peer(localASN: 1, peerASN: 2, address: .v4(IPv4Address(rawValue: 1)))
         peer.passwordSecret = "router"
         let peering = Peering(peer, node: "pi1", addresses: [])
-        passwords.setRequiredSecrets(["router"])
+        passwords.setAndFetchRequiredSecrets(["router"])
         #expect(asked == ["router"] && missing.isEmpty && passwords.addingPassword(to: peering) == nil)
 
         func secret(_ name: String, _ password: String?) -> Secret {
@@ -35,7 +35,7 @@ import Wire
         passwords.storePassword(from: secret("router", "b"))
         #expect(changes == 2 && passwords.addingPassword(to: peering)?.peer.password == "b")
 
-        passwords.setRequiredSecrets([])
+        passwords.setAndFetchRequiredSecrets([])
         #expect(passwords.addingPassword(to: peering) == nil)
     }
 }

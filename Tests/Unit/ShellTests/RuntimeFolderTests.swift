@@ -39,7 +39,7 @@ import Wire
 
     @Test(arguments: ["", "{}", "[1]", #"{"leftAtNanoseconds": "now", "claims": []}"#])
     func aMalformedHandoverIsRefused(text: String) {
-        #expect(RuntimeFolder.decode(Array(text.utf8)) == nil)
+        #expect(RuntimeFolder.decodeHandover(Array(text.utf8)) == nil)
     }
 
     @Test func anEntryThatMakesNoSenseIsLeftOut() {
@@ -47,6 +47,6 @@ import Wire
             {"leftAtNanoseconds": 5, "claims": [
             {"address": "192.168.2.300", "interfaceIndex": 2}, {"address": "192.168.2.128", "interfaceIndex": 2}]}
             """#
-        #expect(RuntimeFolder.decode(Array(text.utf8))?.claims.map(\.address.description) == ["192.168.2.128"])
+        #expect(RuntimeFolder.decodeHandover(Array(text.utf8))?.claims.map(\.address.description) == ["192.168.2.128"])
     }
 }

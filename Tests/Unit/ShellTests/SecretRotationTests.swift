@@ -38,14 +38,14 @@ extension SecretRotation {
         #expect(rotation.accepted == [Self.old, Self.new])
         #expect(rotation.kept == [Self.new, Self.old])
         #expect(rotation.nextDeadline == after(110))
-        rotation.advance(to: after(109))
+        rotation.promoteAndExpireSecrets(at: after(109))
         #expect(rotation.current == Self.old)
-        rotation.advance(to: after(110))
+        rotation.promoteAndExpireSecrets(at: after(110))
         #expect(rotation.accepted == [Self.new, Self.old])
         #expect(rotation.nextDeadline == after(710))
-        rotation.advance(to: after(709))
+        rotation.promoteAndExpireSecrets(at: after(709))
         #expect(rotation.accepted == [Self.new, Self.old])
-        rotation.advance(to: after(710))
+        rotation.promoteAndExpireSecrets(at: after(710))
         #expect(rotation.accepted == [Self.new])
         #expect(rotation.nextDeadline == nil)
     }
@@ -74,7 +74,7 @@ extension SecretRotation {
         rotation.beginRotation(to: Self.new, at: after(1))
         rotation.beginRotation(to: Self.old, at: after(2))
         #expect(rotation.accepted == [Self.old, Self.new])
-        rotation.advance(to: after(60))
+        rotation.promoteAndExpireSecrets(at: after(60))
         #expect(rotation.current == Self.old)
     }
 
@@ -82,10 +82,10 @@ extension SecretRotation {
         var rotation = SecretRotation(kept: [], at: .zero)
         rotation.beginRotation(to: Self.old, at: .zero)
         rotation.beginRotation(to: Self.new, at: after(1))
-        rotation.advance(to: after(20))
+        rotation.promoteAndExpireSecrets(at: after(20))
         rotation.beginRotation(to: Self.old, at: after(21))
         #expect(rotation.accepted == [Self.new, Self.old])
-        rotation.advance(to: after(40))
+        rotation.promoteAndExpireSecrets(at: after(40))
         #expect(rotation.accepted == [Self.old, Self.new])
     }
 

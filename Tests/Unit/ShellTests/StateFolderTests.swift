@@ -24,7 +24,7 @@ import Wire
         let keys = ["a", "b"].map { ObjectKey(namespace: "default", name: $0) }
         let kept = Saved(
             announced: ["uid": ["192.168.1.240"]], remembered: [addresses[0]: keys, addresses[1]: [keys[1]]])
-        #expect(try saved(folder([]).encode(kept)) == kept)
+        #expect(try saved(folder([]).encodeSavedState(kept)) == kept)
     }
 
     @Test func leasesAreKeptInATableOfTheirOwn() throws {
@@ -34,13 +34,13 @@ import Wire
         expected.leases = Saved.Leases(clusterID: "uid", holders: [try #require(IPAddress("192.168.1.60")): "key:dns"])
         let state = try folder(Array(text.utf8))
         #expect(state.saved == expected && state.tables.isEmpty)
-        #expect(try saved(state.encode(expected)) == expected)
+        #expect(try saved(state.encodeSavedState(expected)) == expected)
     }
 
     /// So a feature that is switched off for a while loses nothing.
     @Test func theTablesOfFeaturesSurviveASaveOfTheBalancer() throws {
         let first = try folder(Array(#"{"announced": {}, "names": {"web.local": ["192.168.1.240"]}}"#.utf8))
-        let second = try folder(first.encode(Saved(announced: ["uid": ["192.168.1.240"]])))
+        let second = try folder(first.encodeSavedState(Saved(announced: ["uid": ["192.168.1.240"]])))
         #expect(second.tables == ["names": ["web.local": ["192.168.1.240"]]])
         #expect(second.saved == Saved(announced: ["uid": ["192.168.1.240"]]))
     }

@@ -13,19 +13,23 @@ import Wire
 
     @Test func anUnknownSenderIsReportedOnceAndIsNoProblem() {
         var gossip = UnreadableGossip()
-        #expect(gossip.recordSenders([host(50)], isOfGroup: { _ in false }, at: time(10)) == [host(50)])
-        #expect(gossip.recordSenders([host(50), host(51)], isOfGroup: { _ in false }, at: time(20)) == [host(51)])
+        #expect(gossip.recordAndReturnNewSenders([host(50)], isOfGroup: { _ in false }, at: time(10)) == [host(50)])
+        #expect(
+            gossip.recordAndReturnNewSenders([host(50), host(51)], isOfGroup: { _ in false }, at: time(20)) == [
+                host(51)
+            ])
         #expect(gossip.member == nil && gossip.unknownSenders == [host(50), host(51)])
         let many = (60..<100).map { host($0) }
-        #expect(gossip.recordSenders(many, isOfGroup: { _ in false }, at: time(30)).count == 14)
+        #expect(gossip.recordAndReturnNewSenders(many, isOfGroup: { _ in false }, at: time(30)).count == 14)
     }
 
     /// The sender may be switched off for good, and others may come.
     @Test func anUnknownSenderThatHasStoppedIsForgotten() {
         var gossip = UnreadableGossip()
-        _ = gossip.recordSenders((50..<66).map { host($0) }, isOfGroup: { _ in false }, at: time(10))
-        #expect(gossip.recordSenders([host(50), host(70)], isOfGroup: { _ in false }, at: time(3600)).isEmpty)
-        #expect(gossip.recordSenders([host(70)], isOfGroup: { _ in false }, at: time(3610)) == [host(70)])
+        _ = gossip.recordAndReturnNewSenders((50..<66).map { host($0) }, isOfGroup: { _ in false }, at: time(10))
+        #expect(
+            gossip.recordAndReturnNewSenders([host(50), host(70)], isOfGroup: { _ in false }, at: time(3600)).isEmpty)
+        #expect(gossip.recordAndReturnNewSenders([host(70)], isOfGroup: { _ in false }, at: time(3610)) == [host(70)])
         #expect(gossip.unknownSenders == [host(50), host(70)])
     }
 
@@ -34,19 +38,19 @@ import Wire
         var gossip = UnreadableGossip()
         let node = host(12)
         let isNode = { (host: IPAddress) in host == node }
-        #expect(gossip.recordSenders([host(12), host(50)], isOfGroup: isNode, at: time(10)) == [host(50)])
+        #expect(gossip.recordAndReturnNewSenders([host(12), host(50)], isOfGroup: isNode, at: time(10)) == [host(50)])
         #expect(gossip.member == host(12))
-        _ = gossip.recordSenders([host(50)], isOfGroup: isNode, at: time(69))
+        _ = gossip.recordAndReturnNewSenders([host(50)], isOfGroup: isNode, at: time(69))
         #expect(gossip.member == host(12))
-        _ = gossip.recordSenders([host(50)], isOfGroup: isNode, at: time(70))
+        _ = gossip.recordAndReturnNewSenders([host(50)], isOfGroup: isNode, at: time(70))
         #expect(gossip.member == nil)
     }
 
     /// The API server may tell later which hosts are nodes.
     @Test func anUnknownSenderThatTurnsOutToBeANodeIsAProblem() {
         var gossip = UnreadableGossip()
-        _ = gossip.recordSenders([host(12)], isOfGroup: { _ in false }, at: time(10))
-        #expect(gossip.recordSenders([host(12)], isOfGroup: { _ in true }, at: time(20)).isEmpty)
+        _ = gossip.recordAndReturnNewSenders([host(12)], isOfGroup: { _ in false }, at: time(10))
+        #expect(gossip.recordAndReturnNewSenders([host(12)], isOfGroup: { _ in true }, at: time(20)).isEmpty)
         #expect(gossip.member == host(12) && gossip.unknownSenders.isEmpty)
     }
 

@@ -58,7 +58,7 @@ struct AddressBook {
     func assignees(of address: IPAddress) -> [ObjectKey] { assigneesByAddress[address] ?? [] }
 
     /// Records the addresses of the Service `key` in `version`. Returns those that it released or shares differently.
-    mutating func updateService(
+    mutating func recordServiceAddresses(
         _ key: ObjectKey, held: [IPAddress], sharing: Sharing, version: ObjectMeta.Version?, finalizers: [String],
         at now: Instant
     ) -> [IPAddress] {
@@ -171,13 +171,13 @@ struct AddressBook {
     /// Recomputes the assignable ranges, and resets their search cursors.
     private mutating func rebuildAssignableRanges() {
         assignableRanges = pools.pools.map { pool in
-            pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.coveredParts)
+            pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.overlappingParts)
         }
         cursors = assignableRanges.map { $0.map(\.first.rawValue) }
     }
 
     /// Whether a node can announce addresses of `family` of the pool at `index`.
-    func isInNodeSubnet(poolAt index: Int, of family: AddressFamily) -> Bool {
+    func hasAssignableRange(inPoolAt index: Int, of family: AddressFamily) -> Bool {
         assignableRanges[index].contains { $0.family == family }
     }
 
@@ -227,7 +227,7 @@ struct AddressBook {
     }
 
     /// The free addresses of `family` in the pool at `index` that are in the history, the longest unused first.
-    func freePreviousAddresses(inPoolAt index: Int, of family: AddressFamily) -> [IPAddress] {
+    func freeAddressesInHistory(inPoolAt index: Int, of family: AddressFamily) -> [IPAddress] {
         history.longestUnused.filter { $0.family == family && isAssignable($0, fromPoolAt: index) }
     }
 

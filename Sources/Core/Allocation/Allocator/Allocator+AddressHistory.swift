@@ -40,21 +40,21 @@ extension Allocator {
     }
 
     /// Merges the history that is stored in `lease`, unless this node is the leader.
-    mutating func loadAddressHistory(from lease: Lease, at now: Instant) {
+    mutating func mergeStoredAddressHistory(from lease: Lease, at now: Instant) {
         guard let text = historyLease.updateCachedLease(lease), !isLeader else { return }
         book.mergeHistory(AddressHistory.parseEntries(from: text))
         historyLease.scheduleWrite(at: now)
     }
 
     mutating func clearAddressHistory() {
-        historyLease.handleLeaseDeleted()
+        historyLease.clearCacheAndCancelWrite()
         book.clearHistory()
         conflictDetection.needsProbeSelection = true
     }
 
     /// Ages the history and, on the leader, writes it to its Lease, each when it is due.
     mutating func ageAndSaveAddressHistory(through outbox: inout Outbox, in turn: inout Turn) {
-        if historyLease.popDueAgeing(at: turn.now), !book.history.all.isEmpty {
+        if historyLease.advanceAgeingTimerIfDue(at: turn.now), !book.history.all.isEmpty {
             book.ageHistory(byHours: AddressHistoryLease.ageingHours)
             historyLease.scheduleWrite(at: turn.now)
         }

@@ -13,7 +13,7 @@ extension Allocator {
         var unproven: [IPAddress] = []
         for address in request.addresses where !kept.contains(address) {
             do throws(AllocationFailure) {
-                try checkAssignable(address, for: request, of: key)
+                try throwUnlessAssignable(address, for: request, of: key)
             } catch {
                 guard case .awaitingProbe = error else { throw error }
                 unproven.append(address)
@@ -65,7 +65,7 @@ extension Allocator {
                 case .noNetwork: networkless = networkless ?? error
                 case .outOfReach: outOfReach = outOfReach ?? error
                 case .exhausted(_, _, let reasons):
-                    let hasAll = request.families.allSatisfy { book.isInNodeSubnet(poolAt: index, of: $0) }
+                    let hasAll = request.families.allSatisfy { book.hasAssignableRange(inPoolAt: index, of: $0) }
                     isReached = isReached || hasAll
                     if reasons.isEmpty { isFull = isFull || hasAll } else { unusable = unusable ?? error }
                 default: break
@@ -123,7 +123,7 @@ extension Allocator {
                 throw .noNetwork(pool.name, hosts)
             }
             if let range = pool.ranges.first(where: { range in
-                lacking.contains(range.family) && !book.isInNodeSubnet(poolAt: index, of: range.family)
+                lacking.contains(range.family) && !book.hasAssignableRange(inPoolAt: index, of: range.family)
             }) {
                 throw .outOfReach(range.description, pool: pool.name)
             }
@@ -157,7 +157,8 @@ extension Allocator {
     }
 
     /// Throws unless the Service `key` may have `address`.
-    func checkAssignable(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) {
+    func throwUnlessAssignable(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure)
+    {
         if let hosts = pools.hostRangeIfDeprecated(for: address) { throw .otherNetwork(address, hosts) }
         let pool: Pool = try request.pool(for: address, in: pools)
         guard request.mayUse(pool) else { throw .notForService(pool.name) }
@@ -195,7 +196,7 @@ extension Allocator {
                 others.allSatisfy({ $0.family != address.family && pool.contains($0) })
             else { continue }
             do throws(AllocationFailure) {
-                try checkAssignable(address, for: request, of: key)
+                try throwUnlessAssignable(address, for: request, of: key)
                 found.append(address)
             } catch {
                 if error.isTransient { throw error }
@@ -245,7 +246,7 @@ extension Allocator {
         }
         let shared = book.sharableAddresses(for: key, sharing: request.sharing)
             .filter { $0.family == family && pool.contains($0) && !pool.isDeprecatedAddress($0) }
-            .filter { (try? checkAssignable($0, for: request, of: key)) != nil }
+            .filter { (try? throwUnlessAssignable($0, for: request, of: key)) != nil }
             .min { place($0) < place($1) }
         if let shared { return .found(shared) }
         if pool.isLeased, family == .ipv4 {
@@ -261,7 +262,7 @@ extension Allocator {
         }
         if let free { return .found(free) }
         if let address = unproven.first, avoidsPreviousAddresses { return .unproven(address) }
-        if let address = book.freePreviousAddresses(inPoolAt: index, of: family).first(where: isUsable) {
+        if let address = book.freeAddressesInHistory(inPoolAt: index, of: family).first(where: isUsable) {
             return .found(address)
         }
         return unproven.first.map(SearchResult.unproven) ?? forwarded.map(SearchResult.forwarded) ?? .nothing

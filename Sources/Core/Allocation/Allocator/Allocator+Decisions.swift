@@ -7,14 +7,14 @@ extension Allocator {
     private static let probeWaiterLimit = 16
 
     /// Reconciles the queued Services, up to the limits per turn and of status writes under way.
-    mutating func assignAddresses(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        if renumbering.popDueReview(at: turn.now) { enqueueAllServices(of: cluster) }
-        retryDisputedStatuses(of: cluster, in: &turn)
+    mutating func reconcileQueueAndStartSwaps(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        if renumbering.popDueLostNetworkRecheck(at: turn.now) { enqueueAllServices(of: cluster) }
+        requeueDueDisputedServices(of: cluster, in: &turn)
         var allowance = pacer.itemBudget(at: turn.now)
         reconcileQueuedServices(of: cluster, allowance: &allowance, through: &outbox, in: &turn)
         if allowance > 0 { planAndStartSwaps(of: cluster, through: &outbox, in: &turn) }
         reconcileQueuedServices(of: cluster, allowance: &allowance, through: &outbox, in: &turn)
-        pacer.endTurn(yields: allowance == 0, at: turn.now)
+        pacer.endBatch(pausing: allowance == 0, at: turn.now)
     }
 
     private mutating func reconcileQueuedServices(
@@ -25,7 +25,7 @@ extension Allocator {
             allowance -= 1
             guard let service = cluster.services[key], assignments.pending[key] == nil else { continue }
             reconcileService(service, in: &turn)
-            updateAddressReusePolicy()
+            allowAddressReuseIfProbeBacklog()
             sendPendingStatus(of: service, through: &outbox, in: &turn)
         }
     }
@@ -47,7 +47,7 @@ extension Allocator {
 
     /// Allows other Services' previous addresses to be assigned while many Services wait for probes: addresses are
     /// probed one after the other, and a hundred take ten seconds.
-    private mutating func updateAddressReusePolicy() {
+    private mutating func allowAddressReuseIfProbeBacklog() {
         let count = assignments.awaitingProbe.count
         conflictDetection.waitingCount = count
         let isBacklogged = avoidsPreviousAddresses ? count > Self.probeWaiterLimit : count > 0
@@ -65,7 +65,7 @@ extension Allocator {
         }
         for key in rest where cluster.services[key]?.requestsSpecificAddress == true { assignments.queue.append(key) }
         for key in rest { assignments.queue.append(key) }
-        resumeInterruptedSwaps(of: cluster)
+        reserveInterruptedSwapTargets(of: cluster)
     }
 
     /// Decides which addresses `service` should have. A change of its status is staged in `assignments.pending`.
@@ -73,9 +73,11 @@ extension Allocator {
         let key = service.metadata.key
         assignments.clearWaitingState(of: key)
         guard !service.isBeingDeleted else { return }
-        guard settings.serves(service) || shouldTakeOverUnserved(service, at: turn.now) else {
+        guard settings.serves(service) || shouldTakeOverOtherClassService(service, at: turn.now) else {
             assignments.removeService(key)
-            if let due = nextTakeoverCheck(of: service, at: turn.now) { assignments.scheduleRequeue(of: key, at: due) }
+            if let due = nextClassTakeoverCheckTime(of: service, at: turn.now) {
+                assignments.scheduleRequeue(of: key, at: due)
+            }
             if !service.isLoadBalancer, service.ingressAddresses.contains(where: pools.isPoolAddress) {
                 stageStatusWrite([], to: service)
             }
@@ -85,10 +87,10 @@ extension Allocator {
         let isEmptied = state == .vacant && assignments.emptied.contains(key)
         if state != .foreign, !isEmptied { assignments.disputes.removeUnlessReplaced(key) }
         switch state {
-        case .vacant where isEmptied: handleForeignStatus(of: service, in: &turn)
+        case .vacant where isEmptied: replaceOrLeaveForeignStatus(of: service, in: &turn)
         case .vacant: allocateAddresses(to: service, in: &turn)
         case .holds(let holdings): keepOrReplaceAddresses(holdings, of: service, in: &turn)
-        case .foreign: handleForeignStatus(of: service, in: &turn)
+        case .foreign: replaceOrLeaveForeignStatus(of: service, in: &turn)
         }
     }
 
@@ -99,21 +101,21 @@ extension Allocator {
 
     /// Whether `service` is of another load balancer's class and that one does not serve it. People who have replaced
     /// it by lbd cannot change the class. Once it has lbd's pool annotation, all nodes treat it like any other Service.
-    private mutating func shouldTakeOverUnserved(_ service: Service, at now: Instant) -> Bool {
+    private mutating func shouldTakeOverOtherClassService(_ service: Service, at now: Instant) -> Bool {
         let key = service.metadata.key
         let addresses = service.ingressAddresses
         // lbd cannot assign an address that is in no pool. One that cannot be probed counts as free, as it does for any
         // other Service, unless the reason is that this node has no link.
         let isOffline = settings.probes && conflictDetection.networks.isEmpty
         let isOurs = addresses.allSatisfy { pools.isPoolAddress($0) && !isOffline }
-        guard settings.mayTakeOver(service), isOurs, service.ingress.isEmpty == addresses.isEmpty else {
+        guard settings.mayServeForeignClass(of: service), isOurs, service.ingress.isEmpty == addresses.isEmpty else {
             unservedSince[key] = nil
             return false
         }
         guard let since = unservedSince[key] else {
             unservedSince[key] = now
             for address in addresses where conflictDetection.canProbe(address) {
-                conflictDetection.discardResultAndReprobe(address)
+                conflictDetection.discardResultAndQueueProbe(address)
             }
             return false
         }
@@ -126,8 +128,8 @@ extension Allocator {
     }
 
     /// When to check again whether another load balancer serves `service`; nil if lbd may not take it over.
-    private func nextTakeoverCheck(of service: Service, at now: Instant) -> Instant? {
-        guard settings.mayTakeOver(service) else { return nil }
+    private func nextClassTakeoverCheckTime(of service: Service, at now: Instant) -> Instant? {
+        guard settings.mayServeForeignClass(of: service) else { return nil }
         guard let since = unservedSince[service.metadata.key] else {
             return now.advanced(by: Self.takeoverRecheckInterval)
         }
@@ -154,12 +156,14 @@ extension Allocator {
         }
         do throws(AllocationFailure) {
             let addresses = try chooseAddresses(for: request, preferringThoseOf: service)
-            assignments.waiting.wakeNext(in: WaitingList.Group(request))
-            reserveAndAssign(addresses, to: service, for: request, in: &turn)
+            assignments.waiting.markGroupForRetry(WaitingList.Group(request))
+            reserveAndStageStatusWrite(addresses, to: service, for: request, in: &turn)
         } catch {
             assignments.waiting.insert(key, waitingFor: WaitingList.Group(request))
             assignments.swaps.addWaitingService(key, isBlocked: error.isUsedByOtherServices && !service.ingress.isEmpty)
-            guard requestProbesIfWaiting(after: error) else { return reportFailure(error, of: service, in: &turn) }
+            guard requestProbesIfWaiting(after: error) else {
+                return reportAllocationFailure(error, of: service, in: &turn)
+            }
             assignments.markAwaitingProbe(error, for: key, requesting: request)
         }
     }
@@ -172,10 +176,11 @@ extension Allocator {
         return true
     }
 
-    private mutating func reserveAndAssign(
+    private mutating func reserveAndStageStatusWrite(
         _ addresses: [IPAddress], to service: Service, for request: Request, in turn: inout Turn
     ) {
-        handleFreedAddresses(book.reserve(addresses, for: service.metadata.key, sharing: request.sharing), in: &turn)
+        markFreedAndWakeWaitingServices(
+            book.reserve(addresses, for: service.metadata.key, sharing: request.sharing), in: &turn)
         // The other Services that share a lease may be deleted before this write takes effect.
         for address in addresses where dhcpLeases.holder(of: address) != nil {
             keepDHCPLease(of: address, for: service)
@@ -262,7 +267,7 @@ extension Allocator {
         _ holdings: AssignedAddresses, of service: Service, in turn: inout Turn
     ) {
         let key = service.metadata.key
-        maintainDHCPLeases(holdings, of: service, in: &turn)
+        keepDHCPLeasesAndDropExpired(holdings, of: service, in: &turn)
         let addresses = holdings.current
         for address in addresses {
             // A Service that shares an address adds ports without lbd's consent.
@@ -283,8 +288,8 @@ extension Allocator {
         guard case .success(let request) = service.parsedRequest(in: pools) else {
             return reportInvalidRequest(of: service, in: &turn)
         }
-        scheduleRenumberingReview(of: holdings.gone, at: turn.now)
-        let isWaiting = isWaitingForLostNetwork(holdings, for: request, at: turn.now)
+        scheduleLostNetworkRecheck(of: holdings.gone, at: turn.now)
+        let isWaiting = keepsAddressOfLostNetwork(holdings, for: request, at: turn.now)
         let isSettled = isWaiting || request.isSatisfied(by: addresses, in: pools)
         let remnants = oldAddressesToKeep(of: holdings, beside: addresses, for: request, at: turn.now)
         let hasLeftovers = remnants.count < holdings.former.count + holdings.gone.count
@@ -297,7 +302,7 @@ extension Allocator {
         if isIncomplete, tryAddSecondFamily(to: addresses, of: service, for: request, in: &turn) { return }
         let needsAnnotations =
             !settings.serves(service)
-            || isSettled && checkAnnotationRepairDue(for: service, with: addresses, at: turn.now)
+            || isSettled && popOrScheduleAnnotationRepair(for: service, with: addresses, at: turn.now)
         if hasLeftovers || needsAnnotations { stageStatusWrite(addresses + remnants, news: [], to: service) }
     }
 
@@ -313,8 +318,8 @@ extension Allocator {
             let kept = addresses + [successor].compactMap { $0 }
             let both = try chooseAddresses(for: request, keeping: kept, of: service.metadata.key)
             if both.count > addresses.count {
-                assignments.waiting.wakeNext(in: WaitingList.Group(request))
-                reserveAndAssign(both, to: service, for: request, in: &turn)
+                assignments.waiting.markGroupForRetry(WaitingList.Group(request))
+                reserveAndStageStatusWrite(both, to: service, for: request, in: &turn)
                 return true
             }
         } catch { isOpen = requestProbesIfWaiting(after: error) }
@@ -343,7 +348,7 @@ extension Allocator {
             let others = (try? chooseAddresses(for: request, keeping: kept, of: key))
                 ?? (try? chooseAddresses(for: request, of: key))
         else { return stageStatusWrite([], to: service) }
-        reserveAndAssign(others, to: service, for: request, in: &turn)
+        reserveAndStageStatusWrite(others, to: service, for: request, in: &turn)
     }
 
     // MARK: Reporting
@@ -351,10 +356,12 @@ extension Allocator {
     /// Reports that the request of `service` is not valid.
     private mutating func reportInvalidRequest(of service: Service, in turn: inout Turn) {
         guard case .failure(let error) = service.parsedRequest(in: pools) else { return }
-        reportFailure(.invalid(error), of: service, in: &turn)
+        reportAllocationFailure(.invalid(error), of: service, in: &turn)
     }
 
-    private mutating func reportFailure(_ failure: AllocationFailure, of service: Service, in turn: inout Turn) {
+    private mutating func reportAllocationFailure(
+        _ failure: AllocationFailure, of service: Service, in turn: inout Turn
+    ) {
         let key = service.metadata.key
         assignments.reasons[key] = failure
         let message = "Failed to allocate IP for \"\(key)\": \(failure)"

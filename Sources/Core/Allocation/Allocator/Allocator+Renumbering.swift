@@ -20,7 +20,7 @@ extension Allocator {
             where successor.family == old.family && request.allows(successor, in: pools) {
                 guard let pool = pools.pool(holding: successor), kept.allSatisfy(pool.contains) else { continue }
                 do throws(AllocationFailure) {
-                    try checkAssignable(successor, for: request, of: key)
+                    try throwUnlessAssignable(successor, for: request, of: key)
                     return successor
                 } catch {
                     if error.isTransient { throw error }
@@ -37,26 +37,26 @@ extension Allocator {
         of holdings: AssignedAddresses, beside current: [IPAddress], for request: Request, at now: Instant
     ) -> [IPAddress] {
         let former = holdings.former.filter { !dhcpLeases.isReplacedAddressExpired($0, at: now) }
-        let old = (former + holdings.gone.filter { !shouldDropRenumberedAddress($0, at: now) }).filter {
+        let old = (former + holdings.gone.filter { !shouldDropAddressOfLostNetwork($0, at: now) }).filter {
             request.families.contains($0.family)
         }
         return Array(old.filter { !current.contains($0) }.prefix(Renumbering.formerLimit))
     }
 
     /// Whether a Service keeps one of `holdings` whose network is gone, and waits for that network or for a successor.
-    func isWaitingForLostNetwork(_ holdings: AssignedAddresses, for request: Request, at now: Instant) -> Bool {
+    func keepsAddressOfLostNetwork(_ holdings: AssignedAddresses, for request: Request, at now: Instant) -> Bool {
         let asked = request.addresses.first { $0.family == .ipv6 }
         return request.families.contains(.ipv6)
             && holdings.gone.contains { address in
                 let pool = pools.pool(withHostPartOf: address)
-                return !shouldDropRenumberedAddress(address, at: now) && (asked == nil || asked == address)
+                return !shouldDropAddressOfLostNetwork(address, at: now) && (asked == nil || asked == address)
                     && (request.pool.map { pool?.matchesName($0) == true } ?? true)
             }
     }
 
     /// Whether to drop `address`, whose network this node is not in: it has a successor, and for a while no live node
     /// has been in the network.
-    private func shouldDropRenumberedAddress(_ address: IPAddress, at now: Instant) -> Bool {
+    private func shouldDropAddressOfLostNetwork(_ address: IPAddress, at now: Instant) -> Bool {
         guard pools.renumberedAddress(for: address) != nil else { return false }
         let isMissed = renumbering.changedAt.map { $0.advanced(by: Renumbering.networkLossTimeout) <= now } ?? true
         return isMissed && !hasLiveNodeInNetwork(of: address)
@@ -68,10 +68,10 @@ extension Allocator {
     }
 
     /// Schedules another check of the addresses in `gone` that may have to be dropped later.
-    mutating func scheduleRenumberingReview(of gone: [IPAddress], at now: Instant) {
+    mutating func scheduleLostNetworkRecheck(of gone: [IPAddress], at now: Instant) {
         guard
             gone.contains(where: {
-                pools.renumberedAddress(for: $0) != nil && !shouldDropRenumberedAddress($0, at: now)
+                pools.renumberedAddress(for: $0) != nil && !shouldDropAddressOfLostNetwork($0, at: now)
             })
         else { return }
         let changedAt = renumbering.changedAt ?? now

@@ -27,7 +27,7 @@ extension Allocator {
         for address in book.sharableAddresses(for: key, sharing: request.sharing).sorted(by: { rank($0) < rank($1) })
         where fits(address, kept + found) {
             do throws(AllocationFailure) {
-                try checkAssignable(address, for: request, of: key)
+                try throwUnlessAssignable(address, for: request, of: key)
                 found.append(address)
             } catch {
                 if error.isTransient { throw error }

@@ -3,15 +3,15 @@ import KubeWatch
 /// What the leader does about statuses that another controller writes: see `StatusDisputes`.
 extension Allocator {
     /// Queues the Services whose other controller may have stopped, and reports the address of a successful trial.
-    mutating func retryDisputedStatuses(of cluster: Cluster, in turn: inout Turn) {
-        let (tried, stood) = assignments.disputes.popDueRetries(at: turn.now)
+    mutating func requeueDueDisputedServices(of cluster: Cluster, in turn: inout Turn) {
+        let (tried, stood) = assignments.disputes.advanceTrialAndPopDueRetries(at: turn.now)
         for key in tried { assignments.queue.append(key) }
         guard let stood, let service = cluster.services[stood] else { return }
         reportAllocated(assignmentState(of: service).assigned.current, to: service, in: &turn)
     }
 
     /// Replaces a status that lbd has not written with the current pools, or leaves it to the other controller.
-    mutating func handleForeignStatus(of service: Service, in turn: inout Turn) {
+    mutating func replaceOrLeaveForeignStatus(of service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         switch assignments.disputes.decideReplaceOrLeave(
             for: key, requesting: service.parsedRequest(in: pools), at: turn.now)
@@ -30,7 +30,7 @@ extension Allocator {
     }
 
     /// Whether the status of `service` has the address of a node, as k3s's ServiceLB writes it.
-    func hasNodeAddress(_ service: Service) -> Bool {
+    func hasNodeAddressInStatus(_ service: Service) -> Bool {
         service.ingressAddresses.contains { if case .node = book.reservedAddresses[$0] { true } else { false } }
     }
 
@@ -41,7 +41,7 @@ extension Allocator {
             }
         }.joined(separator: ", ")
         let culprit =
-            hasNodeAddress(service)
+            hasNodeAddressInStatus(service)
             ? "these are node addresses, so it is probably k3s ServiceLB. Disable it on every k3s server with "
                 + "`\(ServiceLB.disableCommand)` and then run `sudo lbd enroll` again"
             : "another load balancer controller is running (k3s ServiceLB, MetalLB or a cloud provider's). Stop it"

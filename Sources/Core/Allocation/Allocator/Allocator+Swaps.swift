@@ -38,14 +38,14 @@ extension Allocator {
         let blocked = moves.map { move in (move: move, blockers: self.servicesBlocking(move)) }
         guard let (first, blockers) = blocked.min(by: { $0.blockers.count < $1.blockers.count }) else { return }
         for move in moves where blockers.contains(move.key) && outbox.statusCount < Outbox.statusLimit {
-            releaseForSwap(first.target, of: move.service, to: first.key, in: &turn)
+            stageReleaseForSwap(first.target, of: move.service, to: first.key, in: &turn)
             let pool = move.leaving.first.flatMap(pools.pool(holding:))
             sendPendingStatus(of: move.service, fallbackPool: pool, through: &outbox, in: &turn)
         }
     }
 
     /// Reserves the addresses of swaps that an earlier leader has begun, before any other Service can get them.
-    mutating func resumeInterruptedSwaps(of cluster: Cluster) {
+    mutating func reserveInterruptedSwapTargets(of cluster: Cluster) {
         guard cluster.services.values.contains(where: { settings.serves($0) && $0.isAnnotatedButLacksAddress }) else {
             return
         }
@@ -67,7 +67,7 @@ extension Allocator {
     }
 
     /// Stages a status for `service` without `addresses`. It keeps an address of the other family.
-    private mutating func releaseForSwap(
+    private mutating func stageReleaseForSwap(
         _ addresses: [IPAddress], of service: Service, to successor: ObjectKey, in turn: inout Turn
     ) {
         let key = service.metadata.key
@@ -163,7 +163,8 @@ extension Allocator {
         }
         return moves.compactMap { move in
             // A DHCP address belongs to the holder of its lease, so it cannot be swapped.
-            guard let move = copy.tryReserveTarget(of: move), servicesBlocking(move, where: isFromDHCPPool).isEmpty
+            guard let move = copy.chooseAndReserveSwapTarget(of: move),
+                servicesBlocking(move, where: isFromDHCPPool).isEmpty
             else { return nil }
             return move
         }
@@ -174,7 +175,7 @@ extension Allocator {
     }
 
     /// Reserves the target of `move`, as if probes found no other host; nil if there is none.
-    private mutating func tryReserveTarget(of move: SwapMove) -> SwapMove? {
+    private mutating func chooseAndReserveSwapTarget(of move: SwapMove) -> SwapMove? {
         var move = move
         move.unproven = []
         for _ in 0...move.request.families.count {

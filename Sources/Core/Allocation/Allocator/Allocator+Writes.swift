@@ -5,7 +5,7 @@ import Wire
 /// until a list of the Services shows the result.
 extension Allocator {
     /// Dispatches the result of a write or list. `cluster` gets the new version of a Service.
-    mutating func handleWriteResult(
+    mutating func dispatchWriteOrListResult(
         _ sent: Outbox.InFlightWrite, _ outcome: Outcome, to cluster: inout Cluster, in turn: inout Turn
     ) {
         switch (sent.purpose, sent.write) {
@@ -38,7 +38,7 @@ extension Allocator {
             let until = turn.now.advanced(by: leadership.writeTimeout)
             assignments.setPendingWritePhase(for: key, to: .unanswered(until: until))
         case .conflict:
-            handleFreedAddresses(book.endReservation(of: key), in: &turn)
+            markFreedAndWakeWaitingServices(book.endReservation(of: key), in: &turn)
             assignments.setPendingWritePhase(for: key, to: .outdated(since: turn.now))
         case .busy(let after):
             // The reservation stays: a server that answers 5xx may have written all the same.
@@ -51,14 +51,14 @@ extension Allocator {
             assignments.queue.append(key)
         case .rejected, .notFound:
             discardPendingWrite(for: key, in: &turn)
-            assignments.retryWithBackoff(key, in: &turn)
+            assignments.scheduleRetryWithBackoff(key, in: &turn)
         }
     }
 
     /// Drops a pending write that did not take effect, and its reservation.
     private mutating func discardPendingWrite(for key: ObjectKey, in turn: inout Turn) {
         assignments.pending[key] = nil
-        handleFreedAddresses(book.endReservation(of: key), in: &turn)
+        markFreedAndWakeWaitingServices(book.endReservation(of: key), in: &turn)
     }
 
     /// Applies a successful write to the known version of the Service, unless the watch has shown a newer one.
@@ -72,17 +72,17 @@ extension Allocator {
         new.ingress = ingress.map { .ip($0) }
         new.annotations[Service.poolAnnotation] = origin.pool
         if let lease = origin.lease { new.annotations[Service.leaseAnnotation] = lease }
-        guard cluster.update(new) else { return }
+        guard cluster.storeServiceUnlessOlder(new) else { return }
         turn.changes.insert(.services)
         updateServiceCount(adding: new, removing: old)
-        updateAddressBook(with: new, old: old, in: &turn)
+        recordAddressesAndQueueConflicts(with: new, old: old, in: &turn)
     }
 
     /// Ends the pending write to `service` and its reservation: this version of the Service shows the outcome.
     mutating func finishPendingWrite(for service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         let pending = assignments.pending.removeValue(forKey: key)
-        handleFreedAddresses(book.endReservation(of: key), in: &turn)
+        markFreedAndWakeWaitingServices(book.endReservation(of: key), in: &turn)
         if isLeader { assignments.queue.append(key) }
         guard let pending, !pending.addresses.isEmpty, service.ingress == pending.addresses.map({ .ip($0.description) })
         else { return }
@@ -103,7 +103,7 @@ extension Allocator {
 
     /// Requests the quorum lists that are due: of the Leases for the `forwardedPorts`, and of the Services for a new
     /// leader, for a feature while the server `isReachable`, or to learn the outcome of writes.
-    mutating func requestDueLists(isReachable: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func requestDueServiceAndLeaseLists(isReachable: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         if let relistPause, turn.now < relistPause { return }
         relistPause = nil
         if isLeader { forwardedPorts.requestLeaseListIfStale(through: &outbox, in: &turn) }
@@ -154,7 +154,7 @@ extension Allocator {
         guard let due = slowWriteDeadline(in: outbox), due <= turn.now,
             due.duration(to: turn.now) < Self.slowWriteCheckTolerance, let key = outbox.oldestStatusWrite?.key
         else { return }
-        leadership.recordSlowWrite()
+        leadership.switchToLongWriteTimeout()
         turn.log(
             .warning, .slowWrite,
             "the API server takes longer than \(Self.slowWriteThreshold.components.seconds) s to write the status of \"\(key)\": an "

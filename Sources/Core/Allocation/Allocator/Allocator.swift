@@ -57,13 +57,13 @@ struct Allocator {
     // MARK: Leadership
 
     /// Handles a new version of the leader's Lease or of the address history's.
-    mutating func handleLeaseUpdate(_ lease: Lease, in turn: inout Turn) {
+    mutating func handleLeaderOrHistoryLease(_ lease: Lease, in turn: inout Turn) {
         if leadership.isLeaderLease(lease.metadata.key) { leadership.handleLeaseUpdate(lease, in: &turn) }
-        if historyLease.matchesKey(lease.metadata.key) { loadAddressHistory(from: lease, at: turn.now) }
+        if historyLease.matchesKey(lease.metadata.key) { mergeStoredAddressHistory(from: lease, at: turn.now) }
     }
 
     /// Handles the deletion of a Lease. Deleting that of the address history is how people clear the history.
-    mutating func handleLeaseDeleted(_ lease: ObjectKey, in turn: inout Turn) {
+    mutating func handleLeaderOrHistoryLeaseDeleted(_ lease: ObjectKey, in turn: inout Turn) {
         if leadership.isLeaderLease(lease) { leadership.handleLeaseDeleted(in: &turn) }
         if historyLease.matchesKey(lease) { clearAddressHistory() }
     }
@@ -87,7 +87,7 @@ struct Allocator {
         if !isRelisted, assignments.pending[key].map({ $0.base.isOlder(than: service.metadata) }) ?? true {
             finishPendingWrite(for: service, in: &turn)
         }
-        updateAddressBook(with: service, old: old, in: &turn)
+        recordAddressesAndQueueConflicts(with: service, old: old, in: &turn)
         dhcpLeases.scheduleUnusedLeaseCheck(at: turn.now)
         guard isLeader, !isRelisted else { return }
         assignments.queue.append(key)
@@ -130,14 +130,14 @@ struct Allocator {
     mutating func handleServiceDeleted(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
         updateServiceCount(adding: nil, removing: service)
-        turn.markAddresses(service.ingressAddresses)
+        turn.markAddressesToReconcile(service.ingressAddresses)
         recordReleasedAddresses(from: service, to: nil, at: turn.now)
         let freed = book.removeService(key)
         assignments.pending[key] = nil
         assignments.removeService(key)
         assignments.annotationRepairs.forget(key)
         unservedSince[key] = nil
-        handleFreedAddresses(freed, in: &turn)
+        markFreedAndWakeWaitingServices(freed, in: &turn)
         dhcpLeases.scheduleUnusedLeaseCheck(at: turn.now)
         guard !freed.isEmpty, isLeader else { return }
         let text = freed.map(\.description).joined(separator: ", ")
@@ -146,19 +146,19 @@ struct Allocator {
 
     /// Updates the address book with what `service` holds, and queues the Services that may not share an address with
     /// it.
-    mutating func updateAddressBook(with service: Service, old: Service?, in turn: inout Turn) {
+    mutating func recordAddressesAndQueueConflicts(with service: Service, old: Service?, in turn: inout Turn) {
         let key = service.metadata.key
         let addresses = service.ingressAddresses
-        turn.markAddresses(old?.ingressAddresses ?? [])
-        turn.markAddresses(addresses)
+        turn.markAddressesToReconcile(old?.ingressAddresses ?? [])
+        turn.markAddressesToReconcile(addresses)
         recordReleasedAddresses(from: old, to: service, at: turn.now)
-        let freed = book.updateService(
+        let freed = book.recordServiceAddresses(
             key, held: addresses, sharing: Sharing(service), version: service.metadata.version,
             finalizers: service.finalizers, at: turn.now)
-        handleFreedAddresses(freed, in: &turn)
+        markFreedAndWakeWaitingServices(freed, in: &turn)
         guard isLeader else { return }
         // The Services that wait for its addresses are tried again: their messages name its finalizers.
-        if let old, old.finalizers != service.finalizers { handleFreedAddresses(addresses, in: &turn) }
+        if let old, old.finalizers != service.finalizers { markFreedAndWakeWaitingServices(addresses, in: &turn) }
         for address in addresses where book.conflictingService(for: key, at: address, sharing: Sharing(service)) != nil
         {
             for other in book.assignees(of: address) { assignments.queue.append(other) }
@@ -166,11 +166,11 @@ struct Allocator {
     }
 
     /// Retries the Services that wait for `addresses`, which other Services have released or now share differently.
-    mutating func handleFreedAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+    mutating func markFreedAndWakeWaitingServices(_ addresses: [IPAddress], in turn: inout Turn) {
         for address in book.drainVacatedAddresses() { conflictDetection.markReleasedAsFree(address, at: turn.now) }
         if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.markStale() }
         for address in addresses {
-            turn.markAddress(address)
+            turn.markAddressToReconcile(address)
             wakeServices(waitingFor: address)
         }
     }
@@ -206,17 +206,17 @@ struct Allocator {
         hasPools = true
         book.setPools(pools)
         conflictDetection.needsProbeSelection = true
-        updateProbedInterfaces()
+        recomputeProbedInterfaces()
     }
 
     /// Sets the networks of this node in which addresses are probed.
     mutating func setProbedNetworks(_ networks: [LocalNetworks.Network]) {
         conflictDetection.networks = networks
-        updateProbedInterfaces()
+        recomputeProbedInterfaces()
     }
 
     /// The result is cached, since there may be hundreds of pools and every event needs it.
-    private mutating func updateProbedInterfaces() {
+    private mutating func recomputeProbedInterfaces() {
         let ranges = pools.pools.filter(\.isProbed).flatMap(\.allRanges)
         let touched = conflictDetection.networks.filter { network in
             ranges.contains { network.prefix.overlapsRange($0) }
@@ -246,7 +246,7 @@ struct Allocator {
         for address in changed {
             let keys = book.assignees(of: address)
             guard !keys.isEmpty else { continue }
-            turn.markAddress(address)
+            turn.markAddressToReconcile(address)
             if isLeader { for key in keys { assignments.queue.append(key) } }
         }
         return true
@@ -265,7 +265,7 @@ struct Allocator {
 
     /// Acquires or renews the leader's Lease, if this daemon `isReady`, and reports if MetalLB's controller keeps the
     /// allocation.
-    mutating func runLeaderElection(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func acquireOrRenewLeaderLease(isReady: Bool, through outbox: inout Outbox, in turn: inout Turn) {
         leadership.acquireOrRenewIfDue(isReady: isReady && mayLead, isYielding: isYielding, through: &outbox, in: &turn)
         metalLB.logControllerChange(isHolder: leadership.holdsLease && settings.allocation == .auto, in: &turn)
     }
@@ -282,10 +282,12 @@ struct Allocator {
     var isYielding: Bool { settings.allocation == .auto && metalLB.controller != nil }
 
     /// Does the work that is due: lists, address assignment on the leader, DHCP requests and the address history.
-    mutating func runAllocation(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
-        requestDueLists(isReachable: cluster.isWatchLive(.service), through: &outbox, in: &turn)
+    mutating func runDueAllocationWork(for cluster: Cluster, through outbox: inout Outbox, in turn: inout Turn) {
+        requestDueServiceAndLeaseLists(isReachable: cluster.isWatchLive(.service), through: &outbox, in: &turn)
         detectAndReportSlowWrite(among: outbox, in: &turn)
-        if mayAssign, !cluster.isBetweenHistories { assignAddresses(for: cluster, through: &outbox, in: &turn) }
+        if mayAssign, !cluster.isBetweenHistories {
+            reconcileQueueAndStartSwaps(for: cluster, through: &outbox, in: &turn)
+        }
         dhcpLeases.sendQueuedRequests(in: &turn)
         ageAndSaveAddressHistory(through: &outbox, in: &turn)
     }
@@ -298,9 +300,11 @@ struct Allocator {
 
     /// Starts the probes that are due: for the requested addresses, and on the leader for those that are assigned next.
     mutating func startDueConflictProbes(in turn: inout Turn) {
-        guard hasPools, conflictDetection.isDue(at: turn.now) else { return }
+        guard hasPools, conflictDetection.isProbeSelectionDue(at: turn.now) else { return }
         let ahead = isLeader ? book.nextFreeAddresses(limit: ConflictDetection.probeAheadLimit) : []
-        for probe in conflictDetection.startDueProbes(ahead: ahead, at: turn.now) { turn.emit(.network(.probe(probe))) }
+        for probe in conflictDetection.selectDueProbesAndMarkInFlight(ahead: ahead, at: turn.now) {
+            turn.emit(.network(.probe(probe)))
+        }
     }
 
     /// Releases the Lease, so that the next leader begins at once, if no write of this one can still take effect.
@@ -311,7 +315,7 @@ struct Allocator {
         leadership.releaseLease(through: &outbox, in: &turn)
     }
 
-    /// When `runAllocation` may have something to do.
+    /// When `runDueAllocationWork` may have something to do.
     func nextDeadlines(with outbox: Outbox) -> [Instant] {
         let review = isLeader ? renumbering.reviewDue : nil
         let own = [relistPause, review, pacer.dueAt, slowWriteDeadline(in: outbox)].compactMap { $0 }

@@ -24,7 +24,7 @@ enum AssignmentState: Hashable {
         var holdings = AssignedAddresses()
         for entry in service.ingress {
             guard case .ip(let text) = entry, let address = IPAddress(text),
-                reserved[address]?.forcesReassignment != true, holdings.insert(address, in: pools)
+                reserved[address]?.forcesReassignment != true, holdings.classifyAndAddStatusAddress(address, in: pools)
             else { return }
         }
         self = .holds(holdings)
@@ -52,7 +52,7 @@ package struct AssignedAddresses: Hashable, Sendable {
     package var addresses: [IPAddress] { former.isEmpty ? current : current + former }
 
     /// Adds one more address of a status. Returns whether lbd can have written it.
-    fileprivate mutating func insert(_ address: IPAddress, in pools: Pools) -> Bool {
+    fileprivate mutating func classifyAndAddStatusAddress(_ address: IPAddress, in pools: Pools) -> Bool {
         guard let pool = pools.pool(holding: address) else {
             gone.append(address)
             return pools.pool(withHostPartOf: address) != nil
@@ -62,7 +62,7 @@ package struct AssignedAddresses: Hashable, Sendable {
             former.append(address)
             // A second address of a family can be lbd's only if it follows a network or a DHCP server. The first one in
             // the status is the one that the Service has moved to.
-            return pool.isLeased && address.family == .ipv4 || pool.hosts.contains { $0.contains(address) }
+            return pool.isLeased && address.family == .ipv4 || pool.hosts.contains { $0.containsHostPart(of: address) }
         }
         current.append(address)
         return true

@@ -97,7 +97,7 @@ struct Assignments {
     }
 
     /// Tries the Service `key` again later: the server has rejected what was written to it.
-    mutating func retryWithBackoff(_ key: ObjectKey, in turn: inout Turn) {
+    mutating func scheduleRetryWithBackoff(_ key: ObjectKey, in turn: inout Turn) {
         refused.append(key)
         guard refusedUntil == nil else { return }
         refusedUntil = turn.now.advanced(by: turn.rng.jittered(refusedBackoff.next(), by: 0.1))

@@ -40,7 +40,7 @@ package struct ConflictDetection: Sendable {
     private var requested: Set<IPAddress> = []
     /// How many Services wait for the result of a probe: so many more addresses are probed at once.
     var waitingCount = 0 {
-        didSet { if waitingCount != oldValue { requestMoreProbesIfRoom() } }
+        didSet { if waitingCount != oldValue { markProbeSelectionDueIfRoom() } }
     }
     /// Whether more addresses are to be probed ahead than one batch holds.
     private var hasMore = false
@@ -98,7 +98,7 @@ package struct ConflictDetection: Sendable {
     func canProbe(_ address: IPAddress) -> Bool { probeInterface(for: address) != nil }
 
     /// Forgets the result for `address`, which may be out of date, and has it probed again.
-    mutating func discardResultAndReprobe(_ address: IPAddress) {
+    mutating func discardResultAndQueueProbe(_ address: IPAddress) {
         results[address] = nil
         requestPriorityProbe(for: address)
     }
@@ -118,13 +118,13 @@ package struct ConflictDetection: Sendable {
     /// A probe for `address` is over, whatever its result.
     mutating func markProbeFinished(for address: IPAddress) {
         inFlight.remove(address)
-        requestMoreProbesIfRoom()
+        markProbeSelectionDueIfRoom()
     }
 
     private var limit: Int { min(Self.batchLimit + waitingCount, Self.probeAheadLimit) }
 
     /// Asks for more probes once those in flight leave enough room.
-    private mutating func requestMoreProbesIfRoom() {
+    private mutating func markProbeSelectionDueIfRoom() {
         if hasMore, inFlight.count <= limit * 3 / 4 { needsProbeSelection = true }
     }
 
@@ -139,24 +139,26 @@ package struct ConflictDetection: Sendable {
     }
 
     /// Whether `startDueProbes` has something to do.
-    func isDue(at now: Instant) -> Bool { needsProbeSelection || dueAt.map { $0 <= now } ?? false }
+    func isProbeSelectionDue(at now: Instant) -> Bool { needsProbeSelection || dueAt.map { $0 <= now } ?? false }
 
     /// The probes to begin now: for the addresses that Services ask for, and for those in `ahead`, in their order.
-    mutating func startDueProbes(ahead: [IPAddress], at now: Instant) -> [ScopedAddress] {
+    mutating func selectDueProbesAndMarkInFlight(ahead: [IPAddress], at now: Instant) -> [ScopedAddress] {
         needsProbeSelection = false
         results = results.filter { $0.value.since.duration(to: now) < Self.resultLifetime || inFlight.contains($0.key) }
         dueAt = now.advanced(by: Self.period)
-        var probes = requested.sorted().compactMap { startProbeIfDue($0, maxInFlight: Self.probeAheadLimit, at: now) }
+        var probes = requested.sorted().compactMap {
+            markProbeInFlightIfDue($0, maxInFlight: Self.probeAheadLimit, at: now)
+        }
         hasMore = false
         for address in ahead where !hasMore {
-            if let probe = startProbeIfDue(address, maxInFlight: limit, at: now) { probes.append(probe) }
+            if let probe = markProbeInFlightIfDue(address, maxInFlight: limit, at: now) { probes.append(probe) }
             hasMore = inFlight.count >= limit
         }
         return probes
     }
 
     /// Starts and returns the probe for `address`, if it is due and fewer than `limit` are in flight.
-    private mutating func startProbeIfDue(_ address: IPAddress, maxInFlight limit: Int, at now: Instant)
+    private mutating func markProbeInFlightIfDue(_ address: IPAddress, maxInFlight limit: Int, at now: Instant)
         -> ScopedAddress?
     {
         guard inFlight.count < limit, let index = probeInterface(for: address), isProbeDue(for: address, at: now) else {

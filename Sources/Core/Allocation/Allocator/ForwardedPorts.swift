@@ -39,7 +39,7 @@ struct ForwardedPorts {
     }
 
     /// Stores the feature's report. Returns the addresses whose forwards have changed, ascending.
-    mutating func replaceAll(with new: [ForwardedPort]) -> [IPAddress] {
+    mutating func replaceAllReturningChanged(with new: [ForwardedPort]) -> [IPAddress] {
         defer { ports = new }
         return Set(Set(all).symmetricDifference(new).map(\.address)).sorted()
     }
@@ -75,7 +75,7 @@ struct ForwardedPorts {
 extension Allocator {
     /// Stores the feature's report, and queues the Services that it affects.
     mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) {
-        let changed = forwardedPorts.replaceAll(with: ports)
+        let changed = forwardedPorts.replaceAllReturningChanged(with: ports)
         guard isLeader, !changed.isEmpty else { return }
         dhcpLeases.scheduleUnusedLeaseCheck(at: now)
         let waiting = assignments.reasons.filter { if case .forwarded = $0.value { true } else { false } }
@@ -105,7 +105,7 @@ extension Allocator {
             guard let holder = port.lease, dhcpLeases.entries[holder] == nil, port.address.family == .ipv4,
                 let pool = pools.pool(holding: port.address) ?? pools.pools.first(where: \.isLeased), pool.isLeased
             else { continue }
-            dhcpLeases.requestLease(for: port.service, as: holder, pool: pool.name, preferring: port.address)
+            dhcpLeases.queueLeaseRequestIfNew(for: port.service, as: holder, pool: pool.name, preferring: port.address)
         }
         return dhcpLeases.entries.count > count
     }

@@ -25,7 +25,9 @@ extension Service {
 
 extension Allocator {
     /// Whether to rewrite the origin annotations of `service` now. If they are wrong, schedules that for later.
-    mutating func checkAnnotationRepairDue(for service: Service, with addresses: [IPAddress], at now: Instant) -> Bool {
+    mutating func popOrScheduleAnnotationRepair(for service: Service, with addresses: [IPAddress], at now: Instant)
+        -> Bool
+    {
         let key = service.metadata.key
         if assignments.annotationRepairs.popIfDue(key, at: now) { return true }
         guard let pool = addresses.first.flatMap(pools.pool(holding:)) else { return false }

@@ -18,7 +18,7 @@ struct Renumbering {
     var reviewDue: Instant?
 
     /// Whether to check now the addresses whose network is gone. If so, clears `reviewDue`.
-    mutating func popDueReview(at now: Instant) -> Bool {
+    mutating func popDueLostNetworkRecheck(at now: Instant) -> Bool {
         guard let due = reviewDue, due <= now else { return false }
         reviewDue = nil
         return true

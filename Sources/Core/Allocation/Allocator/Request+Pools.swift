@@ -15,7 +15,7 @@ extension Request {
         return holder
     }
 
-    fileprivate func validate(against pools: Pools) throws(AllocationFailure) {
+    fileprivate func validateAddressesAndPool(against pools: Pools) throws(AllocationFailure) {
         // The network of a pool that follows an interface is known only on a node.
         for address in addresses where pools.pool(withHostPartOf: address) == nil {
             _ = try pool(for: address, in: pools)
@@ -32,7 +32,9 @@ extension Service {
         case .failure(let error): found = ["\(error.cause): \(error.cure)"]
         case .success(let request):
             found = Array(ignoredSettingWarnings(for: request))
-            do throws(AllocationFailure) { try request.validate(against: pools) } catch { found.append("\(error)") }
+            do throws(AllocationFailure) { try request.validateAddressesAndPool(against: pools) } catch {
+                found.append("\(error)")
+            }
         }
         // Flux or Helm has yet to fill in a variable.
         return found.filter { !$0.contains { "${".contains($0) } }

@@ -122,7 +122,7 @@ struct StatusDisputes {
 
     /// Advances the test. Returns the Services whose status is to be replaced now, and the one whose status has passed
     /// the test, so that its address may be reported.
-    mutating func popDueRetries(at now: Instant) -> (tried: [ObjectKey], stood: ObjectKey?) {
+    mutating func advanceTrialAndPopDueRetries(at now: Instant) -> (tried: [ObjectKey], stood: ObjectKey?) {
         guard let due = dueAt, due <= now else { return ([], nil) }
         dueAt = nil
         if let key = trialService {

@@ -39,15 +39,18 @@ struct WaitingList {
             }
         }
 
-        private static func joined(_ parts: [String]) -> String { parts.joined(separator: ",") }
+        private static func commaSeparated(_ parts: [String]) -> String { parts.joined(separator: ",") }
 
         /// Groups that ask for certain addresses come first.
         private var order: (Int, String, String, String, String) {
             switch self {
             case .addresses(let addresses, beside: let others):
-                (0, Self.joined(addresses.map(\.description)), Self.joined(others.map(\.rawValue)), "", "")
+                (
+                    0, Self.commaSeparated(addresses.map(\.description)), Self.commaSeparated(others.map(\.rawValue)),
+                    "", ""
+                )
             case .pool(let name, let families, let sharingKey, let closed):
-                (1, name, Self.joined(families.map(\.rawValue)), sharingKey, Self.joined(closed))
+                (1, name, Self.commaSeparated(families.map(\.rawValue)), sharingKey, Self.commaSeparated(closed))
             }
         }
 
@@ -110,7 +113,7 @@ struct WaitingList {
     }
 
     /// Marks `group` for a retry after a member got an address, since the next one may get one too.
-    mutating func wakeNext(in group: Group) {
+    mutating func markGroupForRetry(_ group: Group) {
         if queues[group] != nil { groupsToRetry.insert(group) }
     }
 

@@ -10,12 +10,12 @@ extension AddressController {
     func isInStaticPool(_ address: IPAddress) -> Bool { pools.pool(holding: address)?.isLeased == false }
 
     /// Makes the DHCP pools hold the addresses that are leased now.
-    package mutating func updateDHCPPools(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func rebuildDHCPPoolsFromLeases(_ state: ObservedState, in turn: inout Turn) {
         guard config.firstDHCPPool != nil else { return }
         config.leased = leasedAddresses(inPools: dhcpPoolNames, state)
         guard let new = config.resolvedPools(ifDifferentFrom: pools) else { return }
         allocator.applyDHCPPoolChanges(new)
-        handlePoolsChanged(in: &turn)
+        updateFilterAndMarkAllAddresses(in: &turn)
     }
 
     /// The leased addresses by pool: those that Services have, and those that this node as the leader has just got for

@@ -39,27 +39,29 @@ extension AddressController {
 
     /// Handles what the DHCP client reports about a lease.
     package mutating func handleDHCPReport(_ report: DHCP.Client.Report, _ state: ObservedState, in turn: inout Turn) {
-        if allocator.handleDHCPReport(report, in: &turn) { updateDHCPPools(state, in: &turn) }
+        if allocator.handleDHCPReport(report, in: &turn) { rebuildDHCPPoolsFromLeases(state, in: &turn) }
     }
 
     /// Has the leases verified if `report` shows that the gateway is back, since it may have lost them.
     package mutating func verifyLeasesIfGatewayReturned(_ report: Resolver.Report, at now: Instant) {
-        allocator.dhcpLeases.handleGatewayProbe(report, at: now)
+        allocator.dhcpLeases.verifyLeasesIfGatewayReturned(report, at: now)
     }
 
     /// Brings the leases up to date with the pools and the Services, and saves them.
-    package mutating func syncDHCPLeases(_ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn) {
+    package mutating func refreshAndSaveDHCPLeaseHolders(
+        _ state: ObservedState, store: inout SavedStateStore, in turn: inout Turn
+    ) {
         let clusterID = state.cluster.services[Self.apiService]?.metadata.uid ?? ""
         allocator.dhcpLeases.clusterID = clusterID
-        guard allocator.dhcpLeases.syncWithPools(pools, and: state.cluster, in: turn) else { return }
-        if allocator.dhcpLeases.moveLeasesOfRenamedPools() { updateDHCPPools(state, in: &turn) }
+        guard allocator.dhcpLeases.refreshCachedPoolsAndHistory(pools, and: state.cluster, in: turn) else { return }
+        if allocator.dhcpLeases.moveLeasesOfRenamedPools() { rebuildDHCPPoolsFromLeases(state, in: &turn) }
         let holders = allocator.dhcpLeases.history.holders
         store.setDHCPLeases(Saved.Leases(clusterID: holders.isEmpty ? "" : clusterID, holders: holders), at: turn.now)
     }
 
     /// Keeps the leases that are this node's to renew, and gives back what nobody needs. The leader renews all. If
     /// there can be none, each node renews those of its `announced` addresses.
-    package mutating func maintainDHCPLeases(
+    package mutating func keepOrReleaseDHCPLeases(
         announced: [IPAddress: Announcement], isWithdrawn: (IPAddress) -> Bool, _ state: ObservedState,
         in turn: inout Turn
     ) {
@@ -67,17 +69,19 @@ extension AddressController {
         if state.lifecycle.isOffline {
             allocator.dhcpLeases.clusterID = state.lastKnown.leases.clusterID
             selectDHCPInterface(state, in: &turn)
-            keepSavedLeases(of: announced, state.lastKnown, in: &turn)
-            checkRouterIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
+            keepOnlySavedDHCPLeases(ofAnnounced: announced, state.lastKnown, in: &turn)
+            probeGatewayAndVerifyLeasesIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
         } else if state.lifecycle.isCurrent, allocator.isLeader || state.cluster.preventsLeaderElection || isDisputed {
             selectDHCPInterface(state, in: &turn)
-            if !allocator.isLeader { keepLeasesOfOwnAddresses(announced, state.cluster, in: &turn) }
-            checkRouterIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
-            if allocator.releaseUnusedDHCPLeases(for: state.cluster, in: &turn) { updateDHCPPools(state, in: &turn) }
+            if !allocator.isLeader { keepOnlyLeasesOfAnnouncedAddresses(announced, state.cluster, in: &turn) }
+            probeGatewayAndVerifyLeasesIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
+            if allocator.releaseUnusedDHCPLeases(for: state.cluster, in: &turn) {
+                rebuildDHCPPoolsFromLeases(state, in: &turn)
+            }
         } else {
             allocator.dhcpLeases.stopRenewingAll(in: &turn)
         }
-        if allocator.dhcpLeases.popStoppedRenewingFlag() { updateDHCPPools(state, in: &turn) }
+        if allocator.dhcpLeases.popStoppedRenewingFlag() { rebuildDHCPPoolsFromLeases(state, in: &turn) }
     }
 
     private mutating func selectDHCPInterface(_ state: ObservedState, in turn: inout Turn) {
@@ -87,19 +91,20 @@ extension AddressController {
             place, name: place.flatMap { state.networks.interfaceName(of: $0.interfaceIndex) }, in: &turn)
     }
 
-    private mutating func keepSavedLeases(of announced: [IPAddress: Announcement], _ saved: Saved, in turn: inout Turn)
-    {
+    private mutating func keepOnlySavedDHCPLeases(
+        ofAnnounced announced: [IPAddress: Announcement], _ saved: Saved, in turn: inout Turn
+    ) {
         var keys: Set<ObjectKey> = []
         for (address, holder) in saved.leases.holders.sorted(by: { $0.key < $1.key }) where announced[address] != nil {
             guard let pool = dhcpPool(of: address), let key = saved.remembered[address]?.first else { continue }
             keys.insert(key)
-            allocator.dhcpLeases.requestLease(for: key, as: holder, pool: pool.name, preferring: address)
+            allocator.dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder, pool: pool.name, preferring: address)
         }
         allocator.dhcpLeases.stopRenewing(allBut: keys, in: &turn)
     }
 
     /// Keeps the leases of all `announced` addresses while there can be no leader, else of the disputed ones.
-    private mutating func keepLeasesOfOwnAddresses(
+    private mutating func keepOnlyLeasesOfAnnouncedAddresses(
         _ announced: [IPAddress: Announcement], _ cluster: Cluster, in turn: inout Turn
     ) {
         let addresses = cluster.preventsLeaderElection ? Array(announced.keys) : allocator.dhcpLeases.disputes.addresses
@@ -121,17 +126,17 @@ extension AddressController {
     }
 
     /// Probes the gateway and verifies the withdrawn leases, to find out whether the router has lost its leases.
-    private mutating func checkRouterIfDue(_ gateways: Gateways, isWithdrawn: (IPAddress) -> Bool, in turn: inout Turn)
-    {
-        guard !allocator.dhcpLeases.entries.isEmpty, allocator.dhcpLeases.gateway.popDueProbe(at: turn.now) else {
-            return
-        }
+    private mutating func probeGatewayAndVerifyLeasesIfDue(
+        _ gateways: Gateways, isWithdrawn: (IPAddress) -> Bool, in turn: inout Turn
+    ) {
+        guard !allocator.dhcpLeases.entries.isEmpty, allocator.dhcpLeases.gateway.advanceProbeTimerIfDue(at: turn.now)
+        else { return }
         if let index = allocator.dhcpLeases.place?.interfaceIndex, let address = gateways.byInterface[index]?.min() {
             allocator.dhcpLeases.gateway.sendProbe(to: ScopedAddress(address, on: index), in: &turn)
         }
         // The owner of such an address has seen a host that this node may never see.
         for address in allocator.dhcpLeases.entries.values.compactMap(\.address).filter(isWithdrawn).sorted() {
-            allocator.dhcpLeases.verifyDisputedLease(of: address, claimedBy: nil, at: turn.now)
+            allocator.dhcpLeases.openDisputeAndQueueVerification(of: address, claimedBy: nil, at: turn.now)
         }
         for address in allocator.dhcpLeases.former.keys.filter(isWithdrawn).sorted() {
             allocator.dhcpLeases.disputes.scheduleARPProbe(for: address, now: turn.now)
@@ -141,14 +146,14 @@ extension AddressController {
     // MARK: Other hosts
 
     /// Another `host` uses `address`. If that is leased to a Service, asks the DHCP server whose it is.
-    package mutating func verifyLease(
+    package mutating func decideOrQueryDHCPLeaseOwner(
         of address: IPAddress, usedBy host: MACAddress, _ state: ObservedState, at now: Instant
     ) -> LeaseVerdict {
         let services = assignees(of: address).compactMap { state.cluster.services[$0] }
         guard state.lifecycle.isCurrent, !services.isEmpty, dhcpPool(of: address) != nil else { return .ours }
         let isReplaced = services.contains { addresses(of: $0).former.contains(address) }
         guard allocator.dhcpLeases.isRefusedOrReplaced(address) || isReplaced else {
-            allocator.dhcpLeases.verifyDisputedLease(of: address, claimedBy: host, at: now)
+            allocator.dhcpLeases.openDisputeAndQueueVerification(of: address, claimedBy: host, at: now)
             return allocator.dhcpLeases.disputes.isAwaitingServerReply(for: address) ? .pending : .ours
         }
         allocator.dhcpLeases.disputes.removeDispute(over: address)
@@ -164,11 +169,11 @@ extension AddressController {
         // Should the server offer the address again, it is probed first.
         _ = allocator.recordProbeResult(.used(by: host), for: address, at: turn.now)
         allocator.dhcpLeases.yieldToOtherHost(address, of: pool.name, at: turn.now)
-        updateDHCPPools(state, in: &turn)
+        rebuildDHCPPoolsFromLeases(state, in: &turn)
     }
 
     /// Probes the addresses whose lease is lost, since the host that has one now may send nothing by itself.
-    package mutating func probeLostLeases(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func sendARPProbesForLostLeases(_ state: ObservedState, in turn: inout Turn) {
         for address in allocator.dhcpLeases.disputes.popDueARPProbes(at: turn.now) where state.settings.probes {
             if let probe = state.networks.scopedToInterface(address) { turn.emit(.network(.ask(probe))) }
         }
@@ -196,7 +201,7 @@ extension AddressController {
         // The settings forbid to keep the address, and the router has others.
         _ = allocator.dhcpLeases.decline(address, in: &turn)
         allocator.dhcpLeases.yieldToOtherHost(address, of: pool.name, at: turn.now)
-        updateDHCPPools(state, in: &turn)
+        rebuildDHCPPoolsFromLeases(state, in: &turn)
         return nil
     }
 }

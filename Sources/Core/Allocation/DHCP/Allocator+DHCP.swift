@@ -17,9 +17,9 @@ extension Allocator {
     /// that address; otherwise its own. A missing lease is requested.
     mutating func findOrRequestDHCPLease(inPool pool: String, for request: Request, of key: ObjectKey) -> LeaseState {
         let shared = request.sharing.key.isEmpty ? [] : ["key:\(request.sharing.key)"]
-        for holder in shared + [dhcpLeases.unsharedHolderName(for: key)] {
+        for holder in shared + [dhcpLeases.holderNameForUnsharedLease(for: key)] {
             guard let address = dhcpLeases.entries[holder]?.address else {
-                dhcpLeases.requestLease(for: key, as: holder, pool: pool)
+                dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder, pool: pool)
                 return dhcpLeases.entries[holder]?.isUnanswered == true ? .refused : .awaited
             }
             if book.conflictingService(for: key, at: address, sharing: request.sharing) == nil { return .has(address) }
@@ -28,7 +28,8 @@ extension Allocator {
     }
 
     /// Keeps the leases of the addresses that `service` has, also those that an earlier leader has got.
-    mutating func maintainDHCPLeases(_ holdings: AssignedAddresses, of service: Service, in turn: inout Turn) {
+    mutating func keepDHCPLeasesAndDropExpired(_ holdings: AssignedAddresses, of service: Service, in turn: inout Turn)
+    {
         for address in holdings.current where !mutations.contains(.abandonsLeases) {
             keepDHCPLease(of: address, for: service)
         }
@@ -51,7 +52,7 @@ extension Allocator {
         guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
         let key = service.metadata.key
         let holder = dhcpLeases.holder(of: address) ?? service.text(ofAnnotation: Service.leaseAnnotation)
-        dhcpLeases.requestLease(for: key, as: holder ?? key.description, pool: pool.name, preferring: address)
+        dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder ?? key.description, pool: pool.name, preferring: address)
     }
 
     /// Releases the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
@@ -66,7 +67,7 @@ extension Allocator {
             }
             let held = service.ingressAddresses.filter { $0.family == .ipv4 && pools.pool(holding: $0) != nil }
             if let address = entry.address, held.contains(address) { return true }
-            return held.allSatisfy(former.contains) && Self.acceptsDHCPAddress(service, in: pools)
+            return held.allSatisfy(former.contains) && Self.wouldServiceAcceptDHCPAddress(service, in: pools)
         }
         for address in former.sorted() where dhcpLeases.isReplacedAddressExpired(address, at: turn.now) {
             let keys = book.assignees(of: address)
@@ -80,7 +81,7 @@ extension Allocator {
     }
 
     /// Whether a leased address would be what `service` asks for.
-    private static func acceptsDHCPAddress(_ service: Service, in pools: Pools) -> Bool {
+    private static func wouldServiceAcceptDHCPAddress(_ service: Service, in pools: Pools) -> Bool {
         guard case .success(let request) = service.parsedRequest(in: pools), request.families.contains(.ipv4),
             !request.addresses.contains(where: { $0.family == .ipv4 })
         else { return false }

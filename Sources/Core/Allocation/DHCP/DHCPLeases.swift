@@ -74,7 +74,7 @@ struct DHCPLeases {
     }
 
     /// Queues a request for a lease for the Service `key` in the name of `holder`, if possible of `address`.
-    mutating func requestLease(
+    mutating func queueLeaseRequestIfNew(
         for key: ObjectKey, as holder: Holder, pool: String, preferring address: IPAddress? = nil
     ) {
         if entries[holder] != nil {
@@ -101,7 +101,7 @@ struct DHCPLeases {
 
     /// The holder name for a lease that the Service `key` does not share. Two devices of one name would displace each
     /// other in the router's list, so the second one's name includes its namespace.
-    func unsharedHolderName(for key: ObjectKey) -> Holder {
+    func holderNameForUnsharedLease(for key: ObjectKey) -> Holder {
         let (short, long) = (key.description, Self.namespacedHolderName(for: key))
         if entries[short] != nil { return short }
         let isTaken = takenNames.contains(key.name) || entries.values.contains { $0.identity.hostName == key.name }
@@ -124,15 +124,17 @@ struct DHCPLeases {
     }
 
     /// Asks the server whether `address`, which `macAddress` claims, is still ours, unless that was done lately.
-    mutating func verifyDisputedLease(of address: IPAddress, claimedBy macAddress: MACAddress?, at now: Instant) {
+    mutating func openDisputeAndQueueVerification(
+        of address: IPAddress, claimedBy macAddress: MACAddress?, at now: Instant
+    ) {
         guard disputes.openDispute(over: address, claimedBy: macAddress, at: now), let holder = holder(of: address)
         else { return }
         if let entry = entries[holder] { requests.append(.verify(entry.identity)) }
     }
 
     /// Handles the result of an ARP probe. If the gateway is back, verifies all leases: it may have lost them.
-    mutating func handleGatewayProbe(_ report: ARP.Resolver.Report, at now: Instant) {
-        guard gateway.handleProbeResult(report, at: now) else { return }
+    mutating func verifyLeasesIfGatewayReturned(_ report: ARP.Resolver.Report, at now: Instant) {
+        guard gateway.detectGatewayReturn(from: report, at: now) else { return }
         requests += entries.sorted { $0.key < $1.key }.map { .verify($0.value.identity) }
     }
 
@@ -206,11 +208,11 @@ struct DHCPLeases {
     }
 
     /// Updates the cached pools and the history, if the pools or the Services have changed. Returns whether either has.
-    mutating func syncWithPools(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
+    mutating func refreshCachedPoolsAndHistory(_ new: Pools, and cluster: Cluster, in turn: Turn) -> Bool {
         let isChanged = new.pools != pools || turn.changes.contains(.services)
         pools = new.pools
         guard isChanged else { return false }
-        history.updateFromServices(in: cluster, leasedFrom: new, at: turn.now)
+        history.recordCurrentAndEndedLeases(in: cluster, leasedFrom: new, at: turn.now)
         scheduleUnusedLeaseCheck(at: turn.now)
         return true
     }
@@ -252,7 +254,7 @@ struct DHCPLeases {
             hasChanged = true
             entries[holder] = nil
             holders[entry.identity.hardwareAddress] = nil
-            history.forget(holder)
+            history.forgetReleasedLease(of: holder)
             turn.emit(.dhcp(.release(entry.identity)))
         }
         let now = turn.now

@@ -17,7 +17,7 @@ struct GatewayWatch {
     private(set) var dueAt: Instant?
 
     /// Whether a probe is due. If so, schedules the next one.
-    mutating func popDueProbe(at now: Instant) -> Bool {
+    mutating func advanceProbeTimerIfDue(at now: Instant) -> Bool {
         guard dueAt ?? now <= now else { return false }
         dueAt = now.advanced(by: Self.period)
         return true
@@ -31,7 +31,7 @@ struct GatewayWatch {
 
     /// Handles a reply or the end of a probe, also of one that was sent for another reason. Returns whether the gateway
     /// is back.
-    mutating func handleProbeResult(_ report: Resolver.Report, at now: Instant) -> Bool {
+    mutating func detectGatewayReturn(from report: Resolver.Report, at now: Instant) -> Bool {
         guard report.question == probedGateway else { return false }
         switch report {
         case .answered:

@@ -20,7 +20,7 @@ struct LeaseHistory {
     var hasEnded: Bool { !ended.isEmpty }
 
     /// Records the leases that the Services have now, and those that have ended.
-    mutating func updateFromServices(in cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
+    mutating func recordCurrentAndEndedLeases(in cluster: Cluster, leasedFrom pools: Pools, at now: Instant) {
         var new: [DHCPLeases.Holder: IPv4Address] = [:]
         for service in cluster.services.values where service.isLoadBalancer {
             guard let holder = service.text(ofAnnotation: Service.leaseAnnotation) else { continue }
@@ -49,5 +49,5 @@ struct LeaseHistory {
     }
 
     /// Forgets the lease of `holder`, which was released.
-    mutating func forget(_ holder: DHCPLeases.Holder) { current[holder] = nil }
+    mutating func forgetReleasedLease(of holder: DHCPLeases.Holder) { current[holder] = nil }
 }

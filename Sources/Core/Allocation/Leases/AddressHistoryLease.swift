@@ -35,7 +35,7 @@ struct AddressHistoryLease {
     }
 
     /// Handles the deletion of the Lease, which is how people clear the history.
-    mutating func handleLeaseDeleted() {
+    mutating func clearCacheAndCancelWrite() {
         lease = nil
         changeDue = nil
     }
@@ -46,7 +46,7 @@ struct AddressHistoryLease {
     }
 
     /// Whether the history is to age now. If so, the next time is scheduled.
-    mutating func popDueAgeing(at now: Instant) -> Bool {
+    mutating func advanceAgeingTimerIfDue(at now: Instant) -> Bool {
         guard agesAt <= now else { return false }
         agesAt = now.advanced(by: Self.ageing)
         return true
@@ -82,7 +82,7 @@ struct AddressHistoryLease {
         lease = written
     }
 
-    /// When `popDueAgeing` or, for the leader, `isWriteDue` may become true.
+    /// When `advanceAgeingTimerIfDue` or, for the leader, `isWriteDue` may become true.
     func nextDeadlines(isLeader: Bool) -> [Instant] {
         guard isLeader, !isWriting, let changeDue else { return [agesAt] }
         return [agesAt, max(changeDue, writableAt)]

@@ -116,7 +116,7 @@ struct Leadership {
     }
 
     /// Starts the election. Called when all lists are complete for the first time, so the Lease's state is known.
-    mutating func startElection(in turn: inout Turn) { scheduleAcquireAttempt(in: &turn) }
+    mutating func scheduleFirstAcquireAttempt(in turn: inout Turn) { scheduleAcquireAttempt(in: &turn) }
 
     /// Schedules the next attempt to acquire the Lease.
     private mutating func scheduleAcquireAttempt(in turn: inout Turn) {
@@ -172,7 +172,7 @@ struct Leadership {
         // A Lease that was released is free at once: its holder had no write under way. If an earlier daemon on this
         // node holds it, that daemon may have one.
         let isForgetful = holder == identity && mutations.contains(.forgetsFormerWrites)
-        attempt = .acquire(settling: holder.isEmpty || isForgetful ? nil : holderWriteTimeout(in: new))
+        attempt = .acquire(settling: holder.isEmpty || isForgetful ? nil : writeTimeoutStated(in: new))
         new.holderIdentity = identity
         new.durationSeconds = durationSeconds
         new.transitions += holder == identity ? 0 : 1
@@ -192,13 +192,13 @@ struct Leadership {
     var writeTimeout: Duration { hasSlowWrites ? timing.slowRequestTimeout : timing.requestTimeout }
 
     /// The write timeout of the leader that holds `lease`, as the Lease states it.
-    private func holderWriteTimeout(in lease: Lease) -> Duration {
+    private func writeTimeoutStated(in lease: Lease) -> Duration {
         let stated = Duration.seconds(lease.durationSeconds) - timing.renewDeadline
         return min(max(stated, timing.requestTimeout), timing.slowRequestTimeout)
     }
 
     /// Records that a write takes longer than `requestTimeout`: from now on the Lease states the longer timeout.
-    mutating func recordSlowWrite() { hasSlowWrites = true }
+    mutating func switchToLongWriteTimeout() { hasSlowWrites = true }
 
     /// Releases the Lease, so that the next leader begins without a wait. Call it only when no write of this leader can
     /// still take effect.

@@ -96,8 +96,8 @@ struct ActivePools {
     /// Whether there is a ConfigMap that does not count.
     var isConfigMapIgnored: Bool { hasResources && configMap != nil && !isCombined }
 
-    /// Stores a configuration that was read. Returns whether to call `adoptOrRefusePending` now. Custom resources wait
-    /// while MetalLB serves them without lbd, unless they were taken over before.
+    /// Stores a configuration that was read. Returns whether to call `activateOrRefusePending` now. Custom resources
+    /// wait while MetalLB serves them without lbd, unless they were taken over before.
     mutating func setPending(
         _ pools: Pools, from source: PoolsSource, problems mistakes: [PoolsProblem] = [], isMetalLBServing: Bool = false
     ) -> Bool {
@@ -225,10 +225,10 @@ struct ActivePools {
 
     /// The active pools with the present networks, Namespaces and leases; nil if they are the `current` ones.
     func resolvedPools(ifDifferentFrom current: Pools) -> Pools? {
-        unresolvedPools.map(resolved).flatMap { $0 == current ? nil : $0 }
+        unresolvedPools.map(resolvingDynamicParts).flatMap { $0 == current ? nil : $0 }
     }
 
-    private func resolved(_ pools: Pools) -> Pools {
+    private func resolvingDynamicParts(of pools: Pools) -> Pools {
         pools.resolvingHostRanges(with: prefixes).resolvingNamespaces(with: namespaces).addingLeasedAddresses(leased)
     }
 
@@ -237,22 +237,22 @@ struct ActivePools {
 
     /// Activates or refuses the pending configuration. `inUse` is nil until the Services have been listed. `objection`
     /// says why pools must not become active; nil if they may.
-    mutating func adoptOrRefusePending(
+    mutating func activateOrRefusePending(
         with inUse: AddressesInUse?, isConfigMapListed: Bool, at now: Instant, objecting objection: (Pools) -> String?
     ) -> Decision {
         guard var config = pending else { return .unchanged }
         let blockedBy = hasResources ? addConfigMapPools(to: &config, inUse, isConfigMapListed: isConfigMapListed) : nil
         var orphans: [AddressesInUse.Use] = []
-        let new = resolved(config.pools)
+        let new = resolvingDynamicParts(of: config.pools)
         configProblems.replace(with: config.problems)
         let isNew = unresolvedPools != config.pools
         if unresolvedPools != nil, isNew {
             if config.source != .file, inUse == nil { return .unchanged }
             orphans = inUse?.usesOutside(new) ?? []
             if let orphan = orphans.first(where: \.isProtected) {
-                if !checkOrphanGraceElapsed(for: config, at: now) { return refusePending(config, orphaning: orphan) }
+                if !startOrCheckOrphanGrace(for: config, at: now) { return refusePending(config, orphaning: orphan) }
             } else if hasResources, let use = inUse?.firstLosingL2Advertisement(in: new),
-                !checkOrphanGraceElapsed(for: config, at: now)
+                !startOrCheckOrphanGrace(for: config, at: now)
             {
                 // When MetalLB's definitions are deleted, the L2Advertisements may go before the pools.
                 blockingService = use.service
@@ -263,13 +263,13 @@ struct ActivePools {
             return refusePending(because: "\(problem); correct the pools, or turn off addresses.strict in lbd.yaml")
         }
         unresolvedPools = config.pools
-        unadvertised.update(from: new, at: now)
+        unadvertised.startOrCancelWarningTimers(for: new, at: now)
         self.pending = nil
         // The ConfigMap's change becomes active once no Service blocks it.
         if blockedBy != nil { requeueCustomResources() }
         blockingService = blockedBy
         refusal = nil
-        let mirror = sourceToMirror(config, isNew: isNew)
+        let mirror = popSourceToMirrorToFile(config, isNew: isNew)
         return isNew || mirror != nil ? .adopted(new, mirror: mirror, orphans: orphans) : .unchanged
     }
 
@@ -282,7 +282,8 @@ struct ActivePools {
         let old = unresolvedPools?.keptBesideResources ?? []
         let new = configMapPools?.pools.keptBesideResources ?? (configMap == nil && isConfigMapListed ? [] : old)
         let orphan =
-            old.isEmpty ? nil : inUse?.firstConfigMapUse(outside: resolved(config.pools.addingConfigMapPools(new)))
+            old.isEmpty
+            ? nil : inUse?.firstConfigMapUse(outside: resolvingDynamicParts(of: config.pools.addingConfigMapPools(new)))
         config.pools = config.pools.addingConfigMapPools(orphan == nil ? new : old)
         config.source = .resources(text: text, about: about, beside: config.pools.keptBesideResources)
         if !new.isEmpty { config.problems += configMapPools?.problems ?? [] }
@@ -309,7 +310,7 @@ struct ActivePools {
     }
 
     /// Whether `config` may take addresses from Services now. The first call starts the grace period.
-    private mutating func checkOrphanGraceElapsed(for config: PoolsConfig, at now: Instant) -> Bool {
+    private mutating func startOrCheckOrphanGrace(for config: PoolsConfig, at now: Instant) -> Bool {
         guard case .resources = config.source else {
             orphansDue = nil
             return false
@@ -328,7 +329,7 @@ struct ActivePools {
 
     /// The source to copy into `pools.yaml`, once for each new text or set of pools. The Shell checks whether the
     /// file holds it already.
-    private mutating func sourceToMirror(_ accepted: PoolsConfig, isNew: Bool) -> PoolsSource? {
+    private mutating func popSourceToMirrorToFile(_ accepted: PoolsConfig, isNew: Bool) -> PoolsSource? {
         guard let text = accepted.source.text, isNew || text != mirroredText else { return nil }
         mirroredText = text
         return accepted.source

@@ -8,7 +8,7 @@ struct PoolPacketFilter {
     private var hostRanges: [AddressRange] = []
 
     /// Lets the addresses of the pools through the kernel's filters, if they have changed.
-    mutating func setPoolRanges(from current: Pools, in turn: inout Turn) {
+    mutating func allowPoolRanges(from current: Pools, in turn: inout Turn) {
         let new = current.pools.flatMap(\.allRanges).sorted()
         guard new != ranges else { return }
         ranges = new
@@ -16,7 +16,7 @@ struct PoolPacketFilter {
     }
 
     /// Lets these host addresses through the filters too, from now on.
-    mutating func setHostAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+    mutating func allowHostAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
         hostRanges = addresses.compactMap { AddressRange($0, $0) }
         if !hostRanges.isEmpty { turn.emit(.network(.listen(for: allowedRanges))) }
     }

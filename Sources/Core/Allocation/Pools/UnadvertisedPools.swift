@@ -10,7 +10,7 @@ struct UnadvertisedPools {
     private var reported: Set<String> = []
 
     /// Starts or cancels the report timers for the `pools` that have become active.
-    mutating func update(from pools: Pools, at now: Instant) {
+    mutating func startOrCancelWarningTimers(for pools: Pools, at now: Instant) {
         let names = Set(pools.pools.filter { !$0.isAnnounced }.map(\.name))
         reported.formIntersection(names)
         dueAt = dueAt.filter { names.contains($0.key) }
@@ -20,7 +20,7 @@ struct UnadvertisedPools {
     }
 
     /// Reports the pools whose timer has expired, with a Kubernetes Event for each that is among these `objects`.
-    mutating func recordDueWarningEvents(on objects: [String: ObjectMeta], in turn: inout Turn) {
+    mutating func recordDueWarningEvents(onPools objects: [String: ObjectMeta], in turn: inout Turn) {
         for name in dueAt.filter({ $0.value <= turn.now }).keys.sorted() {
             dueAt[name] = nil
             reported.insert(name)

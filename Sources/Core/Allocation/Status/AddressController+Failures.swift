@@ -35,7 +35,9 @@ extension AddressController {
             return (service, allocator.assignmentState(of: service), try? service.parsedRequest(in: pools).get())
         }
         // Most Services have what they ask for, and there may be thousands. Only the others get a trial decision.
-        let open = state.lifecycle.isCurrent || isLeader ? cases.filter { !isSatisfied($0) }.map(\.service) : []
+        let open =
+            state.lifecycle.isCurrent || isLeader
+            ? cases.filter { !holdsRequestedAddressesAlone($0) }.map(\.service) : []
         let failures = allocator.allocationFailures(for: open, at: now)
         let isMetalLBAnnouncing = isMetalLBAnnouncing(state, nodes)
         return cases.map { one in
@@ -60,7 +62,7 @@ extension AddressController {
     }
 
     /// Whether the Service has what it asks for, and has it alone.
-    private func isSatisfied(_ one: Case) -> Bool {
+    private func holdsRequestedAddressesAlone(_ one: Case) -> Bool {
         guard case .holds(let holdings) = one.assignment, holdings.former.isEmpty, holdings.gone.isEmpty,
             one.request?.isSatisfied(by: holdings.current, in: allocator.pools) == true
         else { return false }
@@ -114,7 +116,8 @@ extension AddressController {
             if allocator.hasPools, reason == nil || reason == .foreignStatus {
                 let advice = AllocationFailure.foreignStatus.doctorAdvice(for: key)
                 let held = "its status has node addresses, so k3s's ServiceLB probably holds it"
-                return .init(.foreignStatus, cause: allocator.hasNodeAddress(service) ? held : cause, advice: advice)
+                return .init(
+                    .foreignStatus, cause: allocator.hasNodeAddressInStatus(service) ? held : cause, advice: advice)
             }
         }
         let state: Overview.Outage.State = isNew ? .pending : .down
@@ -172,7 +175,7 @@ extension AddressController {
             let served = settings.loadBalancerClass ?? ""
             return "it has no loadBalancerClass, and lbd.yaml limits lbd to the class \(served)"
         }
-        guard settings.mayTakeOver(service) else {
+        guard settings.mayServeForeignClass(of: service) else {
             return "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
                 + "\(other) in lbd.yaml"
         }
@@ -187,7 +190,7 @@ extension AddressController {
         guard service.ingress.isEmpty, !service.isBeingDeleted else { return nil }
         let key = service.metadata.key
         let what = service.loadBalancerClass.map { "its loadBalancerClass is \($0)" } ?? "it has no loadBalancerClass"
-        guard !settings.mayTakeOver(service) else {
+        guard !settings.mayServeForeignClass(of: service) else {
             return .init(
                 .otherClass, waitTime ?? Self.takeoverTime < Self.takeoverTime ? .pending : .down,
                 cause: "\(what), and neither that load balancer nor lbd has given it an address yet",

@@ -22,7 +22,7 @@ extension AddressController {
     }
 
     /// What is wrong with the pools and the assignments, the worst first.
-    package func problems(_ state: ObservedState, _ nodes: ClusterMembership) -> [String] {
+    package func poolAndAssignmentProblems(_ state: ObservedState, _ nodes: ClusterMembership) -> [String] {
         var problems = [config.problem.map { "new pools refused: \($0)" }, config.configProblems.summary].compactMap {
             $0
         }
@@ -72,11 +72,11 @@ extension AddressController {
                 free: Int(clamping: capacity - min(capacity, UInt128(used + conflicts.count + reservedCount))),
                 conflicts: conflicts.map { address, host in
                     Overview.Conflict(address: address.description, station: host.description)
-                }, reserved: reservedAddresses(in: pool))
+                }, reserved: reservedAddressOverviews(in: pool))
         }
     }
 
-    private func reservedAddresses(in pool: Pool) -> [Overview.Reserved]? {
+    private func reservedAddressOverviews(in pool: Pool) -> [Overview.Reserved]? {
         let reserved = allocator.book.reservedAddresses.entries(in: pool).map { address, reason in
             Overview.Reserved(address: address.description, reason: reason.description)
         }

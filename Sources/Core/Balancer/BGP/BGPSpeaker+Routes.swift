@@ -7,13 +7,13 @@ import Wire
 /// over them (ECMP).
 extension BGPSpeaker {
     /// Has sessions with the peers whose node selectors match this node.
-    mutating func selectPeers(from pools: Pools, _ state: ObservedState, in turn: inout Turn) {
+    mutating func peerWithMatchingRouters(from pools: Pools, _ state: ObservedState, in turn: inout Turn) {
         guard state.lifecycle.isCurrent || inherited != nil, !state.lifecycle.isLeaving else { return }
         let node = state.cluster.nodes[state.nodeName]
         let labels = node?.labels ?? inherited?.labels ?? [:]
         let addresses = node?.internalAddresses ?? inherited?.nodeAddresses ?? []
         let peers = pools.peers.filter { $0.nodeSelectors.selects(labels) }
-        setPeers(peers.map { Peering($0, node: state.nodeName, addresses: addresses) }, in: &turn)
+        requestSessions(withOnly: peers.map { Peering($0, node: state.nodeName, addresses: addresses) }, in: &turn)
     }
 
     /// Sends the peers the routes that have changed, if this node may advertise any.
@@ -28,8 +28,8 @@ extension BGPSpeaker {
     }
 
     /// Adds the routes of `address` to the table, or withdraws them.
-    mutating func reconcile(
-        _ address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
+    mutating func reconcileRouteTable(
+        for address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
         in turn: inout Turn
     ) {
         // While this node stops, and before it takes part, its routes stay as they are.
@@ -123,7 +123,7 @@ extension BGPSpeaker {
     // MARK: Restarts
 
     /// Advertises the previous daemon's addresses as the active pools say, until the lists are complete.
-    mutating func inheritRoutes(_ state: ObservedState, _ allocation: AddressController, at now: Instant) {
+    mutating func restoreRoutesAfterRestart(_ state: ObservedState, _ allocation: AddressController, at now: Instant) {
         guard !state.lifecycle.isCurrent, let inherited else { return }
         for address in inherited.addresses {
             let routes = allocation.bgpPool(of: address)?.advertisements.compactMap { $0.route(for: address) } ?? []

@@ -34,7 +34,7 @@ struct BGPSpeaker {
     // MARK: What this node announces
 
     /// Requests sessions with these peers and no others.
-    mutating func setPeers(_ fresh: [Peering], in turn: inout Turn) {
+    mutating func requestSessions(withOnly fresh: [Peering], in turn: inout Turn) {
         guard fresh != peerings, phase == .idle || phase == .advertising else { return }
         let known = states
         peerings = fresh
@@ -76,11 +76,11 @@ struct BGPSpeaker {
     mutating func handlePeeringReport(_ report: PeeringReport, in turn: inout Turn) {
         switch report {
         case .ended: phase = .ended
-        case .session(let peering, let report): updateSessionState(report, of: peering, in: &turn)
+        case .session(let peering, let report): recordAndLogSessionState(report, of: peering, in: &turn)
         }
     }
 
-    private mutating func updateSessionState(_ report: BGP.Report, of peering: Peering, in turn: inout Turn) {
+    private mutating func recordAndLogSessionState(_ report: BGP.Report, of peering: Peering, in turn: inout Turn) {
         guard states[peering] != nil else { return }
         let name = peering.peer.name
         switch report {

@@ -28,7 +28,7 @@ extension LoadBalancer {
     package var saved: Saved { store.saved }
 
     /// The address at which clients reach this node: in a network of the pools, and of IPv4, if there is one.
-    public var ownAddress: IPAddress? { allocation.clientFacingAddress(among: state.networks) }
+    public var ownAddress: IPAddress? { allocation.clientFacingNodeAddress(among: state.networks) }
 
     /// Whether any pools are active.
     public var hasPools: Bool { allocation.hasPools }
@@ -66,6 +66,6 @@ extension LoadBalancer {
 
     /// The random number of the daemon that has written a node's Lease, and its addresses; nil if that is not told.
     public static func daemon(inLease lease: Lease) -> (number: UInt64, addresses: Set<IPAddress>)? {
-        ClusterMembership.daemon(inLease: lease)
+        ClusterMembership.daemonIDAndAddresses(inLease: lease)
     }
 }

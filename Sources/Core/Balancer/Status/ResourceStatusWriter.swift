@@ -43,18 +43,18 @@ struct ResourceStatusWriter {
     // MARK: What the server has
 
     /// Applies a change of the ServiceL2Statuses or ServiceBGPStatuses.
-    mutating func apply(_ change: Change, at now: Instant) {
+    mutating func cacheWatchedStatusChange(_ change: Change, at now: Instant) {
         switch change {
-        case .upserted(.announcement(let status)): updateCachedStatus(status, at: now)
+        case .upserted(.announcement(let status)): cacheStatusAndEnqueueService(status, at: now)
         case .deleted(let kind, let key) where Kind.announcements.contains(kind):
-            handleStatusDeleted(kind, key.name, at: now)
+            uncacheStatusAndEnqueueService(kind, key.name, at: now)
         // All Services are compared with what is there now.
         case .synced(let kind) where Kind.announcements.contains(kind): deactivate()
         default: break
         }
     }
 
-    mutating func updateCachedStatus(_ announcement: ServiceAnnouncement, at now: Instant) {
+    mutating func cacheStatusAndEnqueueService(_ announcement: ServiceAnnouncement, at now: Instant) {
         let id = Self.id(of: announcement)
         removeCachedStatus(id)
         known[announcement.service, default: [:]][id] = announcement
@@ -62,7 +62,7 @@ struct ResourceStatusWriter {
         enqueue(service: announcement.service, now: now)
     }
 
-    mutating func handleStatusDeleted(_ kind: Kind, _ name: String, at now: Instant) {
+    mutating func uncacheStatusAndEnqueueService(_ kind: Kind, _ name: String, at now: Instant) {
         guard let service = removeCachedStatus(ID(kind: kind, name: name)) else { return }
         enqueue(service: service, now: now)
     }
@@ -197,7 +197,7 @@ struct ResourceStatusWriter {
     }
 
     /// Handles the outcome of a write for `service`, or for a pool if that is nil. Failed writes are retried later.
-    mutating func handleWriteResult(_ service: ObjectKey?, _ outcome: Outcome, at now: Instant) {
+    mutating func finishWriteOrScheduleRetry(for service: ObjectKey?, _ outcome: Outcome, at now: Instant) {
         inFlightCount -= 1
         guard isActive else { return }
         switch outcome {

@@ -14,15 +14,19 @@ struct ServiceCoverage {
     private(set) var unserved = UnservedServices()
 
     /// Records whether the Service `key`, now `service` or deleted, waits for an address.
-    mutating func updateWaitingState(of key: ObjectKey, _ service: Service?, _ settings: Settings, at now: Instant) {
-        let isWaiting = service.map { $0.ingress.isEmpty && (settings.serves($0) || settings.mayTakeOver($0)) }
+    mutating func recordWhetherAwaitingAddress(
+        _ key: ObjectKey, _ service: Service?, _ settings: Settings, at now: Instant
+    ) {
+        let isWaiting = service.map {
+            $0.ingress.isEmpty && (settings.serves($0) || settings.mayServeForeignClass(of: $0))
+        }
         unserved.setWaitingForAddress(key, isWaiting: isWaiting ?? false, at: now)
     }
 
     /// Records whether `address`, which has just been reconciled, is announced, and for which Services it is not.
     /// Without `facts`, only this node's own part is known.
-    mutating func updateAnnouncedState(
-        of address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
+    mutating func recordWhetherAnnounced(
+        _ address: IPAddress, _ facts: AddressFacts?, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController, _ layer2: Layer2Speaker, _ bgp: BGPSpeaker, in turn: inout Turn
     ) {
         var isServed = bgp.table.routesByAddress[address] != nil || layer2.isShared(address)
@@ -53,7 +57,7 @@ struct ServiceCoverage {
     ) -> [UnservedServices.Entry]? {
         guard let due = unserved.reviewDue, due <= now else { return nil }
         guard nodes.isViewCurrent(state), !state.lifecycle.isLeaving, allocation.leader != nil else {
-            unserved.postponeReview(at: now)
+            unserved.postponeWarnings(at: now)
             return nil
         }
         let entries = unserved.drainDueWarnings(limit: allocation.holdsLeaderLease ? Self.eventLimit : .max, at: now)

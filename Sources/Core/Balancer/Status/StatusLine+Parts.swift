@@ -4,7 +4,7 @@ import Membership
 
 extension StatusLine {
     /// The line for these parts. It is made in every turn, so it borrows them and needs no `StatusReporter`.
-    static func describing(
+    static func summarizingDaemon(
         _ state: ObservedState, _ api: APIClient, _ nodes: ClusterMembership, _ allocation: AddressController,
         _ layer2: Layer2Speaker, _ bgp: BGPSpeaker, unservedCount: Int
     ) -> StatusLine {
@@ -18,7 +18,7 @@ extension StatusLine {
         if state.lifecycle.isCurrent, layer2.serviceCount + bgp.table.serviceCount == 0 {
             line.standbyCount = max(0, line.serviceCount - unservedCount)
         }
-        line.interfaces = layer2.interfaces.compactMap(state.networks.interfaceLabel).sorted()
+        line.interfaces = layer2.interfaces.compactMap(state.networks.interfaceDisplayName).sorted()
         for (index, pool) in allocation.pools.pools.prefix(Self.poolLimit).enumerated() {
             let (used, capacity) = allocation.usage(ofPoolAt: index)
             line.pools.append(PoolUse(name: pool.name, used: used, total: pool.isLeased ? nil : capacity))
@@ -49,7 +49,7 @@ extension StatusLine {
         if state.networks.isKnown, let problem = state.networks.problem { problems.append(problem) }
         problems += nodes.problems(state) + layer2.problems(state, nodes)
         guard state.settings.hasCluster else { return problems }
-        problems += api.refusalMessages + bgp.problems + allocation.problems(state, nodes)
+        problems += api.refusalMessages + bgp.problems + allocation.poolAndAssignmentProblems(state, nodes)
         if nodes.lacksNodeObject { problems.append("no Node is named \"\(state.nodeName)\": set `node` in lbd.yaml") }
         return problems
     }

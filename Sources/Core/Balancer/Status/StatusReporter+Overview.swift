@@ -35,7 +35,7 @@ extension StatusReporter {
         let links = host.flatMap { service.webPort?.url(at: $0) }.map { [Overview.Link(title: key.name, url: $0)] }
         let unannounced = announcementOutage(of: one, at: addresses, down: down)
         let isUnassigned = one.assigned.addresses.isEmpty && one.problem != nil
-        let outage = isUnassigned ? one.outage : unannounced ?? forwardingOutage(at: addresses)
+        let outage = isUnassigned ? one.outage : unannounced ?? outageFromDefectiveOwner(of: addresses)
         return Overview.Service(
             namespace: key.namespace, name: key.name, addresses: addresses,
             readyEndpoints: state.cluster.readyEndpointCount(of: key),
@@ -97,7 +97,7 @@ extension StatusReporter {
     }
 
     /// The outage of a Service whose owner may not pass its traffic on, and keeps the address for lack of another.
-    private func forwardingOutage(at addresses: [Overview.Address]) -> Overview.Outage? {
+    private func outageFromDefectiveOwner(of addresses: [Overview.Address]) -> Overview.Outage? {
         for case let owner? in addresses.lazy.map(\.owner) {
             guard let defect = nodes.live.byName[owner]?.defect, !defect.canServeOwnPods else { continue }
             return .init(

@@ -60,5 +60,5 @@ struct UnservedServices {
     }
 
     /// Puts the next review off by `warningDelay`.
-    mutating func postponeReview(at now: Instant) { reviewDue = now.advanced(by: Self.warningDelay) }
+    mutating func postponeWarnings(at now: Instant) { reviewDue = now.advanced(by: Self.warningDelay) }
 }

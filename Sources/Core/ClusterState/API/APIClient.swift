@@ -21,22 +21,23 @@ package struct APIClient: Sendable {
     // MARK: The watches
 
     /// Updates the server's health, the gossip Secret and the features' Leases after `cluster` has got `change`.
-    package mutating func apply(_ change: Change, _ cluster: Cluster, in turn: inout Turn) {
+    package mutating func dispatchWatchChange(_ change: Change, _ cluster: Cluster, in turn: inout Turn) {
         switch change {
         case .upserted(.lease(let lease)): featureLeases.updateCachedLease(lease, at: lease.metadata.key, in: &turn)
         case .deleted(.lease, let key): featureLeases.updateCachedLease(nil, at: key, in: &turn)
         case .upserted(.secret): gossipSecret.markPresent()
-        case .deleted(.secret, _): gossipSecret.handleDeletion(at: turn.now)
-        case .synced(let kind): handleWatchSynced(kind, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
-        case .interrupted(let kind, let reason): handleWatchInterrupted(kind, reason: reason, at: turn.now)
+        case .deleted(.secret, _): gossipSecret.scheduleRecreation(at: turn.now)
+        case .synced(let kind):
+            recordSuccessfulList(of: kind, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
+        case .interrupted(let kind, let reason): recordWatchFailure(of: kind, reason: reason, at: turn.now)
         case .forbidden(let kind, let message):
-            handleReadForbidden(kind, message: message, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
+            recordReadForbidden(kind, message: message, haveAllResponded: cluster.areNeededKindsAnswered, in: &turn)
         case .upserted, .deleted: break
         }
     }
 
     /// Handles a complete list of `kind`. `isAnswered` says whether the server has responded for every needed kind.
-    mutating func handleWatchSynced(_ kind: Kind, haveAllResponded isAnswered: Bool, in turn: inout Turn) {
+    mutating func recordSuccessfulList(of kind: Kind, haveAllResponded isAnswered: Bool, in turn: inout Turn) {
         if kind == .secret { gossipSecret.scheduleCreationIfMissing(at: turn.now) }
         refusals.clearReadRefusal(of: kind, at: turn.now)
         if isAnswered { markServerReachable(in: &turn) }
@@ -48,7 +49,7 @@ package struct APIClient: Sendable {
     }
 
     /// Handles a broken watch on `kind`.
-    mutating func handleWatchInterrupted(_ kind: Kind, reason: String, at now: Instant) {
+    mutating func recordWatchFailure(of kind: Kind, reason: String, at now: Instant) {
         guard Cluster.neededKinds.contains(kind) else { return }
         let isRefusal = Change.interrupted(kind, reason: reason).isRefusal
         if isRefusal { serverStartup.recordRefusal(at: now) } else { serverStartup.recordUnreachable(at: now) }
@@ -56,7 +57,7 @@ package struct APIClient: Sendable {
     }
 
     /// Handles a refusal to let this daemon read `kind`, which also shows that the server is reachable.
-    mutating func handleReadForbidden(
+    mutating func recordReadForbidden(
         _ kind: Kind, message: String, haveAllResponded isAnswered: Bool, in turn: inout Turn
     ) {
         serverStartup.recordRefusal(at: turn.now)
@@ -66,7 +67,9 @@ package struct APIClient: Sendable {
     }
 
     /// Whether the server keeps refusing to let this daemon read `kind`.
-    func isReadRefused(_ kind: Kind, at now: Instant) -> Bool { refusals.hasOutlastedGracePeriod(kind, at: now) }
+    func isReadPersistentlyRefused(_ kind: Kind, at now: Instant) -> Bool {
+        refusals.hasOutlastedGracePeriod(kind, at: now)
+    }
 
     /// Whether the lists are complete enough to serve. The mirror replaces the ConfigMap, and the gossip the Leases,
     /// once the server's refusal has lasted: a server that has just started refuses for a moment.
@@ -75,7 +78,8 @@ package struct APIClient: Sendable {
         return !state.settings.hasCluster
             || Cluster.neededKinds.allSatisfy { kind in
                 state.cluster.isListed(kind)
-                    || mayDoWithout && !Cluster.essentialKinds.contains(kind) && isReadRefused(kind, at: now)
+                    || mayDoWithout && !Cluster.essentialKinds.contains(kind)
+                        && isReadPersistentlyRefused(kind, at: now)
             }
     }
 
@@ -85,19 +89,19 @@ package struct APIClient: Sendable {
     // MARK: The writes
 
     /// Handles the outcome of a write. Returns the write; nil if it was not in flight.
-    package mutating func handleWriteResult(_ id: WriteID, _ outcome: Outcome, in turn: inout Turn) -> Outbox
+    package mutating func completeInFlightWrite(_ id: WriteID, _ outcome: Outcome, in turn: inout Turn) -> Outbox
         .InFlightWrite?
     {
         guard let sent = outbox.removeInFlightWrite(id) else { return nil }
         let isRefused = if case .forbidden = outcome { true } else { false }
         if isRefused, reachability.isBroken { serverStartup.recordRefusal(at: turn.now) }
         // A rare write may not be tried again for days, and its refusal would stay in the status.
-        if !isRefused || !isServerStarting { refusals.recordWriteResult(sent.purpose, outcome, at: turn.now) }
+        if !isRefused || !isServerStarting { refusals.recordOrClearWriteRefusal(sent.purpose, outcome, at: turn.now) }
         switch (sent.purpose, sent.write) {
         case (.controllerLease, _), (.nodeLease, _):
             leaseConflicts.countAndRelistAtLimit(outcome, through: &outbox, in: &turn)
         case (.event, .event(let event)): events.retryOnceIfBusy(event, outcome, in: &turn)
-        case (.secret, _): gossipSecret.handleWriteResult(outcome, at: turn.now)
+        case (.secret, _): gossipSecret.endWriteAndRetryIfMissing(outcome, at: turn.now)
         default: break
         }
         return sent

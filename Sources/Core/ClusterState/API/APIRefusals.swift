@@ -99,7 +99,7 @@ struct APIRefusals {
 
     // MARK: Writing
 
-    mutating func recordWriteResult(_ purpose: RequestPurpose, _ outcome: Outcome, at now: Instant) {
+    mutating func recordOrClearWriteRefusal(_ purpose: RequestPurpose, _ outcome: Outcome, at now: Instant) {
         guard let subject = Subject(purpose) else { return }
         switch outcome {
         case .done:

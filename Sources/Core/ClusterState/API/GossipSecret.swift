@@ -21,7 +21,7 @@ struct GossipSecret {
         dueAt = nil
     }
 
-    mutating func handleDeletion(at now: Instant) {
+    mutating func scheduleRecreation(at now: Instant) {
         exists = false
         dueAt = now.advanced(by: Self.recreateDelay)
     }
@@ -36,11 +36,11 @@ struct GossipSecret {
         guard let key, let dueAt, dueAt <= turn.now, !isWriting else { return }
         isWriting = true
         self.dueAt = turn.now.advanced(by: Self.retryPeriod)
-        outbox.createSecret(key, in: &turn)
+        outbox.requestSecretCreation(key, in: &turn)
     }
 
     /// Schedules a retry, whatever the outcome, unless the watch has shown the Secret.
-    mutating func handleWriteResult(_ outcome: Outcome, at now: Instant) {
+    mutating func endWriteAndRetryIfMissing(_ outcome: Outcome, at now: Instant) {
         isWriting = false
         if !exists { dueAt = now.advanced(by: Self.retryPeriod) }
     }

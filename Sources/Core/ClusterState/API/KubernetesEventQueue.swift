@@ -23,16 +23,16 @@ struct KubernetesEventQueue {
     /// The Events that were sent a second time; a third time is not tried.
     private var retried: Set<EventRecord> = []
 
-    private mutating func append(_ entry: QueuedEvent) {
+    private mutating func appendUnlessFull(_ entry: QueuedEvent) {
         guard waiting.count - head < Self.capacity else { return }
         waiting.append(entry)
     }
 
     /// Queues the Events of this turn, and sends as many as the rate limit allows.
     mutating func sendDueEvents(through outbox: inout Outbox, in turn: inout Turn) {
-        for var event in turn.drainEvents() {
+        for var event in turn.drainKubernetesEvents() {
             event.message = printable(event.message, limit: Self.messageLimitBytes)
-            append(QueuedEvent(event: event, isRetry: false))
+            appendUnlessFull(QueuedEvent(event: event, isRetry: false))
         }
         guard head < waiting.count, !isPaused(at: turn.now) else { return }
         pausedUntil = nil
@@ -60,7 +60,7 @@ struct KubernetesEventQueue {
         let wasRepeated = retried.remove(event) != nil
         guard case .busy(let after) = outcome, !wasRepeated else { return }
         pausedUntil = turn.now.advanced(by: after ?? .seconds(1))
-        append(QueuedEvent(event: event, isRetry: true))
+        appendUnlessFull(QueuedEvent(event: event, isRetry: true))
     }
 
     /// When to call `sendDueEvents` next.

@@ -74,7 +74,7 @@ package struct Outbox: Sendable {
     }
 
     /// Asks for the Secret `key` to be created.
-    mutating func createSecret(_ key: ObjectKey, in turn: inout Turn) {
+    mutating func requestSecretCreation(_ key: ObjectKey, in turn: inout Turn) {
         turn.emit(.createSecret(addInFlightWrite(.secret, nil, at: turn.now), key))
     }
 

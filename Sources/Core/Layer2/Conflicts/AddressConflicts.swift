@@ -150,13 +150,13 @@ struct AddressConflicts {
     // MARK: Timers
 
     /// Ends the waits that are over, forgets old claims, and probes withdrawn addresses in their `networks`.
-    mutating func handleExpiredTimers(on networks: LocalNetworks, in turn: inout Turn) {
+    mutating func expireStatesAndReprobe(on networks: LocalNetworks, in turn: inout Turn) {
         let due = states.filter { $0.value.deadline.map { $0 <= turn.now } ?? false }
         for (address, state) in due.sorted(by: { $0.key < $1.key }) {
             switch state {
             case .waiting(let user, _):
                 states[address] = .waiting(user: user, until: nil)
-                turn.markAddress(address)
+                turn.markAddressToReconcile(address)
             case .withdrawn:
                 states[address] = .withdrawn(probeAt: turn.now.advanced(by: Self.withdrawnPause))
                 if let probe = networks.scopedToInterface(address) { turn.emit(.network(.probe(probe))) }

@@ -11,7 +11,7 @@ package typealias AddressConflict = NodeMACAddresses.Identification
 extension Layer2Speaker {
     /// Watches for hosts that claim pool addresses, only on interfaces where it matters to this node: the kernel takes
     /// its time to close a packet socket, and a restart waits for that.
-    package mutating func updateWatchedInterfaces(
+    package mutating func updateConflictWatchInterfaces(
         _ state: ObservedState, _ allocation: AddressController, in turn: inout Turn
     ) {
         let own = state.settings.probes || !announcer.shares.isEmpty ? Set(announcer.countByInterface.keys) : []
@@ -20,9 +20,9 @@ extension Layer2Speaker {
 
     /// Whether one of the `reports` matters to this node. A claim to a Service's address concerns only its owner, and
     /// the node that holds its DHCP lease.
-    package func isAnyRelevant(_ reports: [Prober.Report], _ state: ObservedState, _ allocation: AddressController)
-        -> Bool
-    {
+    package func isAnyProbeReportRelevant(
+        _ reports: [Prober.Report], _ state: ObservedState, _ allocation: AddressController
+    ) -> Bool {
         reports.contains { report in
             guard case .seen(let probe, by: let host) = report, case let address = probe.address else { return true }
             return isAnnouncing(address)
@@ -32,8 +32,8 @@ extension Layer2Speaker {
     }
 
     /// Repeats the probes that are due, and forgets old conflicts.
-    package mutating func handleConflictTimers(_ networks: LocalNetworks, in turn: inout Turn) {
-        conflicts.handleExpiredTimers(on: networks, in: &turn)
+    package mutating func expireConflictsAndReprobe(_ networks: LocalNetworks, in turn: inout Turn) {
+        conflicts.expireStatesAndReprobe(on: networks, in: &turn)
     }
 
     // MARK: Before an address is taken
@@ -56,7 +56,9 @@ extension Layer2Speaker {
 
     /// Whether an address from the saved state is free. Withdraws it if another host uses it. There may be a thousand,
     /// so the allocation probes them as the leader would.
-    mutating func checkSavedAddress(_ address: IPAddress, _ allocation: AddressController, at now: Instant) -> Bool {
+    mutating func confirmSavedAddressOrWithdraw(_ address: IPAddress, _ allocation: AddressController, at now: Instant)
+        -> Bool
+    {
         let isFree = conflicts.isFree(address, at: now) || allocation.isProbedFree(address)
         conflicts.forget(address)
         if !isFree, allocation.isUsedByOtherHost(address) {
@@ -79,8 +81,8 @@ extension Layer2Speaker {
             if isAnnouncing(address) {
                 announcer.shares.recordConflictingClaim(to: address, by: host, isReplying: false, in: &turn)
             }
-            guard state.settings.probes, isAnyRelevant([report], state, allocation) else { return ([], nil) }
-            return (identifyHost(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
+            guard state.settings.probes, isAnyProbeReportRelevant([report], state, allocation) else { return ([], nil) }
+            return (probeWhetherHostIsNode(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
         // An isolated node gets no reply, so the address may be in use.
         case .free: result = nodes.isolation.isCheckingOrCutOff ? .unknown : .free
         case .failed: result = .unknown
@@ -93,11 +95,11 @@ extension Layer2Speaker {
         }
         guard state.hostAddresses.includes(address), !isAnnouncing(address) else {
             guard case .used(by: let host) = result else { return ([], result) }
-            return (identifyHost(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
+            return (probeWhetherHostIsNode(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
         }
         let before = conflicts.conflictingHost(of: address)
         conflicts.recordProbeResult(for: address, result, at: turn.now)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
         if conflicts.conflictingHost(of: address) != before, let text = conflictProblem(atHostAddress: address) {
             turn.log(.warning, .addressUsedElsewhere, text, address: address)
         }
@@ -108,7 +110,7 @@ extension Layer2Speaker {
 
     /// Finds out whether a host that has claimed an address is a node of this cluster, by probing the nodes' own
     /// addresses. Returns the conflicts whose hosts are identified by now.
-    mutating func identifyHost(
+    mutating func probeWhetherHostIsNode(
         _ suspect: NodeMACAddresses.Suspect, _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> [AddressConflict] {
         let addresses = otherNodesAddresses(state, nodes)
@@ -120,25 +122,27 @@ extension Layer2Speaker {
 
     /// Records the result of such a probe. Returns the conflicts whose hosts are identified by now.
     package mutating func recordNodeMACAddress(_ report: Resolver.Report, at now: Instant) -> [AddressConflict] {
-        conflicts.nodeMACAddresses.handleResolverReport(report, at: now)
+        conflicts.nodeMACAddresses.learnMACAndIdentifySuspects(report, at: now)
     }
 
     /// Identifies a host that has replied for an address whose DHCP lease this node holds. It may be the owner.
-    package mutating func identifyUserOfLease(
+    package mutating func identifyHostAtDHCPAddress(
         _ report: Resolver.Report, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
         in turn: inout Turn
     ) -> [AddressConflict] {
         guard case .answered(let probe, by: let host) = report, state.settings.probes,
             allocation.holdsDHCPLease(of: probe.address)
         else { return [] }
-        return identifyHost(.init(address: probe.address, macAddress: host, isForLease: true), state, nodes, in: &turn)
+        return probeWhetherHostIsNode(
+            .init(address: probe.address, macAddress: host, isForLease: true), state, nodes, in: &turn)
     }
 
     /// The other nodes' own addresses, as far as this node is in their networks.
     func otherNodesAddresses(_ state: ObservedState, _ nodes: ClusterMembership) -> [ScopedAddress] {
         // Without a cluster the gossip alone knows the other nodes.
         let attributes =
-            Array(nodes.allAttributes(state).filter { $0.key != nodeName }.values) + nodes.lastPeerAttributes.values
+            Array(nodes.attributesOfAllKnownNodes(state).filter { $0.key != nodeName }.values)
+            + nodes.lastPeerAttributes.values
         let listed = state.cluster.nodes.filter { $0.key != nodeName }.values.flatMap(\.internalAddresses)
         return Set(attributes.flatMap(\.prefixes).map(\.address) + listed).sorted().compactMap(
             state.networks.scopedToInterface)
@@ -164,7 +168,7 @@ extension Layer2Speaker {
     ) {
         guard let announcement = announcer.current[address] else { return }
         let (subject, other) = (
-            "\(address)\(Move.ofServicesText(announcement.services))", descriptionWithVendor(of: host)
+            "\(address)\(Move.messageSuffix(namingServices: announcement.services))", descriptionWithVendor(of: host)
         )
         if conflicts.recordConflict(on: address, with: host, at: turn.now) {
             let text = "\(subject) is also used by another host, \(other): give one of them another address"
@@ -178,33 +182,34 @@ extension Layer2Speaker {
         reportConflict(text, at: address, of: announcement.services, state.cluster, in: &turn)
         ownership.markConflicted(address)
         conflicts.forget(address)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 
     /// Withdraws an address that the DHCP server has given to another `host`. The other nodes learn of that at once,
     /// even without the API server. It is reported too if the leader `isReassigning` the address.
-    package mutating func withdrawLostLease(
-        of address: IPAddress, usedBy host: MACAddress, isReassigning: Bool, _ state: ObservedState,
+    package mutating func withdrawLostDHCPAddress(
+        _ address: IPAddress, usedBy host: MACAddress, isReassigning: Bool, _ state: ObservedState,
         _ nodes: ClusterMembership, _ allocation: AddressController, in turn: inout Turn
     ) {
         let mustWithdraw =
             !isWithdrawn(address) && candidates(for: address, state, nodes, allocation)?.usesOwnerRecords == true
         guard mustWithdraw || isReassigning else { return }
         let keys = allocation.assignees(of: address)
-        let subject = "\(address)\(Move.ofServicesText(keys.filter { state.cluster.services[$0] != nil }.sorted()))"
+        let known = keys.filter { state.cluster.services[$0] != nil }.sorted()
+        let subject = "\(address)\(Move.messageSuffix(namingServices: known))"
         reportConflict(
             "the DHCP server no longer leases \(subject) to the cluster, and another host uses it, "
                 + "\(descriptionWithVendor(of: host)): no node announces it any more",
             at: address, of: announcer.current[address]?.services ?? keys, state.cluster, in: &turn)
         if mustWithdraw { ownership.markConflicted(address) }
         conflicts.forget(address)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 
     /// Lets `address` be announced again.
     package mutating func restoreWithdrawnAddress(_ address: IPAddress, in turn: inout Turn) {
         ownership.reclaimAfterConflict(address)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 
     // MARK: Messages
@@ -223,7 +228,7 @@ extension Layer2Speaker {
     ) {
         // One program on a node announces many addresses.
         let subject = conflicts.nodeMACAddresses.nodeAddress(of: host) == nil ? "\(address) \(host)" : "\(host)"
-        guard isAnnouncing(address), faults.insert(.conflict(subject), at: turn.now) else { return }
+        guard isAnnouncing(address), faults.recordAndCheckIfNew(.conflict(subject), at: turn.now) else { return }
         let text = secondAnnouncerProblem(host, at: address, state, nodes)
         turn.log(.warning, .contested, text, address: address, node: nodeName)
     }
@@ -232,7 +237,7 @@ extension Layer2Speaker {
         _ host: MACAddress, at address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership
     ) -> String {
         let name = conflicts.nodeMACAddresses.nodeAddress(of: host).flatMap { own in
-            nodes.allAttributes(state).first { $0.value.prefixes.contains { $0.address == own } }?.key
+            nodes.attributesOfAllKnownNodes(state).first { $0.value.prefixes.contains { $0.address == own } }?.key
         }
         guard let name else {
             return "address conflict: another host also uses \(address): \(descriptionWithVendor(of: host))"
@@ -243,18 +248,18 @@ extension Layer2Speaker {
 
     /// Reports once that this node has the `address` of these Services on an interface, beside its own address. Until
     /// it is removed there, no other node can take it over.
-    func reportLeftover(
+    func warnOfLeftoverOnInterface(
         at address: IPAddress, of keys: [ObjectKey], _ state: ObservedState, _ allocation: AddressController,
         faults: inout ReportedFaults, in turn: inout Turn
     ) {
-        guard case .leftover(let leftover, on: nodeName) = allocation.reservation(of: address), !keys.isEmpty else {
+        guard case .leftover(let leftover, on: nodeName) = allocation.reservedReason(for: address), !keys.isEmpty else {
             return
         }
         let names = keys.map { "\"\($0)\"" }.joined(separator: ", ")
         let text =
             "\(address) of \(names) is configured as an extra address on node \"\(nodeName)\", so no other "
             + "node can announce it: remove it there with `\(leftover.removalCommand)`"
-        guard faults.insert(.leftover(address, text), at: turn.now) else { return }
+        guard faults.recordAndCheckIfNew(.leftover(address, text), at: turn.now) else { return }
         turn.log(
             .warning, .addressBarred, text, service: keys.first, address: address, node: nodeName,
             interface: leftover.interface)

@@ -6,7 +6,9 @@ import Wire
 /// Whether nodes that the gossip does not reach still announce addresses: see `OwnerProbes`.
 extension Layer2Speaker {
     /// No other node is reachable: starts probing the first address of each that owned some.
-    package mutating func probeUnreachableOwners(_ state: ObservedState, _ nodes: ClusterMembership, at now: Instant) {
+    package mutating func scheduleUnreachableOwnerProbes(
+        _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
+    ) {
         var first: [String: IPAddress] = [:]
         for (address, record) in ownership.records.entries where record.owner != nodeName {
             guard first[record.owner].map({ address < $0 }) ?? true else { continue }
@@ -24,18 +26,19 @@ extension Layer2Speaker {
 
     /// Another node is reachable again, so the gossip will tell what has become of those owners.
     package mutating func windDownOwnerProbes(_ nodes: ClusterMembership, at now: Instant) {
-        ownerProbes.windDownAfterPeerContact(hosts: nodes.hosts.states, at: now)
+        ownerProbes.phaseOutUnreachableOwners(hosts: nodes.hosts.states, at: now)
     }
 
     /// Another node, whose own address is `node`, also announces our `address`: starts probing it. While it replies, we
     /// yield: at once if it comes first in the hash order, otherwise after 8 s.
-    package mutating func probeConflictingNode(
+    package mutating func scheduleConflictingNodeProbes(
         _ node: IPAddress, announcing address: IPAddress, hasMetalLBSpeakers: @autoclosure () -> Bool,
         _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) {
         guard let probe = state.networks.scopedToInterface(address),
-            let name = nodes.allAttributes(state).merging(nodes.lastPeerAttributes, uniquingKeysWith: { $1 })
-                .first(where: { $0.value.prefixes.contains { $0.address == node } })?.key
+            let name = nodes.attributesOfAllKnownNodes(state).merging(
+                nodes.lastPeerAttributes, uniquingKeysWith: { $1 }
+            ).first(where: { $0.value.prefixes.contains { $0.address == node } })?.key
         else { return }
         // A MetalLB speaker announces for a moment after it has left the group, and after its pod is gone.
         let isEndingSpeaker = !nodes.isKnownToGossip(name) && (nodes.hasLeftGroup(name) || hasMetalLBSpeakers())
@@ -71,9 +74,9 @@ extension Layer2Speaker {
     }
 
     /// Records the result of a probe. Returns the nodes that still reply, if that has changed.
-    package mutating func recordOwnerProbe(_ report: Resolver.Report, in turn: inout Turn) -> Set<String>? {
+    package mutating func recordOwnerProbeResult(_ report: Resolver.Report, in turn: inout Turn) -> Set<String>? {
         guard !ownerProbes.isEmpty else { return nil }
-        turn.markAddress(report.question.address)
+        turn.markAddressToReconcile(report.question.address)
         return ownerProbes.recordProbeResult(report, at: turn.now) ? ownerProbes.replyingNodes : nil
     }
 

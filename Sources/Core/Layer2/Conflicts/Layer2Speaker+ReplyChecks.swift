@@ -20,7 +20,7 @@ extension Layer2Speaker {
         let target =
             !ownership.isResyncing && !nodes.isolation.shouldBlockTakeover
             ? nextReplyCheckTarget(state, nodes, allocation) : nil
-        ownership.replyCheck.beginProbe(of: target, at: turn.now, using: &turn.rng)
+        ownership.replyCheck.recordProbeAndScheduleNext(of: target, at: turn.now, using: &turn.rng)
         if let target { turn.emit(.network(.ask(target.scopedAddress))) }
     }
 
@@ -65,10 +65,10 @@ extension Layer2Speaker {
 
     /// Sends the owner the result of a check that `report` ends. If nobody has replied, returns the interface on which
     /// to probe the gateway: its reply shows that this node can receive.
-    package mutating func finishReplyCheck(_ report: Resolver.Report, _ nodes: ClusterMembership, in turn: inout Turn)
-        -> UInt32?
-    {
-        guard let (owner, probe, result) = ownership.replyCheck.handleProbeResult(report, at: turn.now),
+    package mutating func sendReplyCheckResultToOwner(
+        _ report: Resolver.Report, _ nodes: ClusterMembership, in turn: inout Turn
+    ) -> UInt32? {
+        guard let (owner, probe, result) = ownership.replyCheck.recordResultAndMakeOwnerReport(report, at: turn.now),
             recordedOwner(of: probe.address) == owner, !nodes.isolation.shouldBlockTakeover
         else { return nil }
         ownership.exchange.sendMessage(.replyCheckReport(result.bytes), to: .member(owner), in: &turn)
@@ -82,7 +82,7 @@ extension Layer2Speaker {
 
     /// Evaluates what `peer` received when it probed an address of this node. Returns another host that has replied
     /// too, if it is identified already.
-    package mutating func evaluateReplyCheck(
+    package mutating func actOnPeerReplyCheckReport(
         _ bytes: [UInt8], from peer: String, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController, in turn: inout Turn
     ) -> [AddressConflict] {
@@ -115,14 +115,14 @@ extension Layer2Speaker {
             guard !isShared(address) || result.macAddresses.count > 1 else { break }
             announcer.shares.recordConflictingClaim(to: address, by: host, isReplying: true, in: &turn)
             guard conflicts.recordConflict(on: address, with: host, at: turn.now) else { break }
-            return identifyHost(
+            return probeWhetherHostIsNode(
                 .init(address: address, macAddress: host, isReportedByPeer: true), state, nodes, in: &turn)
         }
         return []
     }
 
     /// Hands an address over if `report` shows that the one node that gets no replies for it is reachable itself.
-    package mutating func confirmFailedReplyCheck(
+    package mutating func handOverIfReplyFailureConfirmed(
         _ report: Resolver.Report, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController,
         in turn: inout Turn
     ) {
@@ -146,6 +146,6 @@ extension Layer2Speaker {
         guard let candidates = candidates(for: address, state, nodes, allocation) else { return }
         ownership.yieldToNextCandidate(
             address, among: candidates, until: ownership.replyCheckResults.startHoldOff(for: address, at: turn.now))
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 }

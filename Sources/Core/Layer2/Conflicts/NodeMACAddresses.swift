@@ -57,7 +57,7 @@ package struct NodeMACAddresses: Sendable {
     }
 
     /// Handles a reply, or the end of a request. Returns the results for all suspects once every request has ended.
-    mutating func handleResolverReport(_ report: Resolver.Report, at now: Instant) -> [Identification] {
+    mutating func learnMACAndIdentifySuspects(_ report: Resolver.Report, at now: Instant) -> [Identification] {
         switch report {
         case .answered(let request, by: let mac):
             if openRequests.contains(request) { nodes[mac] = (request.address, now) }

@@ -82,7 +82,7 @@ struct OwnerProbes {
 
     /// Ends the probes of unreachable owners, since a peer is reachable again and reports on them. One that shows signs
     /// of life gets time for its next heartbeat, or it would count as dead. Conflicting announcers remain.
-    mutating func windDownAfterPeerContact(hosts: [String: HostState], at now: Instant) {
+    mutating func phaseOutUnreachableOwners(hosts: [String: HostState], at now: Instant) {
         targets.removeAll { !$0.isConflicting && !$0.isReplying && !$0.isAwaitingFirstResult(among: hosts) }
         guard forgetAt == nil, targets.contains(where: { !$0.isConflicting }) else { return }
         forgetAt = now.advanced(by: HostMonitor.heartbeatTime)

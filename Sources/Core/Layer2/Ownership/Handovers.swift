@@ -40,7 +40,8 @@ struct Handovers {
     private var pendingRequests: [FetchRequest] = []
 
     /// Requests the connections of `address`, which this node has to take. Returns until when to wait; nil once over.
-    mutating func startConnectionFetch(for address: IPAddress, from source: String, at now: Instant) -> Instant? {
+    mutating func queueOrAwaitConnectionFetch(for address: IPAddress, from source: String, at now: Instant) -> Instant?
+    {
         if case .fetching(let until) = states[address] { return now < until ? until : nil }
         let until = now.advanced(by: Self.fetchTimeout)
         states[address] = .fetching(until: until)
@@ -49,7 +50,9 @@ struct Handovers {
     }
 
     /// The same for an `owner` that is unreachable: this waits until unknown connections are safe from resets.
-    mutating func startResetProtection(for address: IPAddress, from owner: String, at now: Instant) -> Instant? {
+    mutating func queueOrAwaitTCPResetProtection(for address: IPAddress, from owner: String, at now: Instant)
+        -> Instant?
+    {
         if case .holding(let until) = states[address] {
             // If something else has delayed the failover, the grace time begins again. The wait does not: behind a long
             // backlog, the address would be late every time.

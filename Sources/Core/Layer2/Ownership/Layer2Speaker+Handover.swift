@@ -11,9 +11,9 @@ extension Layer2Speaker {
     package var isSendingConnections: Bool { ownership.handovers.isSendingConnections }
 
     /// Whether another node is about to take an address that this one still announces, and will report it.
-    package func awaitsSuccessor(_ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController)
-        -> Bool
-    {
+    package func canPeerTakeOverAnyAddress(
+        _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
+    ) -> Bool {
         announcer.current.keys.contains { address in
             candidates(for: address, state, nodes, allocation)?.nodes.contains {
                 $0.exchangesRecords && !$0.isStalled && $0.name != nodeName
@@ -36,7 +36,7 @@ extension Layer2Speaker {
     }
 
     /// Requests the open connections of the addresses that this node is about to take.
-    package mutating func requestConnections(_ nodes: ClusterMembership, in turn: inout Turn) {
+    package mutating func sendQueuedConnectionFetches(_ nodes: ClusterMembership, in turn: inout Turn) {
         let requests = ownership.handovers.drainFetchRequests()
         guard !requests.isEmpty else { return }
         let participants = nodes.handoverParticipants
@@ -45,7 +45,7 @@ extension Layer2Speaker {
         for request in requests {
             let absent =
                 request.kind == .unplanned
-                ? nodes.recentHandoverParticipants(at: turn.now).union(away).union([request.source])
+                ? nodes.recentlyJoinedHandoverPeers(at: turn.now).union(away).union([request.source])
                 : Set(away).subtracting(participants).subtracting([request.source])
             turn.emit(
                 .fetchConnections(
@@ -56,7 +56,7 @@ extension Layer2Speaker {
     }
 
     /// Handles the progress of a handover. Returns whether this node's attributes change.
-    package mutating func handleHandoverReport(_ report: HandoverReport, in turn: inout Turn) -> Bool {
+    package mutating func recordHandoverProgress(_ report: HandoverReport, in turn: inout Turn) -> Bool {
         switch report {
         case .supported:
             ownership.handovers.isSupported = true
@@ -64,11 +64,11 @@ extension Layer2Speaker {
         case .fetched(let addresses, from: let source):
             for address in addresses where ownership.records[address]?.owner == source {
                 ownership.handovers.markConnectionsFetched(for: address)
-                turn.markAddress(address)
+                turn.markAddressToReconcile(address)
             }
         case .held(let addresses):
             for address in addresses { ownership.handovers.markResetProtectionReady(for: address, at: turn.now) }
-            turn.markAddresses(addresses)
+            turn.markAddressesToReconcile(addresses)
         case .donating(let isSending): ownership.handovers.isSendingConnections = isSending
         }
         return false
@@ -98,7 +98,7 @@ extension Layer2Speaker {
     ) {
         guard recordedOwner(of: address) == sender else { return }
         ownership.affinityFailback.recordOffer(of: address, to: node, at: turn.now)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 
     // MARK: Stalled owners

@@ -45,7 +45,7 @@ extension Layer2Speaker {
                 "keeping \(address): node \"\(record.owner)\" has claimed it while it was cut off from this one",
                 address: address, node: nodeName)
         }
-        let isContested = ownership.handleReceivedRecords(
+        let isContested = ownership.mergeRecordsAndSendBackNewer(
             records.entries, from: records.sender, isAnnouncing: { announcer.current[$0] != nil }, in: &turn)
         // The clients must learn the right node. After a partition that is not decided yet.
         if isContested, !records.entries.contains(where: { nodes.hosts.mayHaveClaimsRejected(by: $0.record.owner) }) {
@@ -70,26 +70,30 @@ extension Layer2Speaker {
     }
 
     /// The heartbeats of the node `name` show that it has other records: requests them.
-    package mutating func requestDifferingRecords(from name: String, _ nodes: ClusterMembership, in turn: inout Turn) {
-        if nodes.hosts.states[name]?.reachability == .unreachable { ownership.yieldRejectedClaims(to: name, in: &turn) }
+    package mutating func requestRecordsOnDigestMismatch(
+        from name: String, _ nodes: ClusterMembership, in turn: inout Turn
+    ) {
+        if nodes.hosts.states[name]?.reachability == .unreachable {
+            ownership.concedeOverdueRejectedClaims(to: name, in: &turn)
+        }
         ownership.exchange.requestRecords(from: name, requestID: ownership.sync.requestID, in: &turn)
     }
 
     /// The node `name` has replied. It is not asked again at once, unless its records turn out to be news.
-    package mutating func startRequestCooldown(for name: String, at now: Instant) {
+    package mutating func startSyncRequestCooldown(for name: String, at now: Instant) {
         ownership.exchange.updateRequestCooldown(for: name, replyHadNews: false, at: now)
     }
 
     /// Records a reply to the sync request `id`. Returns false if that is an old one, whose reply may lack takeovers.
-    package mutating func acceptSyncReply(to id: UInt32) -> Bool {
+    package mutating func recordSyncReplyIfCurrent(to id: UInt32) -> Bool {
         guard id == ownership.sync.requestID else { return false }
         ownership.sync.recordSyncReply()
         return true
     }
 
     /// The API server has delivered something new, so this node's view counts against new owners again.
-    package mutating func confirmClusterView(in turn: inout Turn) {
-        turn.markAddresses(Array(ownership.unconfirmed.confirmAllAndDrainDisputed()))
+    package mutating func markDisputedAddressesForReconcile(in turn: inout Turn) {
+        turn.markAddressesToReconcile(Array(ownership.unconfirmed.confirmAllAndDrainDisputed()))
     }
 
     /// Whether an address waits for that.
@@ -103,7 +107,7 @@ extension Layer2Speaker {
     }
 
     /// Repeats the notices of released addresses, and continues long replies.
-    package mutating func sendDueRecordMessages(in turn: inout Turn) {
+    package mutating func sendDueNoticesAndSyncReplies(in turn: inout Turn) {
         ownership.exchange.sendDueReleaseNotices(in: &turn)
         ownership.exchange.sendDueSyncReplies(in: &turn)
     }
@@ -116,7 +120,7 @@ extension Layer2Speaker {
     // MARK: The start
 
     /// Asks for the owner records. Until they come, this node takes no Service's address that it did not have.
-    package mutating func beginStartupHold(at now: Instant) { ownership.startSyncAndFailbackTimer(at: now) }
+    package mutating func beginStartupHold(at now: Instant) { ownership.startHoldAndFailbackTimer(at: now) }
 
     /// The same for `hostAddresses`.
     package mutating func beginHostAddressHold(at now: Instant) { ownership.sync.beginHostAddressStartupHold(at: now) }
@@ -127,7 +131,7 @@ extension Layer2Speaker {
         if ownership.sync.endServiceHoldIfReady(
             isAlone: isAlone, hasUnjoinedDaemons: live.hasUnjoinedDaemons, at: turn.now)
         {
-            turn.markAllAddresses()
+            turn.markAllAddressesForReconcile()
         }
     }
 
@@ -139,7 +143,9 @@ extension Layer2Speaker {
     }
 
     /// Reacts to the nodes that have joined since `before`.
-    package mutating func handleLiveNodesChanged(from before: LiveNodes, to live: LiveNodes, in turn: inout Turn) {
+    package mutating func reannounceAndSyncIfNodesJoined(
+        from before: LiveNodes, to live: LiveNodes, in turn: inout Turn
+    ) {
         // A node that was cut off may have announced this node's addresses on its side.
         if live.hasNewNodes(since: before) { announceAllAgain(in: &turn) }
         if live.hasRecordPeers(besides: nodeName), !before.hasRecordPeers(besides: nodeName) {
@@ -167,7 +173,7 @@ extension Layer2Speaker {
     }
 
     /// Stops replying to ARP and NDP, and asks all nodes for their owner records.
-    package mutating func beginResync(in turn: inout Turn) {
+    package mutating func pauseRepliesAndBeginResync(in turn: inout Turn) {
         if !ownership.isResyncing { turn.emit(.network(.answer(false))) }
         ownership.sync.beginResync(at: turn.now)
         ownership.requestRecordsFromAllPeers(in: &turn)
@@ -180,18 +186,18 @@ extension Layer2Speaker {
     }
 
     /// Whether a resync is running that a reply ends now.
-    package func mayEndResync(at now: Instant) -> Bool { ownership.sync.mayEndResync(at: now) }
+    package func wouldReplyEndResync(at now: Instant) -> Bool { ownership.sync.wouldReplyEndResync(at: now) }
 
     /// Marks the addresses whose time has come. Returns whether the resync or a startup hold has to be checked.
-    package mutating func handleOwnershipTimers(in turn: inout Turn) -> Bool {
-        turn.markAddresses(ownership.drainAddressesToReevaluate(at: turn.now))
+    package mutating func markDueAddressesAndPopSyncTimer(in turn: inout Turn) -> Bool {
+        turn.markAddressesToReconcile(ownership.drainAddressesToReevaluate(at: turn.now))
         return ownership.sync.popTimerIfDue(at: turn.now)
     }
 
     /// Prolongs a resync that is overdue, if a reply may still come. Returns true if it has to end instead.
-    package mutating func prolongOrExpireResync(_ state: ObservedState, _ nodes: ClusterMembership, at now: Instant)
-        -> Bool
-    {
+    package mutating func extendResyncOrReportTimeout(
+        _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
+    ) -> Bool {
         guard let until = ownership.sync.resyncDeadline, until <= now else { return false }
         // A switch, or this node's own kernel, may carry nothing for a while after the cable is back.
         let hasPeer = nodes.hasReachablePeers && hasPeerThatMayTakeOver(state, nodes) && !nodes.isolation.isAlone
@@ -204,7 +210,7 @@ extension Layer2Speaker {
     }
 
     /// Ends the resync. Returns the addresses that other nodes have taken meanwhile, ascending.
-    package mutating func endResync() -> [IPAddress] {
+    package mutating func endResyncAndListLostAddresses() -> [IPAddress] {
         ownership.sync.endResync()
         return announcer.current.keys.filter(ownership.isOwnedByOther).sorted()
     }

@@ -107,7 +107,7 @@ struct OwnerRecordExchange {
 
     /// Sends the new owners the release notices that they have not acknowledged yet.
     mutating func sendDueReleaseNotices(in turn: inout Turn) {
-        for (owner, records) in releaseNotices.drainDue(at: turn.now) {
+        for (owner, records) in releaseNotices.collectDueAndScheduleRetries(at: turn.now) {
             sendRecords(records, to: .member(owner), in: &turn)
         }
     }

@@ -88,7 +88,7 @@ struct OwnerRecordSync {
     mutating func endResync() { (resyncDeadline, quietUntil) = (nil, nil) }
 
     /// Whether a resync is under way that a reply would end now.
-    func mayEndResync(at now: Instant) -> Bool { resyncDeadline != nil && quietUntil ?? now <= now }
+    func wouldReplyEndResync(at now: Instant) -> Bool { resyncDeadline != nil && quietUntil ?? now <= now }
 
     // MARK: What is due
 

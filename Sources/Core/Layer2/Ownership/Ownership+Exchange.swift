@@ -10,7 +10,7 @@ extension Ownership {
 
     /// Merges the records of `sender` (nil for the gossip), marks the changed addresses and sends back newer records.
     /// Returns whether the sender may have announced an address that this node `isAnnouncing`.
-    mutating func handleReceivedRecords(
+    mutating func mergeRecordsAndSendBackNewer(
         _ entries: OwnerRecords.Entries, from sender: String?, isAnnouncing: (IPAddress) -> Bool, in turn: inout Turn
     ) -> Bool {
         if let sender { exchange.releaseNotices.removeAcknowledged(by: sender, records: entries) }
@@ -18,7 +18,7 @@ extension Ownership {
             records[address].flatMap { $0.owner == nodeName && isAnnouncing(address) ? (address, $0) : nil }
         }
         let (changed, outdated) = mergeRecords(entries, at: turn.now)
-        turn.markAddresses(changed)
+        turn.markAddressesToReconcile(changed)
         let lost = own.filter { records[$0.address] != $0.record }
         for case (let owner?, let group) in Dictionary(grouping: lost, by: { records[$0.address]?.owner }) {
             exchange.releaseNotices.enqueue(group, forNewOwner: owner, at: turn.now)

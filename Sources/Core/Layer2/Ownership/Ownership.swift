@@ -103,7 +103,7 @@ struct Ownership {
     // MARK: Owner records
 
     /// Starts the startup hold for Services and the failback timer. Does nothing if they have started already.
-    mutating func startSyncAndFailbackTimer(at now: Instant) {
+    mutating func startHoldAndFailbackTimer(at now: Instant) {
         startFailbackTimer(at: now)
         sync.beginServiceStartupHold(at: now)
     }
@@ -157,10 +157,10 @@ struct Ownership {
     }
 
     /// Accepts the rejected claims of `node` after all, which cannot learn of their rejection.
-    mutating func yieldRejectedClaims(to node: String, in turn: inout Turn) {
+    mutating func concedeOverdueRejectedClaims(to node: String, in turn: inout Turn) {
         for address in rejectedClaims.overdueAddresses(claimedBy: node, at: turn.now) where !isOwnedByOther(address) {
-            recordClaim(of: address, for: node)
-            turn.markAddress(address)
+            setOwnerAndQueueClaim(of: address, for: node)
+            turn.markAddressToReconcile(address)
         }
     }
 
@@ -216,7 +216,7 @@ struct Ownership {
         guard let position = order.firstIndex(of: nodeName), candidates.usesOwnerRecords || position == 0 else {
             vacantSince[address] = nil
             handovers.forgetHandover(of: address)
-            return keepAnnouncingUntilTakeover(address, by: order.first, given: input, at: now)
+            return shouldAnnounceUntilTakeover(address, by: order.first, given: input, at: now)
         }
         keptUntil[address] = nil
         if records[address]?.owner == nodeName { return isAnnouncing || !isResyncing }
@@ -240,7 +240,7 @@ struct Ownership {
         // Without the pods, the order does not depend on the view.
         let isInformed = candidates.pods == .everywhere || input.isFresh && !unconfirmed.contains(address)
         if mayTake, isInformed, !candidates.isOwnerAssumedEligible, !candidates.isStalled(owner) {
-            if checkFailbackDue(address, given: input, at: now) {
+            if isFailbackDueElseSchedule(address, given: input, at: now) {
                 guard !startOrAwaitHandover(of: address, given: input, at: now) else { return false }
                 takeOwnership(of: address, at: now)
                 return true
@@ -264,8 +264,8 @@ struct Ownership {
     {
         let until: Instant? =
             switch input.connectionSource {
-            case .reachable(let owner): handovers.startConnectionFetch(for: address, from: owner, at: now)
-            case .unreachable(let owner): handovers.startResetProtection(for: address, from: owner, at: now)
+            case .reachable(let owner): handovers.queueOrAwaitConnectionFetch(for: address, from: owner, at: now)
+            case .unreachable(let owner): handovers.queueOrAwaitTCPResetProtection(for: address, from: owner, at: now)
             case nil: nil
             }
         if let until { scheduleReevaluation(of: address, at: until) }
@@ -280,7 +280,7 @@ struct Ownership {
         firstSince[address] = nil
         freedUntil[address] = nil
         handovers.forgetHandover(of: address)
-        recordClaim(of: address)
+        setOwnerAndQueueClaim(of: address)
     }
 
     /// Takes `address`, which has no owner, once the nodes before this `position` in its order have had their turns.
@@ -327,19 +327,21 @@ struct Ownership {
     /// Leaves `address` to the other `candidates`, at least until `until`. The next one in its order is recorded as the
     /// owner, so that it need not wait.
     mutating func yieldToNextCandidate(_ address: IPAddress, among candidates: Candidates, until: Instant) {
-        recordClaim(
+        setOwnerAndQueueClaim(
             of: address, for: candidates.rankedNodes(for: address).first { $0 != nodeName } ?? OwnerRecord.noOwner)
         backOffUntil[address] = until
     }
 
     /// Records that no node may announce `address` for now, because another host keeps using it.
-    mutating func markConflicted(_ address: IPAddress) { recordClaim(of: address, for: OwnerRecord.conflicted) }
+    mutating func markConflicted(_ address: IPAddress) {
+        setOwnerAndQueueClaim(of: address, for: OwnerRecord.conflicted)
+    }
 
     /// Whether `address` is marked as conflicted.
     func isConflicted(_ address: IPAddress) -> Bool { records[address]?.owner == OwnerRecord.conflicted }
 
     /// Claims the conflicted `address` for this node, once no other host uses it any more.
-    mutating func reclaimAfterConflict(_ address: IPAddress) { recordClaim(of: address) }
+    mutating func reclaimAfterConflict(_ address: IPAddress) { setOwnerAndQueueClaim(of: address) }
 
     /// Clears the timers of `address`, which no node is to announce. Also releases it if no Service has it any more.
     mutating func forgetAddress(_ address: IPAddress, releasingOwnership isFree: Bool) {
@@ -354,12 +356,12 @@ struct Ownership {
         guard isFree, let owner = records[address]?.owner, owner == nodeName || owner == OwnerRecord.conflicted else {
             return
         }
-        recordClaim(of: address, for: OwnerRecord.noOwner)
+        setOwnerAndQueueClaim(of: address, for: OwnerRecord.noOwner)
     }
 
     /// Whether this node keeps announcing `address` for now, while it waits for the claim of the `successor` that is to
     /// take it.
-    private mutating func keepAnnouncingUntilTakeover(
+    private mutating func shouldAnnounceUntilTakeover(
         _ address: IPAddress, by successor: String?, given input: DecisionInput, at now: Instant
     ) -> Bool {
         guard input.isAnnouncing, let successor, input.candidates.exchangesOwnerRecords(successor),
@@ -377,7 +379,9 @@ struct Ownership {
         return true
     }
 
-    private mutating func checkFailbackDue(_ address: IPAddress, given input: DecisionInput, at now: Instant) -> Bool {
+    private mutating func isFailbackDueElseSchedule(_ address: IPAddress, given input: DecisionInput, at now: Instant)
+        -> Bool
+    {
         guard failsBack, let failbackAt else { return false }
         let isFirst = input.candidates.rankedNodes(for: address).first == nodeName
         firstSince[address] = isFirst ? firstSince[address] ?? now : nil
@@ -389,7 +393,7 @@ struct Ownership {
         return due <= now
     }
 
-    private mutating func recordClaim(of address: IPAddress, for owner: String? = nil) {
+    private mutating func setOwnerAndQueueClaim(of address: IPAddress, for owner: String? = nil) {
         recordOwnerChange(of: address, from: records[address]?.owner, to: owner ?? nodeName)
         records.setOwnerWithNextEpoch(of: address, to: owner ?? nodeName)
         unpublishedClaims.append(address)

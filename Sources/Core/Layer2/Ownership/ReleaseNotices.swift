@@ -31,7 +31,7 @@ struct ReleaseNotices {
     }
 
     /// The notices to send now, ordered by the owners' names. Each stays queued until its last attempt.
-    mutating func drainDue(at now: Instant) -> [(owner: String, records: OwnerRecords.Entries)] {
+    mutating func collectDueAndScheduleRetries(at now: Instant) -> [(owner: String, records: OwnerRecords.Entries)] {
         guard let first = nextDeadline, first <= now else { return [] }
         var due: [String: OwnerRecords.Entries] = [:]
         for (owner, notices) in byOwner {

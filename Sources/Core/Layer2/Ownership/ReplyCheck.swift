@@ -42,7 +42,7 @@ struct ReplyCheck {
     }
 
     /// Records the probe that is due, and schedules the next. `new` is nil if there is no node to check.
-    mutating func beginProbe(of new: Target?, at now: Instant, using rng: inout PRNG) {
+    mutating func recordProbeAndScheduleNext(of new: Target?, at now: Instant, using rng: inout PRNG) {
         target = new
         priorityAddress = nil
         if let new { lastProbed = new.scopedAddress.address }
@@ -51,7 +51,7 @@ struct ReplyCheck {
 
     /// Handles a reply or the end of a probe, also of one that was sent for another reason. Returns the report for the
     /// owner.
-    mutating func handleProbeResult(
+    mutating func recordResultAndMakeOwnerReport(
         _ report: ARP.Resolver.Report, at now: Instant
     ) -> (owner: String, probed: ScopedAddress, report: ReplyCheckReport)? {
         switch report {

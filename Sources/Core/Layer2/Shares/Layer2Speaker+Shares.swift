@@ -18,7 +18,9 @@ extension Layer2Speaker {
     }
 
     /// Records whether the kernel itself replies to ARP for the addresses of Services, which rules shares out.
-    package mutating func recordKernelARPReplies(_ replies: Bool) { announcer.shares.isKernelAnswering = replies }
+    package mutating func recordWhetherKernelAnswersARP(_ replies: Bool) {
+        announcer.shares.isKernelAnswering = replies
+    }
 
     /// Returns the share that `address` is to have now, and records why if it cannot have one.
     mutating func decideShare(
@@ -52,11 +54,13 @@ extension Layer2Speaker {
             if state.lifecycle.isCurrent { try shares.isRequested(by: keys) } else { shares.current[address] != nil }
         guard isRequested, !ownership.isConflicted(address) else { return nil }
         guard !state.hostAddresses.includes(address),
-            nodesAllowedByReservation(of: address, nodes, allocation) == .everywhere
+            nodesAllowedToAnnounce(reservedAddress: address, nodes, allocation) == .everywhere
         else { throw .onInterface }
         let place = state.networks.scopedToInterface(address)
         guard let candidates = candidates(for: address, state, nodes, allocation),
-            ownInterfaces(for: address, of: keys, state, nodes, allocation).allSatisfy({ $0 == place?.interfaceIndex })
+            interfacesToAnnounceOn(for: address, of: keys, state, nodes, allocation).allSatisfy({
+                $0 == place?.interfaceIndex
+            })
         else { throw .notOnLink }
         guard let place else { return nil }
         var share = try shares.computeShare(
@@ -95,12 +99,12 @@ extension Layer2Speaker {
     }
 
     /// Defends the shares, and reports those that have been refused for a while.
-    package mutating func handleShareTimers(_ cluster: Cluster, in turn: inout Turn) {
+    package mutating func defendSharesAndReportRefusals(_ cluster: Cluster, in turn: inout Turn) {
         guard announcer.shares.offer != nil else { return }
-        for address in announcer.shares.handleExpiredTimers(in: &turn) {
+        for address in announcer.shares.defendAndDrainDueRefusals(in: &turn) {
             guard let refusal = announcer.shares.refusals[address], let keys = announcer.current[address]?.services
             else { continue }
-            let text = "\(address)\(Move.ofServicesText(keys)): \(refusal)"
+            let text = "\(address)\(Move.messageSuffix(namingServices: keys)): \(refusal)"
             turn.log(.warning, .shareRefused, text, service: keys.first, address: address)
             turn.recordWarningEvents(for: keys, in: cluster, "ShareRefused", text)
         }

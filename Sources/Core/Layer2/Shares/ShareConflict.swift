@@ -33,7 +33,7 @@ struct ShareConflict {
     }
 
     /// Returns whether to announce the share nodes to the clients again now, and records that as done.
-    mutating func startCorrectionIfDue(at now: Instant) -> Bool {
+    mutating func popReannouncementIfDue(at now: Instant) -> Bool {
         guard let due = correctionDue, due <= now else { return false }
         correctedAt = now
         return true

@@ -101,7 +101,7 @@ struct Shares {
     ) {
         guard current[address] != nil || conflicts[address] != nil else { return }
         conflicts[address, default: ShareConflict()].recordClaim(by: mac, isReplying: isAnswering, at: turn.now)
-        turn.markAddress(address)
+        turn.markAddressToReconcile(address)
     }
 
     /// The interfaces on which this node is a share node, one for each address. It has to send heartbeats there.
@@ -112,7 +112,7 @@ struct Shares {
     }
 
     /// Polls the kernel, and corrects or forgets conflicts. Returns the addresses whose refusals are due, ascending.
-    mutating func handleExpiredTimers(in turn: inout Turn) -> [IPAddress] {
+    mutating func defendAndDrainDueRefusals(in turn: inout Turn) -> [IPAddress] {
         if kernelCheckAt ?? turn.now <= turn.now {
             kernelCheckAt = turn.now.advanced(by: Self.kernelCheckPeriod)
             turn.emit(.network(.checkKernel))
@@ -120,8 +120,8 @@ struct Shares {
         for (address, conflict) in conflicts.sorted(by: { $0.key < $1.key }) {
             if conflict.expiresAt <= turn.now {
                 conflicts[address] = nil
-                turn.markAddress(address)
-            } else if conflicts[address]?.startCorrectionIfDue(at: turn.now) == true, let share = current[address] {
+                turn.markAddressToReconcile(address)
+            } else if conflicts[address]?.popReannouncementIfDue(at: turn.now) == true, let share = current[address] {
                 turn.emit(.network(.defend(ScopedAddress(address, on: share.interfaceIndex))))
             }
         }

@@ -185,7 +185,7 @@ package struct LocalNetworks: Hashable, Sendable {
     }
 
     /// The interface `index` as messages name it, while it is usable: its name, and whether it is wireless.
-    package func interfaceLabel(of index: UInt32) -> String? {
+    package func interfaceDisplayName(of index: UInt32) -> String? {
         usableInterfaces.first { $0.index == index }.map { $0.isWireless ? "\($0.name) (Wi-Fi)" : $0.name }
     }
 
@@ -201,7 +201,7 @@ package struct LocalNetworks: Hashable, Sendable {
     }
 
     /// Whether `other` can announce wherever this one can: by the same interface, or another in the same network.
-    package func isCovered(by other: LocalNetworks) -> Bool {
+    package func areAllNetworksStillServed(by other: LocalNetworks) -> Bool {
         let networks = Set(other.usableInterfaces.flatMap(\.networks))
         let hasNamed = other.usableInterfaces.contains(where: \.isNamed)
         return usableInterfaces.filter(\.canAnnounce).allSatisfy { port in

@@ -9,7 +9,8 @@ extension NodeAttributes {
     /// if the node also has one in a network.
     package var leftovers: [LeftoverAddress] {
         prefixes.filter {
-            leftoverInterfaces[$0] != nil || $0.isSingleHost && prefixes.contains(where: $0.isSameFamilySubnet)
+            leftoverInterfaces[$0] != nil
+                || $0.isSingleHost && prefixes.contains(where: $0.sharesFamilyWithNonHostPrefix)
         }.sorted().map { LeftoverAddress(prefix: $0, interface: leftoverInterfaces[$0]) }
     }
 
@@ -19,7 +20,7 @@ extension NodeAttributes {
     }
 
     /// Reads such a word. Any other word is skipped.
-    mutating func parseInterfaceWord(_ word: Substring) {
+    mutating func parseLeftoverAddressInterface(_ word: Substring) {
         guard let colon = word.firstIndex(of: ":"), let prefix = Prefix(word[word.index(after: colon)...]) else {
             return
         }
@@ -37,7 +38,7 @@ extension Prefix {
     var isSingleHost: Bool { length == address.family.bitWidth }
 
     /// Whether `other` is of the same family, and an address in a network.
-    func isSameFamilySubnet(_ other: Prefix) -> Bool {
+    func sharesFamilyWithNonHostPrefix(_ other: Prefix) -> Bool {
         other.address.family == address.family && !other.isSingleHost && !other.isLinkLocalIPv6
     }
 

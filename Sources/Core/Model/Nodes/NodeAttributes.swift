@@ -160,7 +160,8 @@ package struct NodeAttributes: Hashable, Sendable {
             case Self.wirelessWord: isWireless = true
             case Self.returningWord: isReturning = true
             case Self.shutdownWord: isShuttingDown = true
-            default: if let prefix = Prefix(word) { prefixes.append(prefix) } else { parseInterfaceWord(word) }
+            default:
+                if let prefix = Prefix(word) { prefixes.append(prefix) } else { parseLeftoverAddressInterface(word) }
             }
         }
         if defect != nil { kubeProxy = nil }

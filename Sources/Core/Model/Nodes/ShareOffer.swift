@@ -36,11 +36,11 @@ package struct ShareOffer: Hashable, Sendable {
     }
 
     var words: [String] {
-        [Self.attributeWord(for: problem)]
+        [Self.encodedShareToken(for: problem)]
             + macAddresses.sorted { $0.key < $1.key }.map { "\(Self.macAddressMark)\($1)@\($0)" }
     }
 
-    private static func attributeWord(for problem: Problem?) -> String {
+    private static func encodedShareToken(for problem: Problem?) -> String {
         problem.map { "\(word)/\($0.rawValue)" } ?? word
     }
 }
@@ -51,7 +51,7 @@ extension ShareOffer {
         problem = words.first { $0.hasPrefix("\(Self.word)/") }.flatMap {
             Problem(rawValue: String($0.dropFirst(Self.word.count + 1)))
         }
-        guard words.contains(Self.attributeWord(for: problem)[...]) else { return nil }
+        guard words.contains(Self.encodedShareToken(for: problem)[...]) else { return nil }
         for word in words where word.hasPrefix(Self.macAddressMark) {
             let parts = word.dropFirst().split(separator: "@")
             if parts.count == 2, let prefix = Prefix(parts[1]) { macAddresses[prefix] = MACAddress(parts[0]) }

@@ -29,7 +29,7 @@ public struct HostRange: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether the host part of `address` is one of these, whatever its network.
-    package func contains(_ address: IPAddress) -> Bool {
+    package func containsHostPart(of address: IPAddress) -> Bool {
         guard case .v6(let address) = address else { return false }
         return first <= address.low && address.low <= last
     }
@@ -41,7 +41,7 @@ public struct HostRange: Hashable, Sendable, CustomStringConvertible {
 
     /// The address with the host part of `address` in the network that new ones are in.
     package func renumberedAddress(for address: IPAddress) -> IPAddress? {
-        guard contains(address) else { return nil }
+        guard containsHostPart(of: address) else { return nil }
         return network.map { Self.address(hostPart: UInt64(truncatingIfNeeded: address.rawValue), in: $0) }
     }
 

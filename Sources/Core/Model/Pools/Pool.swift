@@ -69,7 +69,7 @@ public struct Pool: Hashable, Sendable {
 
     /// Whether `address` may be newly assigned to a Service.
     package func canAssign(_ address: IPAddress) -> Bool {
-        ranges.contains { $0.contains(address) } && !(avoidsBuggyIPs && Self.isBuggy(address))
+        ranges.contains { $0.contains(address) } && !(avoidsBuggyIPs && Self.endsInZeroOr255(address))
     }
 
     /// Whether `address` is in one of the `deprecatedRanges`, so that its Service must move.
@@ -126,7 +126,7 @@ public struct Pool: Hashable, Sendable {
     package var isProbed: Bool { announcementProtocol == .layer2 }
 
     /// Whether some consumer devices drop packets to `address`, taking it for a class C network's or broadcast address.
-    static func isBuggy(_ address: IPAddress) -> Bool {
+    static func endsInZeroOr255(_ address: IPAddress) -> Bool {
         guard case .v4(let address) = address else { return false }
         let lastOctet = address.rawValue & 255
         return lastOctet == 0 || lastOctet == 255

@@ -58,7 +58,7 @@ public struct Pools: Hashable, Sendable {
 
     /// The pool that gives the host part of `address`, in whatever network.
     package func pool(withHostPartOf address: IPAddress) -> Pool? {
-        pools.first { pool in pool.hosts.contains { $0.contains(address) } }
+        pools.first { pool in pool.hosts.contains { $0.containsHostPart(of: address) } }
     }
 
     /// Whether `address` is a pool's, in a network that is or was there.
@@ -70,7 +70,7 @@ public struct Pools: Hashable, Sendable {
     /// network of `address`.
     package func hostRangeIfDeprecated(for address: IPAddress) -> HostRange? {
         if let pool = pool(holding: address), !pool.isDeprecatedAddress(address) { return nil }
-        return pools.lazy.flatMap(\.hosts).first { $0.contains(address) }
+        return pools.lazy.flatMap(\.hosts).first { $0.containsHostPart(of: address) }
     }
 
     /// The address that `address` is to move to, with the same host part.

@@ -91,14 +91,14 @@ public struct Move: Hashable, Sendable {
 
     /// ` of "a/b", "c/d"`: the `services` after their address in a message. An address of `hostAddresses` has none, and
     /// one that was inherited from the previous daemon may have none any more.
-    package static func ofServicesText(_ services: [ObjectKey]) -> String {
+    package static func messageSuffix(namingServices services: [ObjectKey]) -> String {
         services.isEmpty ? "" : " of " + services.map { "\"\($0)\"" }.joined(separator: ", ")
     }
 
     private var subject: String {
         let names = addresses.prefix(Self.namedCount).map(\.description).joined(separator: ", ")
         let rest = addresses.count - Self.namedCount
-        guard addresses.count > 1 else { return names + Self.ofServicesText(services) }
+        guard addresses.count > 1 else { return names + Self.messageSuffix(namingServices: services) }
         return "\(addresses.count) addresses (\(names)\(rest > 0 ? " and \(rest) more" : ""))"
     }
 }

@@ -3,16 +3,16 @@ package enum Spelling {
     /// The one of `words` that is nearest to `word`, if one is near: written in another case or with other hyphens, or
     /// with a letter or two wrong, missing, added or swapped.
     package static func nearest(to word: String, among words: [String]) -> String? {
-        let plain = normalized(word)
+        let plain = lowercasedWithoutSeparators(word)
         guard !plain.isEmpty, plain.count <= 64 else { return nil }
-        let candidates = words.map { (word: $0, distance: editDistance(plain, normalized($0))) }
+        let candidates = words.map { (word: $0, distance: editDistance(plain, lowercasedWithoutSeparators($0))) }
         guard let best = candidates.min(by: { ($0.distance, $0.word) < ($1.distance, $1.word) }),
             best.distance <= min(2, best.word.count / 3)
         else { return nil }
         return best.word
     }
 
-    private static func normalized(_ word: String) -> [Character] {
+    private static func lowercasedWithoutSeparators(_ word: String) -> [Character] {
         Array(word.lowercased().filter { $0 != "-" && $0 != "_" })
     }
 

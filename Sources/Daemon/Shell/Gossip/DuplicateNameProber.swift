@@ -22,13 +22,15 @@ final class DuplicateNameProber {
     }
 
     /// Starts to probe `address`, where according to the gossip `daemon` has this node's name.
-    func addSuspect(_ daemon: UInt64, at address: SocketAddress) {
+    func scheduleProbes(ofDaemon daemon: UInt64, at address: SocketAddress) {
         detector.addHostToProbe(daemon, at: address, now: loop.now)
         armTimer()
     }
 
     /// Handles a packet with this node's name. Returns the other daemon's gossip address if it has proved to be alive.
-    func handlePacket(_ packet: Heartbeat.Packet, from source: SocketAddress, own: SocketAddress) -> SocketAddress? {
+    func answerProbeOrConfirmDuplicate(_ packet: Heartbeat.Packet, from source: SocketAddress, own: SocketAddress)
+        -> SocketAddress?
+    {
         defer { armTimer() }
         switch detector.handlePacket(packet, from: source, own: own, at: loop.now) {
         case .answer(let answer): send(answer.bytes, source)

@@ -51,7 +51,7 @@ struct ForeignHosts {
     var kept: [IPAddress: String] { hosts.compactMapValues { $0.isCertain ? $0.name : nil } }
 
     /// Applies a change of a Node or a Lease. Returns the blocked hosts that the cluster now lists, and their names.
-    mutating func applyClusterChange(_ change: Change, at now: Instant) -> [IPAddress: String] {
+    mutating func recordChangeAndUnblockHosts(_ change: Change, at now: Instant) -> [IPAddress: String] {
         switch change {
         case .upserted(.node(let node)): nodes[node.metadata.key.name] = node.internalAddresses
         case .deleted(.node, let key): nodes[key.name] = nil

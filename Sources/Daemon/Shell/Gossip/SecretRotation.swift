@@ -51,7 +51,7 @@ struct SecretRotation {
 
     /// Starts the change to a secret from the cluster or a file.
     mutating func beginRotation(to secret: [UInt8], at now: Instant) {
-        advance(to: now)
+        promoteAndExpireSecrets(at: now)
         defer { isConfirmed = true }
         guard secret != next?.secret else { return }
         // The secret that was next will not be used here, but other nodes may use it already.
@@ -65,7 +65,7 @@ struct SecretRotation {
     }
 
     /// Makes the changes that are due.
-    mutating func advance(to now: Instant) {
+    mutating func promoteAndExpireSecrets(at now: Instant) {
         if let next, next.usedAt <= now {
             self.next = nil
             makeCurrent(next.secret, at: now)

@@ -20,7 +20,9 @@ struct UnreadableGossip {
 
     /// Records the hosts that have sent unreadable gossip since the last call. Returns those that are outside this
     /// group and new.
-    mutating func recordSenders(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant) -> [IPAddress] {
+    mutating func recordAndReturnNewSenders(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant)
+        -> [IPAddress]
+    {
         for index in others.indices where hosts.contains(others[index].host) { others[index].lastSeenAt = now }
         others.removeAll { isOfGroup($0.host) || $0.lastSeenAt.advanced(by: Self.unknownSenderLifetime) <= now }
         let ours = hosts.filter(isOfGroup)

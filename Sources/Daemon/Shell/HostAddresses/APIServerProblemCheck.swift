@@ -27,7 +27,7 @@ final class APIServerProblemCheck {
         client = try HealthClient(loop: loop, server: server, path: "/livez") { [unowned self] answer in
             isAsking = false
             // A server that refuses anonymous requests reveals nothing, and `HostCheck` detects one that is down.
-            if case .status(let status) = answer { recordResult(hasEtcd: status < 500) }
+            if case .status(let status) = answer { recordEtcdHealth(hasEtcd: status < 500) }
         }
         do throws(Errno) { timer = try loop.timer { [unowned self] in sendPeriodicHealthRequest() } } catch {
             throw .system(error)
@@ -42,14 +42,14 @@ final class APIServerProblemCheck {
         return end.map { $0 < WallClock.now } ?? false ? "its certificate has expired" : nil
     }
 
-    private func recordResult(hasEtcd: Bool) {
+    private func recordEtcdHealth(hasEtcd: Bool) {
         etcdOutage.recordResult(hasEtcd: hasEtcd, isOwner: isOwner, at: loop.now)
     }
 
     private func sendPeriodicHealthRequest() {
         if isAsking {
             client?.giveUp()
-            recordResult(hasEtcd: false)
+            recordEtcdHealth(hasEtcd: false)
         }
         isAsking = true
         client?.ask()

@@ -42,7 +42,7 @@ struct HealthCheckTiming {
 
     /// Records the result of a check that took `time`; `isLate` if it timed out. Returns how long to wait before the
     /// next one, and the result if it has changed.
-    mutating func recordResult(
+    mutating func recordResultAndPlanNextCheck(
         _ result: CheckResult, after time: Duration, isLate: Bool = false
     ) -> (pause: Duration, news: CheckResult?) {
         let pause = max((isUrgent ? Self.period : Self.idlePeriod) - time, .zero)

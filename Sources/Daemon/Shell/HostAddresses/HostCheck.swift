@@ -66,14 +66,14 @@ final class HostCheck {
         connection = nil
         client?.giveUp()
         let milliseconds = askedAt.duration(to: loop.now).nanoseconds / 1_000_000
-        finishCheck(CheckResult(.fails, reason: "no answer within \(milliseconds) ms"), isLate: true)
+        finishCheckAndScheduleNext(CheckResult(.fails, reason: "no answer within \(milliseconds) ms"), isLate: true)
     }
 
     private func startCheck() {
         askedAt = loop.now
         timer?.arm(at: loop.now.advanced(by: timing.timeout))
         if let host = target.host, !isOwn(host) {
-            return finishCheck(CheckResult(.fails, reason: "\(host) is not an address of this host"))
+            return finishCheckAndScheduleNext(CheckResult(.fails, reason: "\(host) is not an address of this host"))
         }
         switch target {
         case .kubernetes:
@@ -104,10 +104,10 @@ final class HostCheck {
         do {
             let client =
                 try client
-                ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in handleHTTPResponse($0) }
+                ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in finishHTTPCheck(with: $0) }
             self.client = client
             client.ask()
-        } catch { finishCheck(CheckResult(.fails, reason: "\(error)")) }
+        } catch { finishCheckAndScheduleNext(CheckResult(.fails, reason: "\(error)")) }
     }
 
     private func startTCPCheck(to address: SocketAddress) {
@@ -115,28 +115,30 @@ final class HostCheck {
         connection = probe
         probe.wait(on: loop) { [unowned self] result in
             connection = nil
-            guard case .failure(let error) = result else { return finishCheck(CheckResult(.passes)) }
-            finishCheck(CheckResult(.fails, reason: "\(error)"))
+            guard case .failure(let error) = result else { return finishCheckAndScheduleNext(CheckResult(.passes)) }
+            finishCheckAndScheduleNext(CheckResult(.fails, reason: "\(error)"))
         }
     }
 
-    private func handleHTTPResponse(_ answer: HealthClient.Answer) {
+    private func finishHTTPCheck(with answer: HealthClient.Answer) {
         guard askedAt != nil else { return }
         switch (target, answer) {
-        case (_, .failure(let reason)): finishCheck(CheckResult(.fails, reason: reason))
+        case (_, .failure(let reason)): finishCheckAndScheduleNext(CheckResult(.fails, reason: reason))
         // A server that refuses anonymous requests, as k3s's does, is alive too.
         case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
-            finishCheck(problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
-        case (.http, .status(200..<400)): finishCheck(CheckResult(.passes))
-        case (_, .status(let status)): finishCheck(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
+            finishCheckAndScheduleNext(
+                problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
+        case (.http, .status(200..<400)): finishCheckAndScheduleNext(CheckResult(.passes))
+        case (_, .status(let status)):
+            finishCheckAndScheduleNext(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
         }
     }
 
-    private func finishCheck(_ result: CheckResult, isLate: Bool = false) {
+    private func finishCheckAndScheduleNext(_ result: CheckResult, isLate: Bool = false) {
         let time = askedAt?.duration(to: loop.now) ?? .zero
         askedAt = nil
         isFailing = result.verdict == .fails
-        let (pause, changed) = timing.recordResult(result, after: time, isLate: isLate)
+        let (pause, changed) = timing.recordResultAndPlanNextCheck(result, after: time, isLate: isLate)
         timer?.arm(at: loop.now.advanced(by: pause))
         if let changed { onResult(changed) }
     }
