@@ -86,7 +86,7 @@ public struct Announcer: Sendable {
     }
 
     /// Whether `address` is claimed, shared or proxied on the interface with this index.
-    func listens(on index: UInt32, for address: IPAddress) -> Bool {
+    func isClaimedSharedOrProxied(on index: UInt32, for address: IPAddress) -> Bool {
         isClaimed(address, on: index) || shares[address]?.interfaceIndex == index
             || proxies[address]?.interfaceIndex == index
     }
@@ -103,16 +103,16 @@ public struct Announcer: Sendable {
         var clients = self.clients
         return Dictionary(
             uniqueKeysWithValues: shares.map {
-                ($0, $1.clientCountPerShareNode(among: clients.activeClients(of: $0, at: now)))
+                ($0, $1.clientCountPerShareNode(among: clients.unexpiredClients(of: $0, at: now)))
             })
     }
 
     /// Whether this node serves `host` for the shared `address`; nil if that host is not a known client.
-    func isShareNode(for host: IPAddress, at address: IPAddress, now: Instant) -> Bool? {
+    func isThisNodeServing(for host: IPAddress, at address: IPAddress, now: Instant) -> Bool? {
         var clients = self.clients
-        let all = Array(clients.activeClients(of: address, at: now))
+        let all = Array(clients.unexpiredClients(of: address, at: now))
         guard let mac = all.first(where: { $0.id.host == host })?.hardwareAddress else { return nil }
-        return shares[address]?.shareNode(for: mac, lastNotified: all.lastNotifiedEntry(at: mac)).map(
+        return shares[address]?.currentOrPreferredShareNode(for: mac, lastNotified: all.lastNotifiedEntry(at: mac)).map(
             clients.own.contains)
     }
 
@@ -233,7 +233,9 @@ public struct Announcer: Sendable {
             return nil
         }
         guard let request = Request(frame) else { return nil }
-        guard let own = hardwareAddresses[index], listens(on: index, for: request.target) else { return nil }
+        guard let own = hardwareAddresses[index], isClaimedSharedOrProxied(on: index, for: request.target) else {
+            return nil
+        }
         let isOwner = isClaimed(request.target, on: index)
         if isOwner { tallies[request.target, default: Tally()].requests += 1 }
         guard request.isAddressed(to: own) else { return nil }
@@ -330,7 +332,7 @@ public struct Announcer: Sendable {
     /// As the owner, moves a host that its share node has reported as idle.
     private mutating func moveIdleClientToPreferredNode(_ report: Client, at now: Instant) {
         guard let share = shares[report.id.address], isClaimed(report.id.address), !isMuted else { return }
-        let entries = clients.activeClients(of: report.id.address, at: now).filter {
+        let entries = clients.unexpiredClients(of: report.id.address, at: now).filter {
             $0.hardwareAddress == report.hardwareAddress
         }
         guard let host = entries.lastNotifiedEntry(at: report.hardwareAddress) else { return }
@@ -346,14 +348,14 @@ public struct Announcer: Sendable {
     /// The clients that have cached the MAC address of a node that does not serve `address`.
     private mutating func clientsWithStaleMAC(for address: IPAddress, at now: Instant) -> [Client] {
         let right = shares[address]?.carriers ?? clients.own
-        return clients.activeClients(of: address, at: now).filter { !right.contains($0.belief) }
+        return clients.unexpiredClients(of: address, at: now).filter { !right.contains($0.belief) }
     }
 
     /// Queues unicast updates for the clients that an announcement of `address` may miss: in a share, all of them.
     private mutating func queueUnicastUpdates(for address: IPAddress, at now: Instant) {
         unicastUpdates.enqueue(clientsWithStaleMAC(for: address, at: now), at: now)
         if shares[address] != nil {
-            unicastUpdates.enqueue(Array(clients.activeClients(of: address, at: now)), isUrgent: false, at: now)
+            unicastUpdates.enqueue(Array(clients.unexpiredClients(of: address, at: now)), isUrgent: false, at: now)
         }
     }
 
@@ -365,7 +367,8 @@ public struct Announcer: Sendable {
             guard let client = clients[id] else { continue }
             let ownMACs = hardwareAddresses.filter { isClaimed(id.address, on: $0.key) }
             let lastNotified = clients.lastNotifiedEntry(of: id.address, at: client.hardwareAddress, now: now)
-            let node = shares[id.address]?.shareNode(for: client.hardwareAddress, lastNotified: lastNotified)
+            let node = shares[id.address]?.currentOrPreferredShareNode(
+                for: client.hardwareAddress, lastNotified: lastNotified)
             for (index, own) in ownMACs.sorted(by: { $0.key < $1.key }) {
                 let frames = Frame.unicastUpdateFrames(to: client, withMAC: node ?? own)
                 directives += frames.map { .send($0.withEthernetSource(own), on: index) }

@@ -3,7 +3,7 @@ package import Wire
 extension Frame {
     /// The ARP request or neighbour solicitation for `address` from `interface`. Without an IPv4 address there, it is a
     /// probe. Without an IPv6 address the result is nil, because the reply would go to all hosts.
-    package static func request(for address: IPAddress, from interface: Resolver.LocalInterface) -> Frame? {
+    package static func requestOrProbe(for address: IPAddress, from interface: Resolver.LocalInterface) -> Frame? {
         let own = interface.sourceAddress(for: address)
         switch (address, own) {
         case (.v4(let address), .v4(let own)?):

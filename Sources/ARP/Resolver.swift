@@ -141,7 +141,7 @@ public struct Resolver: Sendable {
         query.nextRequestAt = nil
         query.endsAt = now.advanced(by: Self.patience)
         if let interface = interfaces[target.interfaceIndex],
-            let frame = Frame.request(for: target.address, from: interface)
+            let frame = Frame.requestOrProbe(for: target.address, from: interface)
         {
             query.sentCount += 1
             if query.sentCount < Self.requestCount { query.nextRequestAt = now.advanced(by: Self.requestInterval) }

@@ -33,7 +33,7 @@ extension World {
     /// Tells the announcer which hosts are nodes, and asks each daemon once for its clients.
     mutating func meetNodes(of daemon: Daemon) {
         respond(to: .nodes(daemon.memberDiscovery.hosts), by: daemon)
-        let unasked = daemon.memberDiscovery.drainDaemonsToAskForClients()
+        let unasked = daemon.memberDiscovery.markAndReturnUnaskedDaemons()
         guard !unasked.isEmpty else { return }
         withClientRNG { world in
             for address in unasked { world.send(.wanted, to: address, by: daemon) }

@@ -51,7 +51,7 @@ struct ClientTable {
     }
 
     /// The clients of `address` that have not expired, in no order.
-    mutating func activeClients(of address: IPAddress, at now: Instant) -> some Sequence<Client> {
+    mutating func unexpiredClients(of address: IPAddress, at now: Instant) -> some Sequence<Client> {
         visitCount &+= entries[address]?.count ?? 0
         return (entries[address] ?? [:]).values.lazy.map(\.client).filter { !Self.isExpired($0, at: now) }
     }

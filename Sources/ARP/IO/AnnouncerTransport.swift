@@ -95,9 +95,9 @@ public final class AnnouncerTransport {
     /// The clients of the addresses that this node announces, most recently seen first.
     public var ownClients: [Client] { clients.filter { announcer.isClaimed($0.id.address) } }
 
-    /// See `Announcer.isShareNode(for:at:now:)`.
+    /// See `Announcer.isThisNodeServing(for:at:now:)`.
     public func isShareNode(for host: IPAddress, at address: IPAddress) -> Bool? {
-        announcer.isShareNode(for: host, at: address, now: loop.now)
+        announcer.isThisNodeServing(for: host, at: address, now: loop.now)
     }
 
     /// Merges clients from another node or from the previous daemon.
@@ -147,7 +147,7 @@ public final class AnnouncerTransport {
 
     /// Opens or closes the socket, and joins or leaves the group, depending on whether `address` is served here.
     private func openOrCloseSocketAndGroup(for address: IPAddress, on index: UInt32) {
-        guard !announcer.listens(on: index, for: address) else {
+        guard !announcer.isClaimedSharedOrProxied(on: index, for: address) else {
             _ = openPortIfNeeded(index, address.family)
             if case .v6(let address) = address { joinMulticastGroup(for: address, on: index) }
             return

@@ -16,7 +16,7 @@ extension Share {
             return request.reply(withMAC: own)
         }
         let lastNotified = clients.lastNotifiedEntry(of: request.target, at: request.sender, now: now)
-        let node = shareNode(for: request.sender, lastNotified: lastNotified) ?? own
+        let node = currentOrPreferredShareNode(for: request.sender, lastNotified: lastNotified) ?? own
         guard isOwner else {
             // The owner may die before it publishes its choice. This guess is backdated, so that the owner's wins.
             clients.merge(Client(id, at: request.sender, heardAt: now, belief: node, toldAt: now).datedBack, at: now)

@@ -24,7 +24,7 @@ public struct Share: Hashable, Sendable {
 
     /// The share node of the host at `mac`: the one that it was last given, if that is still a share node; else the one
     /// that the hash prefers. A host has one cache entry for the address, even if it has several IP addresses.
-    func shareNode(for mac: MACAddress, lastNotified entry: Client?) -> MACAddress? {
+    func currentOrPreferredShareNode(for mac: MACAddress, lastNotified entry: Client?) -> MACAddress? {
         if let entry, carriers.contains(entry.belief) { return entry.belief }
         return preferredShareNode(for: mac)
     }

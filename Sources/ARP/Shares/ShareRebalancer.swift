@@ -69,7 +69,8 @@ struct ShareRebalancer {
         var clients = clients
         var addresses: Set<IPAddress> = []
         for (address, share) in shares where share.isRebalanced {
-            let hosts = share.ownMisplacedClients(among: clients.activeClients(of: address, at: now), on: clients.own)
+            let hosts = share.ownMisplacedClients(
+                among: clients.unexpiredClients(of: address, at: now), on: clients.own)
             if !hosts.isEmpty { due = now.advanced(by: pause) }
             if hosts.contains(where: { targetShareNode(for: $0, in: share, at: now) != nil }) {
                 addresses.insert(address)
@@ -85,7 +86,7 @@ struct ShareRebalancer {
     ) -> [Client] {
         guard share.isRebalanced else { return [] }
         var clients = clients
-        let all = clients.activeClients(of: address, at: now)
+        let all = clients.unexpiredClients(of: address, at: now)
         var busy = Set(all.filter { $0.heardAt.duration(to: now) < Self.quietTime }.map(\.hardwareAddress))
         var hasUnknownSender = false
         for sender in senders where !clients.nodes.contains(sender.address) {

@@ -35,7 +35,9 @@ extension AddressController {
     package func isInAddressHistory(_ address: IPAddress) -> Bool { allocator.book.history.contains(address) }
 
     /// The addresses that lbd has given `service`.
-    package func addresses(of service: Service) -> AssignedAddresses { allocator.assignmentState(of: service).assigned }
+    package func addressesAssigned(to service: Service) -> AssignedAddresses {
+        allocator.assignmentState(of: service).assigned
+    }
 
     /// Why no Service should have `address`, such as a gateway having it; nil if any may.
     package func reservedReason(for address: IPAddress) -> ReservedAddress? {
@@ -61,7 +63,7 @@ extension AddressController {
         var services: [AddressUser] = []
         for key in assignees(of: address) {
             guard let service = state.cluster.services[key], state.settings.serves(service),
-                addresses(of: service).addresses.contains(address)
+                addressesAssigned(to: service).addresses.contains(address)
             else { continue }
             let backends = state.cluster.backends(of: key)
             guard let nodes = try? backends.trafficNodes(for: service) else { continue }
@@ -82,13 +84,13 @@ extension AddressController {
     // MARK: MetalLB
 
     /// Whether MetalLB's speakers run, or did until lately. Asking also records that they run.
-    package mutating func hasRecentMetalLBSpeakers(at now: Instant) -> Bool {
+    package mutating func checkAndRecordMetalLBSpeakers(at now: Instant) -> Bool {
         allocator.metalLB.hasRecentSpeakers(at: now)
     }
 
     /// The first node with a MetalLB speaker that was never in the gossip group, and so announces addresses on its own.
     /// The pod on a node that has died goes on "running".
-    func independentSpeakerNode(_ state: ObservedState, _ nodes: ClusterMembership) -> String? {
+    func metalLBNodeOutsideGossip(_ state: ObservedState, _ nodes: ClusterMembership) -> String? {
         allocator.metalLB.firstSpeakerOutsideGossip { name in
             name != state.nodeName && nodes.isKnownToGossip(name) || state.cluster.nodes[name]?.isUnreachable == true
         }
@@ -98,17 +100,17 @@ extension AddressController {
     /// Services for itself, the two may serve one cluster for good.
     package func leavesAddressesToMetalLB(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
         state.settings.allocation == .auto && state.settings.loadBalancerClass == nil
-            && independentSpeakerNode(state, nodes) != nil
+            && metalLBNodeOutsideGossip(state, nodes) != nil
     }
 
     /// Whether MetalLB announces addresses without lbd knowing from which node.
-    package func isMetalLBAnnouncing(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
+    package func isMetalLBAnnouncingOutsideGossip(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
         config.defersToMetalLB || leavesAddressesToMetalLB(state, nodes)
     }
 
     /// Whether MetalLB serves its custom resources without lbd, as far as this daemon can tell.
     func isMetalLBServingResources(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
         state.settings.allocation == .auto
-            && (!allocator.metalLB.isKnown || independentSpeakerNode(state, nodes) != nil)
+            && (!allocator.metalLB.isKnown || metalLBNodeOutsideGossip(state, nodes) != nil)
     }
 }

@@ -10,7 +10,8 @@ extension AddressController {
         _ nodes: ClusterMembership
     ) -> Bool {
         let isMetalLBServing = isMetalLBServingResources(state, nodes)
-        return config.setPending(pools, from: source, problems: problems, isMetalLBServing: isMetalLBServing)
+        return config.storeConfigReturningIsPending(
+            pools, from: source, problems: problems, isMetalLBServing: isMetalLBServing)
     }
 
     /// Logs that a configuration is not valid, unless another source counts instead.
@@ -26,14 +27,14 @@ extension AddressController {
     package func arePendingPoolsBlocked(by key: ObjectKey) -> Bool { config.blockingService == key }
 
     /// Whether custom resources that take addresses from Services have waited for long enough.
-    package func isOrphanGraceOver(at now: Instant) -> Bool { config.orphansDue.map { $0 <= now } ?? false }
+    package func isPendingPoolsGraceOver(at now: Instant) -> Bool { config.orphansDue.map { $0 <= now } ?? false }
 
     /// Stops deferring to MetalLB once its speakers are gone, or share the election with lbd. Returns whether to call
     /// `activateOrRefusePendingPools`.
     package mutating func stopDeferringToMetalLBIfGone(
         _ state: ObservedState, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> Bool {
-        if allocator.metalLB.recordSpeakerIsServing(leavesAddressesToMetalLB(state, nodes)) {
+        if allocator.metalLB.setIsServingReturningChanged(leavesAddressesToMetalLB(state, nodes)) {
             turn.markAllAddressesForReconcile()
         }
         return config.defersToMetalLB && !isMetalLBServingResources(state, nodes)
@@ -65,7 +66,7 @@ extension AddressController {
         if allocator.isLeader { reportAddressesNoLongerInPools(orphans, cluster, in: &turn) }
         guard !allocator.hasPools || new != allocator.pools else { return false }
         allocator.applyConfiguredPools(new, for: cluster)
-        updateFilterAndMarkAllAddresses(in: &turn)
+        updateFilterAndRequestReconcile(in: &turn)
         let names = new.pools.map(\.name).joined(separator: ", ")
         let others = config.isConfigMapIgnored ? "; the ConfigMap \(state.settings.configMap) is ignored" : ""
         turn.log(.notice, .poolsInForce, names.isEmpty ? "there are no pools" : "active pools: \(names)\(others)")
@@ -84,14 +85,14 @@ extension AddressController {
     }
 
     /// Updates the packet filter, and has the pools checked and every address reconciled.
-    mutating func updateFilterAndMarkAllAddresses(in turn: inout Turn) {
+    mutating func updateFilterAndRequestReconcile(in turn: inout Turn) {
         config.filter.allowPoolRanges(from: allocator.pools, in: &turn)
         needsPoolCheck = true
         turn.markAllAddressesForReconcile()
     }
 
     /// Has the kernel's packet filter let the `hostAddresses` through too.
-    package mutating func setPacketFilterHostAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
+    package mutating func allowHostAddressesInPacketFilter(_ addresses: [IPAddress], in turn: inout Turn) {
         config.filter.allowHostAddresses(addresses, in: &turn)
     }
 
@@ -99,7 +100,7 @@ extension AddressController {
     package mutating func recordPoolWarningEvents(_ state: ObservedState, in turn: inout Turn) {
         let isReporter = !state.lifecycle.isLeaving && holdsLeaderLease
         config.unadvertised.recordDueWarningEvents(onPools: isReporter ? config.poolObjects : [:], in: &turn)
-        if isReporter { config.recordRefusalEvents(in: &turn) }
+        if isReporter { config.recordPoolProblemEvents(in: &turn) }
     }
 
     /// Namespaces may have other labels, and with them other pools.
@@ -119,8 +120,8 @@ extension AddressController {
         config.prefixes = state.networks.globalPrefixes
         guard let new = config.resolvedPools(ifDifferentFrom: allocator.pools) else { return }
         allocator.applyRenumberedPools(new, for: state.cluster, at: turn.now)
-        updateFilterAndMarkAllAddresses(in: &turn)
-        config.prefixLogger.logIfChanged(node: state.nodeName, pools: new, in: &turn)
+        updateFilterAndRequestReconcile(in: &turn)
+        config.prefixLogger.logFollowedPrefixesIfChanged(node: state.nodeName, pools: new, in: &turn)
     }
 
     /// Stores the networks of the live nodes: a Service keeps an old address while one of them can announce it.

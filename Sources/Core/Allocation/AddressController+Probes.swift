@@ -27,7 +27,9 @@ extension AddressController {
     }
 
     /// Whether no other host uses `address`, by the last probe.
-    package func isProbedFree(_ address: IPAddress) -> Bool { allocator.conflictDetection.isFree(address) }
+    package func isProbedFree(_ address: IPAddress) -> Bool {
+        allocator.conflictDetection.isFreeOrCannotBeProbed(address)
+    }
 
     /// Whether another host does.
     package func isUsedByOtherHost(_ address: IPAddress) -> Bool {

@@ -32,7 +32,9 @@ package struct AddressController: Sendable {
 
     /// `service` with lbd's annotations restored, if a tool has removed them since the `old` version, or before this
     /// daemon started.
-    package func restoringAnnotations(of service: Service, from old: Service?, _ state: ObservedState) -> Service {
+    package func serviceWithRestoredAnnotations(of service: Service, from old: Service?, _ state: ObservedState)
+        -> Service
+    {
         var service = service.restoringOriginAnnotations(from: old)
         let holders = state.lastKnown.leases.holders
         if !holders.isEmpty, service.isLoadBalancer, service.annotations[Service.leaseAnnotation] == nil {
@@ -63,7 +65,7 @@ package struct AddressController: Sendable {
         case .upserted(.lease(let lease)):
             allocator.handleLeaderOrHistoryLease(lease, in: &turn)
             // The election follows MetalLB's for a while after its last speaker.
-            if hasRecentMetalLBSpeakers(at: turn.now) { turn.markEligibleNodesStale() }
+            if checkAndRecordMetalLBSpeakers(at: turn.now) { turn.markEligibleNodesStale() }
         case .deleted(.lease, let key): allocator.handleLeaderOrHistoryLeaseDeleted(key, in: &turn)
         case .upserted(.pod(let pod)): allocator.metalLB.trackPodIfRunning(pod)
         case .deleted(.pod, let key): allocator.metalLB.removePod(key)

@@ -38,7 +38,7 @@ struct MetalLBPods {
     }
 
     /// Records whether a speaker announces addresses independently of lbd. Returns whether that has changed.
-    mutating func recordSpeakerIsServing(_ new: Bool) -> Bool {
+    mutating func setIsServingReturningChanged(_ new: Bool) -> Bool {
         defer { isServing = new }
         return new != isServing
     }

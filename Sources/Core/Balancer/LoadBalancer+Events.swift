@@ -52,9 +52,9 @@ extension LoadBalancer {
 
         case .heartbeat(let report): handleHeartbeatReport(report, in: &turn)
         case .gossip(let report): handleGossipReport(report, in: &turn)
-        case .gossipPort(let isOpen): nodes.setGossipPortOpen(isOpen)
-        case .posted(let bytes): handlePeerMessage(bytes, in: &turn)
-        case .connected(let address, let outcome): nodes.recordHostProbe(outcome, from: address, at: turn.now)
+        case .gossipPort(let isOpen): nodes.recordWhetherGossipPortIsBound(isOpen)
+        case .posted(let bytes): handleDirectMessage(bytes, in: &turn)
+        case .connected(let address, let outcome): nodes.recordTCPProbeResult(outcome, from: address, at: turn.now)
         case .kubeProxy(let isHealthy): nodes.recordKubeProxyHealth(isHealthy, in: &turn)
 
         case .pools(let new, let source, let problems):
@@ -69,7 +69,7 @@ extension LoadBalancer {
         case .dhcp(let report): allocation.handleDHCPReport(report, state, in: &turn)
 
         case .asked(let report): dispatchARPOrNDPResult(report, in: &turn)
-        case .probed(let reports): for report in reports { handleConflictProbe(report, in: &turn) }
+        case .probed(let reports): for report in reports { handleConflictProbeOrClaim(report, in: &turn) }
         case .vendor(let host, let name): layer2.setVendor(name, of: host)
         case .kernel(let replies): layer2.recordWhetherKernelAnswersARP(replies)
         case .peering(let report): bgp.handlePeeringReport(report, in: &turn)
@@ -81,9 +81,10 @@ extension LoadBalancer {
 
     private mutating func applyClusterChange(_ change: Change, in turn: inout Turn) {
         if case .upserted(let object) = change, nodes.dataPath.isHealthy == false,
-            nodes.detectMissedProxyRule(for: object, state, isOwned: layer2.makeOwnerPredicate(for: state.nodeName))
+            nodes.recordIfKubeProxyMissesRule(
+                for: object, state, isOwned: layer2.makeOwnerPredicate(for: state.nodeName))
         {
-            gossipAttributesAndMarkAll(in: &turn)
+            gossipAttributesAndMarkAddresses(in: &turn)
         }
         let hadLeases = state.cluster.isListed(.lease)
         state.cluster.cacheWatchChange(change, in: &turn)
@@ -93,20 +94,21 @@ extension LoadBalancer {
         case .upserted(.service(let service)): storeAndPropagateService(service.metadata.key, as: service, in: &turn)
         case .deleted(.service, let key): storeAndPropagateService(key, as: nil, in: &turn)
         case .synced(.service): allocation.retryStatusDisputesSoon(at: turn.now)
-        case .synced(.lease) where !hadLeases && state.lifecycle.phase == .current: startElectionAndNodeLease(in: &turn)
+        case .synced(.lease) where !hadLeases && state.lifecycle.phase == .current:
+            startLeaderElectionAndNodeLease(in: &turn)
         case .upserted(.node(let node)) where node.metadata.key.name == state.nodeName:
-            bgp.peerWithMatchingRouters(from: allocation.pools, state, in: &turn)
+            bgp.requestSessionsWithSelectedPeers(from: allocation.pools, state, in: &turn)
         default: break
         }
         resourceStatuses.cacheWatchedStatusChange(change, at: turn.now)
-        api.dispatchWatchChange(change, state.cluster, in: &turn)
-        if change.isFromLiveWatch, nodes.isViewCurrent(state) { layer2.markDisputedAddressesForReconcile(in: &turn) }
+        api.applyWatchChange(change, state.cluster, in: &turn)
+        if change.isFromLiveWatch, nodes.isViewCurrent(state) { layer2.confirmOwnersAndMarkDisputed(in: &turn) }
     }
 
     /// Stores the version of a Service that the watch has delivered; nil if it was deleted.
     private mutating func storeAndPropagateService(_ key: ObjectKey, as delivered: Service?, in turn: inout Turn) {
         let (old, externalIPs) = (state.cluster.services[key], state.cluster.externalIPs)
-        let restored = delivered.map { allocation.restoringAnnotations(of: $0, from: old, state) }
+        let restored = delivered.map { allocation.serviceWithRestoredAnnotations(of: $0, from: old, state) }
         guard restored.map({ state.cluster.storeServiceUnlessOlder($0) }) ?? (state.cluster.removeService(key) != nil)
         else { return }
         // The cached copy shares its storage with other Services.
@@ -145,12 +147,12 @@ extension LoadBalancer {
     // MARK: The network
 
     private mutating func handleLinksChanged(_ links: [Link], in turn: inout Turn) {
-        guard let old = state.storeLinksAndMarkIfChanged(links, in: &turn) else { return }
+        guard let old = state.replaceLinksReturningOld(links, in: &turn) else { return }
         if !state.hostAddresses.isEmpty { layer2.beginHostAddressHold(at: turn.now) }
         allocation.updateProbedNetworksAndRenumber(state, in: &turn)
         allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
         if old.isKnown, !state.networks.areAllNetworksStillServed(by: old) {
-            probeNetworkOrResync(for: nodes.requestResyncAfterLinkUp(state, at: turn.now), in: &turn)
+            handleIsolationRequest(for: nodes.requestResyncAfterLinkUp(state, at: turn.now), in: &turn)
         }
     }
 
@@ -160,27 +162,30 @@ extension LoadBalancer {
             allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
         }
         nodes.probeNewGateways(gateways, in: &turn)
-        if state.logRoutingProblem(ifDifferentFrom: oldProblem, in: &turn) { gossipAttributesAndMarkAll(in: &turn) }
+        if state.logRoutingProblem(ifDifferentFrom: oldProblem, in: &turn) {
+            gossipAttributesAndMarkAddresses(in: &turn)
+        }
         let request = nodes.probeGatewaysIfRequested(
             gateways, clients: clients, hasInterfaces: !clientInterfaces.isEmpty, state.networks, in: &turn)
-        probeNetworkOrResync(for: request, in: &turn)
+        handleIsolationRequest(for: request, in: &turn)
     }
 
     /// Any part may have sent the ARP or NDP request, and each picks out its own.
     private mutating func dispatchARPOrNDPResult(_ report: Resolver.Report, in turn: inout Turn) {
-        nodes.recordHostProbe(report, at: turn.now)
+        nodes.recordNeighborProbeResult(report, at: turn.now)
         if let replying = layer2.recordOwnerProbeResult(report, in: &turn) {
             nodes.setOwnersReplyingToProbes(replying, in: &turn)
         }
         layer2.defendAgainstConflictingNode(at: report.question, state, nodes, allocation, in: &turn)
-        probeNetworkOrResync(for: nodes.updateIsolation(after: report, in: &turn), in: &turn)
+        handleIsolationRequest(for: nodes.updateIsolation(after: report, in: &turn), in: &turn)
         if let interface = layer2.sendReplyCheckResultToOwner(report, nodes, in: &turn) {
             nodes.requestGatewayLookup(on: [interface], in: &turn)
         }
         layer2.handOverIfReplyFailureConfirmed(report, state, nodes, allocation, in: &turn)
-        resolveConflicts(layer2.recordNodeMACAddress(report, at: turn.now), in: &turn)
-        allocation.verifyLeasesIfGatewayReturned(report, at: turn.now)
-        resolveConflicts(layer2.identifyHostAtDHCPAddress(report, state, nodes, allocation, in: &turn), in: &turn)
+        dispatchAddressConflicts(layer2.recordNodeMACAddress(report, at: turn.now), in: &turn)
+        allocation.verifyDHCPLeasesIfGatewayReturned(report, at: turn.now)
+        dispatchAddressConflicts(
+            layer2.identifyHostAtDHCPAddress(report, state, nodes, allocation, in: &turn), in: &turn)
     }
 
     // MARK: The features
@@ -198,10 +203,10 @@ extension LoadBalancer {
         case .diagnosis(let fault): nodes.setForwardingFault(fault)
         case .inherited(unreachable: let addresses): nodes.loadSavedUnreachableHosts(addresses, in: &turn)
         case .justBooted(let hasJustBooted):
-            nodes.setJustBooted(hasJustBooted)
-            gossipAttributesAndMarkAll(in: &turn)
+            nodes.setOwnHostJustBooted(hasJustBooted)
+            gossipAttributesAndMarkAddresses(in: &turn)
         case .handover(let report):
-            if layer2.recordHandoverProgress(report, in: &turn) { gossipAttributesAndMarkAll(in: &turn) }
+            if layer2.recordHandoverProgress(report, in: &turn) { gossipAttributesAndMarkAddresses(in: &turn) }
         }
     }
 }

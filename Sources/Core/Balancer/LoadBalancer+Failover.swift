@@ -17,54 +17,55 @@ extension LoadBalancer {
             refreshAndProbeHostLiveness(in: &turn)
             nodes.scheduleProbeOfOverdueHost(name, at: turn.now)
         case .silent where isOwnerChange: refreshAndProbeHostLiveness(in: &turn)
-        case .heard, .alone(false): layer2.windDownOwnerProbes(nodes, at: turn.now)
+        case .heard, .alone(false): layer2.phaseOutUnreachableOwnerProbes(nodes, at: turn.now)
         case .differs(let name): layer2.requestRecordsOnDigestMismatch(from: name, nodes, in: &turn)
         case .late(by: let pause): resyncIfPausedTooLong(pause, in: &turn)
         default: break
         }
-        if isOwnerChange { nodes.logOwnerFailureOrReturn(report, in: &turn) }
-        probeNetworkOrResync(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+        if isOwnerChange { nodes.logOwnerSilentOrBack(report, in: &turn) }
+        handleIsolationRequest(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
     }
 
     mutating func handleGossipReport(_ report: SWIM.Report, in turn: inout Turn) {
         let isNews = nodes.recordGossipReport(report, state, in: &turn)
         switch report {
-        case .merged(let bytes, isJoin: _): mergeOwnerRecords(layer2.newRecords(inGossipState: bytes), in: &turn)
+        case .merged(let bytes, isJoin: _):
+            mergeOwnerRecords(layer2.peerRecordsIfDifferent(inGossipState: bytes), in: &turn)
         case .late(by: let pause): resyncIfPausedTooLong(pause, in: &turn)
         case .nameTaken(by: let other):
-            if nodes.recordDuplicateName(at: other.address, ownAddress: ownAddress, state, now: turn.now) {
+            if nodes.recordDuplicateNameFromGossip(at: other.address, ownAddress: ownAddress, state, now: turn.now) {
                 layer2.announceAllAgain(in: &turn)
             }
         default: break
         }
         guard isNews else { return }
-        probeNetworkOrResync(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
+        handleIsolationRequest(for: nodes.updateIsolation(after: report, state, in: &turn), in: &turn)
         turn.markEligibleNodesStale()
     }
 
     /// Handles a `DirectMessage` of another daemon. Other bytes are dropped.
-    mutating func handlePeerMessage(_ bytes: [UInt8], in turn: inout Turn) {
+    mutating func handleDirectMessage(_ bytes: [UInt8], in turn: inout Turn) {
         guard let message = try? DirectMessage(bytes), message.sender != state.nodeName else { return }
         let sender = message.sender
-        layer2.windDownOwnerProbes(nodes, at: turn.now)
-        probeNetworkOrResync(for: nodes.endIsolation(in: &turn), in: &turn)
+        layer2.phaseOutUnreachableOwnerProbes(nodes, at: turn.now)
+        handleIsolationRequest(for: nodes.endIsolation(in: &turn), in: &turn)
         switch message.body {
         case .ownerRecords(let bytes): mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
         case .syncReply(let bytes, to: let id):
             layer2.startSyncRequestCooldown(for: sender, at: turn.now)
-            if nodes.markReachableAfterReply(from: sender, in: &turn) { updateEligibleNodes(in: &turn) }
+            if nodes.markReachableAfterSyncReply(from: sender, in: &turn) { updateEligibleNodes(in: &turn) }
             mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
             guard layer2.recordSyncReplyIfCurrent(to: id) else { return }
-            nodes.shortenTakeoverHold(at: turn.now)
-            layer2.endStartupHoldIfReady(nodes.live, in: &turn)
-            if layer2.wouldReplyEndResync(at: turn.now) { endResync(in: &turn) }
+            nodes.allowEarlyEndOfTakeoverHold(at: turn.now)
+            layer2.endServiceAddressHoldIfReady(nodes.live, in: &turn)
+            if layer2.wouldReplyEndResync(at: turn.now) { endOwnerRecordResync(in: &turn) }
         case .syncRequest(let id):
             // The sender may not know that this node takes part, and would take its addresses.
             nodes.sendOwnMetadata(to: sender, in: &turn)
             layer2.replyToSyncRequest(id, from: sender, in: &turn)
         case .metadata(let bytes): nodes.updatePeerMetadata(bytes, from: sender, in: &turn)
         case .replyCheckReport(let bytes):
-            resolveConflicts(
+            dispatchAddressConflicts(
                 layer2.actOnPeerReplyCheckReport(bytes, from: sender, state, nodes, allocation, in: &turn), in: &turn)
         case .replyCheckRequest(let address): layer2.prioritizeReplyCheck(of: address, at: turn.now)
         case .offer(let address, to: let node):
@@ -87,7 +88,7 @@ extension LoadBalancer {
     mutating func updateEligibleNodes(in turn: inout Turn) {
         if let due = nodes.live.reviewDue, due <= turn.now { turn.markEligibleNodesStale() }
         refreshAndProbeHostLiveness(in: &turn)
-        guard turn.popNodesMark() else { return }
+        guard turn.popEligibleNodesStaleFlag() else { return }
         turn.markAddressesToReconcile(state.hostAddresses.all)
         if state.lifecycle.isParticipating {
             let before = nodes.updateLiveNodes(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
@@ -95,16 +96,16 @@ extension LoadBalancer {
             nodes.logNewlyUnreachableNodes(since: before, in: &turn)
             allocation.setLiveNodeNetworks(nodes.live)
             allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
-            let hasSpeakers = allocation.hasRecentMetalLBSpeakers(at: turn.now)
+            let hasSpeakers = allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
             nodes.updateEligibleNodes(state, hasSpeakers: hasSpeakers, in: &turn)
         }
-        nodes.publishHostStates(mayFetch: !layer2.isResyncing, in: &turn)
+        nodes.updateReportedHostStates(mayFetchConnections: !layer2.isResyncing, in: &turn)
     }
 
     /// Updates whether each other host is reachable, and sends the probes for that.
     private mutating func refreshAndProbeHostLiveness(in turn: inout Turn) {
         if turn.areNodesMarked, state.networks.isKnown {
-            let waits = nodes.allWaitForStalledOwners && !allocation.hasRecentMetalLBSpeakers(at: turn.now)
+            let waits = nodes.allWaitForStalledOwners && !allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
             nodes.updateHostEvidence(
                 pools: allocation.poolRanges, clientInterfaces: clientInterfaces, waitsForOwners: waits, state,
                 at: turn.now)
@@ -112,14 +113,14 @@ extension LoadBalancer {
         guard let update = nodes.updateHostStatesIfDue(state.cluster, at: turn.now) else { return }
         // A node that was isolated is resyncing already, or has its reply.
         if update.needsResync, !nodes.isolation.hasOwnerRecords, !nodes.isolation.isHolding || !layer2.isResyncing {
-            beginResync(in: &turn)
-            layer2.extendResyncAfterPartition(at: turn.now)
+            beginOwnerRecordResync(in: &turn)
+            layer2.deferResyncEndAfterPartition(at: turn.now)
         }
         nodes.sendHostProbesAndLog(update, in: &turn)
     }
 
     /// This node's rank for each address may have changed. The others learn of it before an address moves.
-    mutating func gossipAttributesAndMarkAll(in turn: inout Turn) {
+    mutating func gossipAttributesAndMarkAddresses(in turn: inout Turn) {
         publishAttributesToGossip(in: &turn)
         turn.markEligibleNodesStale()
         turn.markAllAddressesForReconcile()
@@ -139,7 +140,7 @@ extension LoadBalancer {
         if turn.areAllMarked { turn.markAddressesToReconcile(Array(bgp.table.routesByAddress.keys)) }
         reconcileAddresses(layer2.popAddressesToReconcile(state, allocation, in: &turn), in: &turn)
         if state.lifecycle.isCurrent, allocation.hasPools, !layer2.hasBacklog {
-            store.pruneStaleAnnouncements(at: turn.now)
+            store.prunePreviousAnnouncementsOnce(at: turn.now)
         }
     }
 
@@ -167,13 +168,13 @@ extension LoadBalancer {
         return nodes.likelyClientInterfaces(pools: allocation.servedRanges, usesBGP: !bgp.peerings.isEmpty, state)
     }
 
-    mutating func probeNetworkOrResync(for request: IsolationRequest?, in turn: inout Turn) {
+    mutating func handleIsolationRequest(for request: IsolationRequest?, in turn: inout Turn) {
         switch request {
         case .probeNetwork:
             nodes.requestGatewayLookup(on: clientInterfaces, in: &turn)
             layer2.scheduleUnreachableOwnerProbes(state, nodes, at: turn.now)
-        case .resync: beginResync(in: &turn)
-        case .restartResync: if layer2.isResyncing { beginResync(in: &turn) }
+        case .resync: beginOwnerRecordResync(in: &turn)
+        case .restartResync: if layer2.isResyncing { beginOwnerRecordResync(in: &turn) }
         case nil: break
         }
     }
@@ -181,31 +182,31 @@ extension LoadBalancer {
     /// Repeats the probes of the gateways and of unreachable owners, and updates whether takeovers are blocked.
     mutating func probeIsolationAndGateTakeover(in turn: inout Turn) {
         let owners = nodes.isolation.isHolding ? layer2.recordedOwners : []
-        probeNetworkOrResync(for: nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
+        handleIsolationRequest(for: nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
         if nodes.startGatewayProbeRoundIfDue(at: turn.now) {
             nodes.requestGatewayLookup(on: clientInterfaces, in: &turn)
         }
         if let replying = layer2.sendDueOwnerProbes(in: &turn) { nodes.setOwnersReplyingToProbes(replying, in: &turn) }
         if nodes.updateTakeoverBlock(isAwaitingOwner: layer2.isAwaitingOwnerProbe(nodes), in: &turn) {
-            gossipAttributesAndMarkAll(in: &turn)
+            gossipAttributesAndMarkAddresses(in: &turn)
         }
     }
 
     // MARK: A resync
 
     mutating func resyncIfPausedTooLong(_ pause: Duration, in turn: inout Turn) {
-        if layer2.mayHaveLostAddresses(during: pause, state, nodes) { beginResync(in: &turn) }
+        if layer2.mayHaveLostAddresses(during: pause, state, nodes) { beginOwnerRecordResync(in: &turn) }
     }
 
-    private mutating func beginResync(in turn: inout Turn) {
+    private mutating func beginOwnerRecordResync(in turn: inout Turn) {
         guard !state.mutations.contains(.skipsResync) else { return }
         layer2.pauseRepliesAndBeginResync(in: &turn)
-        nodes.publishHostStates(mayFetch: false, in: &turn)
+        nodes.updateReportedHostStates(mayFetchConnections: false, in: &turn)
     }
 
-    private mutating func endResync(in turn: inout Turn) {
+    private mutating func endOwnerRecordResync(in turn: inout Turn) {
         let lost = layer2.endResyncAndListLostAddresses()
-        nodes.publishHostStates(mayFetch: true, in: &turn)
+        nodes.updateReportedHostStates(mayFetchConnections: true, in: &turn)
         turn.markAllAddressesForReconcile()
         // What others have taken is released first. The rest waits for its turn: to reconcile thousands at once would
         // be the next pause.
@@ -216,12 +217,12 @@ extension LoadBalancer {
     /// Ends a resync or a startup hold whose time has come, or asks for the owner records again.
     mutating func advanceResyncAndStartupHolds(in turn: inout Turn) {
         if layer2.markDueAddressesAndPopSyncTimer(in: &turn) {
-            if layer2.extendResyncOrReportTimeout(state, nodes, at: turn.now) { endResync(in: &turn) }
-            layer2.endStartupHoldIfReady(nodes.live, in: &turn)
+            if layer2.extendResyncElseShouldEnd(state, nodes, at: turn.now) { endOwnerRecordResync(in: &turn) }
+            layer2.endServiceAddressHoldIfReady(nodes.live, in: &turn)
             layer2.repeatSyncRequestIfNeeded(in: &turn)
         }
         guard !state.hostAddresses.isEmpty, layer2.endHostAddressHoldIfReady(nodes, at: turn.now) else { return }
-        probeNetworkOrResync(for: nodes.allowHostAddressesAndCheckIsolation(state), in: &turn)
+        handleIsolationRequest(for: nodes.allowHostAddressesAndCheckIsolation(state), in: &turn)
         publishAttributesToGossip(in: &turn)
         turn.markAddressesToReconcile(state.hostAddresses.all)
     }

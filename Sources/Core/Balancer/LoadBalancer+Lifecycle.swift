@@ -10,7 +10,7 @@ extension LoadBalancer {
     mutating func start(from saved: Saved, _ handover: RestartHandover?, in turn: inout Turn) {
         store = SavedStateStore(saved)
         state.setLifecycle(state.lifecycle, fallingBackOn: saved)
-        allocation.setPacketFilterHostAddresses(state.hostAddresses.all, in: &turn)
+        allocation.allowHostAddressesInPacketFilter(state.hostAddresses.all, in: &turn)
         turn.log(.notice, .started, "started on node \"\(state.nodeName)\"", node: state.nodeName)
         guard let handover else { return }
         nodes.recordOwnDaemonRestart()
@@ -33,28 +33,28 @@ extension LoadBalancer {
             if mayUseName, !state.lifecycle.isCurrent, state.settings.hasCluster { beginServing(in: &turn) }
         }
         guard state.enterOrLeaveOfflineIfDue(in: &turn) else { return }
-        nodes.setAliveWithoutLease(state.lifecycle.isOffline)
+        nodes.setSelfAliveWithoutLease(state.lifecycle.isOffline)
         guard state.lifecycle.isOffline else { return layer2.releaseSavedAddresses(state, store: &store, in: &turn) }
-        layer2.beginStartupHold(at: turn.now)
-        gossipAttributesAndMarkAll(in: &turn)
+        layer2.beginServiceAddressHold(at: turn.now)
+        gossipAttributesAndMarkAddresses(in: &turn)
     }
 
     private mutating func beginServing(in turn: inout Turn) {
         allocation.recordReleasesWhileDown(state, at: turn.now)
-        layer2.markSavedAddressesForReconcile(state, in: &turn)
+        layer2.endOfflineUseOfSavedAddresses(state, in: &turn)
         state.setLifecycle(.current)
         allocation.rebuildDHCPPoolsFromLeases(state, in: &turn)
-        startElectionAndNodeLease(in: &turn)
-        layer2.beginStartupHold(at: turn.now)
-        bgp.peerWithMatchingRouters(from: allocation.pools, state, in: &turn)
+        startLeaderElectionAndNodeLease(in: &turn)
+        layer2.beginServiceAddressHold(at: turn.now)
+        bgp.requestSessionsWithSelectedPeers(from: allocation.pools, state, in: &turn)
         bgp.inherited = nil
         turn.markEligibleNodesStale()
         turn.markAllAddressesForReconcile()
     }
 
     /// Enters the leader election and writes this node's Lease, if the Leases can be read.
-    mutating func startElectionAndNodeLease(in turn: inout Turn) {
-        guard state.cluster.isListed(.lease) else { return nodes.setAliveWithoutLease(true) }
+    mutating func startLeaderElectionAndNodeLease(in turn: inout Turn) {
+        guard state.cluster.isListed(.lease) else { return nodes.setSelfAliveWithoutLease(true) }
         allocation.startLeaderElection(in: &turn)
         nodes.startLeaseRenewals(in: &turn)
     }
@@ -90,7 +90,7 @@ extension LoadBalancer {
         guard var shutdown = state.lifecycle.shutdown else { return }
         let hasServer = state.cluster.isWatchLive(.lease)
         if hasServer { allocation.releaseLeadershipIfSafe(through: &api.outbox, in: &turn) }
-        let isHandedOver = shutdown.detectHandoverCompletion(
+        let isHandedOver = shutdown.updateAndCheckHandoverIsOver(
             isLeaseGone: nodes.isOwnLeaseDeleted || !hasServer, isSending: layer2.isSendingConnections,
             hasSuccessor: layer2.canPeerTakeOverAnyAddress(state, nodes, allocation), at: turn.now)
         state.storeShutdownProgress(shutdown)
@@ -102,7 +102,7 @@ extension LoadBalancer {
             guard shutdown.startOrCheckMetalLBGrace(at: turn.now) else { return state.storeShutdownProgress(shutdown) }
         }
         layer2.releaseAllAddresses(state, store: &store, in: &turn)
-        bgp.closeSessions(node: state.nodeName, in: &turn)
+        bgp.requestSessionShutdown(node: state.nodeName, in: &turn)
         nodes.leaveGossipGroup(in: &turn)
         let isDone = (!hasServer || allocation.hasReleasedLeaderLease) && !nodes.isLeavingGossipGroup && bgp.hasEnded
         guard isDone || shutdown.latestEnd <= turn.now else { return }
@@ -116,7 +116,7 @@ extension LoadBalancer {
         store.writeIfDue(atOnce: true, in: &turn)
         turn.emit(.heartbeat(.pause(RestartHandover.restartWaitTime)))
         if !bgp.peerings.isEmpty { turn.emit(.speak(.pause)) }
-        turn.emit(.bequeath(layer2.makeRestartHandover(routed: bgp.routesForRestart(state), at: turn.now)))
+        turn.emit(.bequeath(layer2.makeRestartHandover(routed: bgp.restartHandoverState(state), at: turn.now)))
         exit(in: &turn)
     }
 

@@ -72,7 +72,7 @@ public struct LoadBalancer: Sendable {
 
     /// Lets each part do what is due, or what the event has marked.
     private mutating func runDueWork(in turn: inout Turn) {
-        if layer2.updateShareOffer(state, allocation) { gossipAttributesAndMarkAll(in: &turn) }
+        if layer2.updateOwnShareOffer(state, allocation) { gossipAttributesAndMarkAddresses(in: &turn) }
         layer2.defendSharesAndReportRefusals(state.cluster, in: &turn)
         advanceStartup(in: &turn)
         updateEligibleNodes(in: &turn)
@@ -80,16 +80,16 @@ public struct LoadBalancer: Sendable {
 
         runLeaderElectionAndAllocation(in: &turn)
 
-        if nodes.updateOwnHealth(state, in: &turn) { gossipAttributesAndMarkAll(in: &turn) }
+        if nodes.updateOwnHealth(state, in: &turn) { gossipAttributesAndMarkAddresses(in: &turn) }
         probeIsolationAndGateTakeover(in: &turn)
         layer2.startReplyCheckIfDue(state, nodes, allocation, in: &turn)
-        nodes.expireUnknownSenders(in: &turn)
+        nodes.expireUnjoinedPeers(in: &turn)
         // The steps above may have changed this node's attributes.
         updateEligibleNodes(in: &turn)
 
         advanceResyncAndStartupHolds(in: &turn)
         layer2.expireConflictsAndReprobe(state.networks, in: &turn)
-        layer2.sendDueNoticesAndSyncReplies(in: &turn)
+        layer2.sendDueReleasesAndSyncReplies(in: &turn)
         reconcileMarkedAddresses(in: &turn)
         layer2.sendQueuedConnectionFetches(nodes, in: &turn)
         layer2.offerAffinityFailbacks(state, nodes, allocation, in: &turn)
@@ -107,8 +107,8 @@ public struct LoadBalancer: Sendable {
         }
         layer2.updateConflictWatchInterfaces(state, allocation, in: &turn)
 
-        nodes.writeLeaseIfDue(through: &api.outbox, in: &turn)
-        if resourceStatuses.writePoolStatusIfDue(state, allocation, through: &api.outbox, in: &turn) {
+        nodes.writeOwnLeaseIfDue(through: &api.outbox, in: &turn)
+        if resourceStatuses.writePoolOrYieldToServices(state, allocation, through: &api.outbox, in: &turn) {
             resourceStatuses.writeServiceStatuses(from: reporter, through: &api.outbox, in: &turn)
         }
         api.sendQueuedEvents(in: &turn)

@@ -25,7 +25,8 @@ extension Cluster {
             let old = nodes[node.metadata.key.name]
             // L2Advertisements may choose nodes by their labels.
             if old?.labels != node.labels { turn.markAllAddressesForReconcile() }
-            if storeNode(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable {
+            if storeNodeReportingChange(node) || old?.taints != node.taints || old?.isUnreachable != node.isUnreachable
+            {
                 turn.markEligibleNodesStale()
                 turn.changes.insert(.nodes)
             }

@@ -152,7 +152,7 @@ package struct Cluster: Sendable {
 
     /// How many endpoints of the Service `key` serve. A dual-stack Service has slices for each family, and the larger
     /// count is returned.
-    package func readyEndpointCount(of key: ObjectKey) -> Int {
+    package func servingEndpointCount(of key: ObjectKey) -> Int {
         var counts: [AddressFamily: Int] = [:]
         var known: Set<String> = []
         for slice in slices[key] {
@@ -169,7 +169,7 @@ package struct Cluster: Sendable {
     // MARK: Nodes
 
     /// Stores a Node. Returns whether anything that matters has changed.
-    mutating func storeNode(_ node: Node) -> Bool {
+    mutating func storeNodeReportingChange(_ node: Node) -> Bool {
         let old = nodes.updateValue(node, forKey: node.metadata.key.name)
         return old?.isExcluded != node.isExcluded || old?.isNetworkUnavailable != node.isNetworkUnavailable
             || old?.internalAddresses != node.internalAddresses

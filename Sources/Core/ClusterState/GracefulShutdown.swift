@@ -30,7 +30,7 @@ package struct GracefulShutdown: Sendable {
 
     /// Records the progress of the handover, and returns whether it is over. If no other node would report that it has
     /// taken an address, the end of the grace period must do.
-    package mutating func detectHandoverCompletion(
+    package mutating func updateAndCheckHandoverIsOver(
         isLeaseGone: Bool, isSending: Bool, hasSuccessor: Bool, at now: Instant
     ) -> Bool {
         let isLate = startedAt.advanced(by: Self.handoverTimeout) <= now

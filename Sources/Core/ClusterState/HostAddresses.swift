@@ -34,7 +34,7 @@ package struct HostAddresses: Sendable {
 
     /// Records the result of the check with this number. Returns the entry's addresses if the verdict has changed, and
     /// so has to be published.
-    mutating func recordCheckResult(_ result: CheckResult, forEntry entry: Int) -> [IPAddress] {
+    mutating func recordCheckReturningChanged(_ result: CheckResult, forEntry entry: Int) -> [IPAddress] {
         guard entries.indices.contains(entry) else { return [] }
         let old = results[entry]
         results[entry] = result
@@ -42,7 +42,7 @@ package struct HostAddresses: Sendable {
     }
 
     /// Assumes that the check passes until it is known to fail: the previous daemon announced `address` until just now.
-    mutating func assumeCheckPasses(for address: IPAddress) {
+    mutating func assumeCheckPassesIfUnknown(for address: IPAddress) {
         if let entry = entryByAddress[address], results[entry] == nil { results[entry] = CheckResult(.passes) }
     }
 

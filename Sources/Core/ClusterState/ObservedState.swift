@@ -96,7 +96,7 @@ package struct ObservedState: Sendable {
     // MARK: The network
 
     /// Stores this node's interfaces. Returns the previous ones; nil if nothing has changed.
-    package mutating func storeLinksAndMarkIfChanged(_ links: [Link], in turn: inout Turn) -> LocalNetworks? {
+    package mutating func replaceLinksReturningOld(_ links: [Link], in turn: inout Turn) -> LocalNetworks? {
         let (old, new) = (networks, LocalNetworks(links))
         guard new != old && !mutations.contains(.ignoresLinks) || !old.isKnown else { return nil }
         networks = new
@@ -146,12 +146,12 @@ package struct ObservedState: Sendable {
 
     /// Counts the checks of these addresses as passed: the previous daemon announced them until just now.
     package mutating func assumeChecksPass(for claims: [ScopedAddress]) {
-        for claim in claims { hostAddresses.assumeCheckPasses(for: claim.address) }
+        for claim in claims { hostAddresses.assumeCheckPassesIfUnknown(for: claim.address) }
     }
 
     /// Stores the result of a health check. If its verdict is new, logs it, marks its addresses and returns true.
     package mutating func recordHealthCheck(_ result: CheckResult, entry: Int, in turn: inout Turn) -> Bool {
-        let addresses = hostAddresses.recordCheckResult(result, forEntry: entry)
+        let addresses = hostAddresses.recordCheckReturningChanged(result, forEntry: entry)
         guard let first = addresses.first else { return false }
         let check = "the check for " + addresses.map(\.description).joined(separator: " and ")
         if result.verdict == .passes {

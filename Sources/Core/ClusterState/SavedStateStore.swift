@@ -38,7 +38,7 @@ package struct SavedStateStore: Sendable {
     }
 
     /// Drops the previous daemon's announcements that this one has not renewed. Only the first call counts.
-    package mutating func pruneStaleAnnouncements(at now: Instant) {
+    package mutating func prunePreviousAnnouncementsOnce(at now: Instant) {
         guard !hasPruned else { return }
         hasPruned = true
         let known = Set(uids.values)

@@ -82,7 +82,7 @@ package struct Turn {
     }
 
     /// Returns whether the nodes were marked, and clears the mark.
-    package mutating func popNodesMark() -> Bool {
+    package mutating func popEligibleNodesStaleFlag() -> Bool {
         defer { areNodesMarked = false }
         return areNodesMarked
     }

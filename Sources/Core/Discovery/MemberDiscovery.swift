@@ -84,8 +84,8 @@ package struct MemberDiscovery {
         case .upserted(.lease(let lease)) where lease.metadata.key.name.hasPrefix(Lease.nodePrefix):
             // The list may also have words, which are no addresses.
             let words = lease.addresses?.split(separator: ",")
-            book.setAddresses(ofLease: lease.metadata.key.name, words?.compactMap { Prefix($0)?.address })
-        case .deleted(.lease, let key): book.setAddresses(ofLease: key.name, nil)
+            book.setAddresses(ofNodeLease: lease.metadata.key.name, words?.compactMap { Prefix($0)?.address })
+        case .deleted(.lease, let key): book.setAddresses(ofNodeLease: key.name, nil)
         case .upserted(.pod(let pod)) where pod.component == .speaker:
             guard pod.phase == "Running", !pod.isBeingDeleted else {
                 speakers.remove(pod.metadata.key)
@@ -93,7 +93,7 @@ package struct MemberDiscovery {
             }
             guard speakers.insert(pod.metadata.key).inserted, let name = pod.nodeName, name != node else { return nil }
             // A speaker looks only for other speakers, and announces every address until this node has joined it.
-            return book.address(of: name).map { .received([], from: $0) }
+            return book.bestKnownDaemonAddress(of: name).map { .received([], from: $0) }
         case .deleted(.pod, let key): speakers.remove(key)
         default: break
         }
@@ -157,7 +157,7 @@ package struct MemberDiscovery {
                 + book.liveAndRecentDaemonAddresses(at: now).map { .member($0) }
         case .group: book.liveAndRecentDaemonAddresses(at: now).map { .member($0) }
         case .unreached where !isMulticastEnough: []
-        case .member(let name), .unreached(let name): book.address(of: name).map { [.member($0)] } ?? []
+        case .member(let name), .unreached(let name): book.bestKnownDaemonAddress(of: name).map { [.member($0)] } ?? []
         }
     }
 
@@ -171,7 +171,7 @@ package struct MemberDiscovery {
     package var hosts: Set<IPAddress> { book.hosts }
 
     /// Returns the addresses of the daemons that were not asked for their clients yet, and marks them as asked.
-    package mutating func drainDaemonsToAskForClients() -> [SocketAddress] {
+    package mutating func markAndReturnUnaskedDaemons() -> [SocketAddress] {
         let daemons = book.liveDaemonAddresses.filter { !askedForClients.contains($0) }
         askedForClients.formUnion(daemons)
         return daemons

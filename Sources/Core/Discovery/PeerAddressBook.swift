@@ -47,7 +47,7 @@ struct PeerAddressBook {
     }
 
     /// Sets the addresses that a node publishes in its Lease; nil if the Lease is gone.
-    mutating func setAddresses(ofLease name: String, _ addresses: [IPAddress]?) { networks[name] = addresses }
+    mutating func setAddresses(ofNodeLease name: String, _ addresses: [IPAddress]?) { networks[name] = addresses }
 
     /// All known addresses of the cluster's nodes, and of what belongs to the group for another reason.
     var hosts: Set<IPAddress> {
@@ -88,7 +88,7 @@ struct PeerAddressBook {
 
     /// Where the daemon `name` listens, if that is known. If the group has not reported it yet, this is where it was
     /// heard or was before a boot, or its Node's address.
-    func address(of name: String) -> SocketAddress? {
+    func bestKnownDaemonAddress(of name: String) -> SocketAddress? {
         members[name]?.address ?? senderAddresses[name] ?? remembered[name]
             ?? nodes[name]?.first.map { SocketAddress($0, port: port) }
     }

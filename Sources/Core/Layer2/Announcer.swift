@@ -22,7 +22,7 @@ struct Announcer {
     private(set) var since: [IPAddress: Instant] = [:]
 
     /// Sets the announcement of `address`; nil for none. Returns the interfaces on which to release and to take it.
-    mutating func recordAnnouncement(
+    mutating func setAnnouncementAndDiffInterfaces(
         _ new: Announcement?, for address: IPAddress, at now: Instant
     ) -> (released: [UInt32], taken: [UInt32]) {
         let old = current[address]

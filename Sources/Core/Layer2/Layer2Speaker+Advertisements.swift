@@ -82,7 +82,7 @@ extension Cluster {
         guard all.contains(where: { !$0.serviceSelectors.isEmpty }), let labels = services[key]?.labels else {
             return all
         }
-        return all.filter { $0.serviceSelectors.selects(labels) }
+        return all.filter { $0.serviceSelectors.isEmptyOrAnyMatches(labels) }
     }
 
     /// The labels of the Node `name`; nil while the Nodes are not known, as after a boot without the API server.

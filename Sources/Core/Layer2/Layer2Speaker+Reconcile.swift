@@ -38,13 +38,13 @@ extension Layer2Speaker {
             new = nil
         } else if !state.lifecycle.isLeaving, state.networks.isKnown, state.hostAddresses.includes(address) {
             if !state.lifecycle.hasDuplicateName {
-                new = runElection(forHostAddress: address, state, nodes, allocation, in: &turn)
+                new = announcementIfElected(forHostAddress: address, state, nodes, allocation, in: &turn)
             }
         } else if let facts {
             if state.lifecycle.isCurrent { store.setOfflineServices(facts.offlineServices, at: address, now: turn.now) }
             warnOfLeftoverOnInterface(at: address, of: facts.services, state, allocation, faults: &faults, in: &turn)
             let wasAnnouncing = isAnnouncing(address) && !facts.interfaces.isEmpty
-            if runElection(for: address, facts, state, nodes, allocation, at: turn.now) {
+            if shouldAnnounceAfterElection(for: address, facts, state, nodes, allocation, at: turn.now) {
                 let isFree =
                     state.lifecycle.isCurrent || wasAnnouncing
                     || confirmSavedAddressOrWithdraw(address, allocation, at: turn.now)
@@ -66,13 +66,13 @@ extension Layer2Speaker {
     // MARK: The election
 
     /// Returns whether this node owns the Service's `address`, or takes it now.
-    private mutating func runElection(
+    private mutating func shouldAnnounceAfterElection(
         for address: IPAddress, _ facts: AddressFacts, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController, at now: Instant
     ) -> Bool {
         guard var candidates = facts.candidates else {
             conflicts.forget(address)
-            ownership.forgetAddress(
+            ownership.clearTimers(
                 address, releasingOwnership: state.cluster.isListed(.service) && !allocation.isAssigned(address))
             return false
         }
@@ -93,7 +93,7 @@ extension Layer2Speaker {
     }
 
     /// The same for one of `hostAddresses`. Returns how to announce it; nil if this node does not.
-    private mutating func runElection(
+    private mutating func announcementIfElected(
         forHostAddress address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController, in turn: inout Turn
     ) -> Announcement? {
@@ -103,7 +103,7 @@ extension Layer2Speaker {
         let input = Ownership.DecisionInput(
             candidates: candidates, isAnnouncing: isAnnouncing, isHeldBack: nodes.isolation.isTakeoverBlocked,
             startupHoldEndedAt: ownership.sync.hostAddressHold.endedAt)
-        guard isAnnouncing || probeHostAddressUnlessFree(address, among: candidates, state, nodes, in: &turn),
+        guard isAnnouncing || isHostAddressFreeElseProbe(address, among: candidates, state, nodes, in: &turn),
             decideOwnership(of: address, input, at: turn.now)
         else { return nil }
         return Announcement(interfaces: interfaces)
@@ -137,7 +137,7 @@ extension Layer2Speaker {
     ) {
         let old = announcer.current[address]
         guard new != old else { return }
-        let change = announcer.recordAnnouncement(new, for: address, at: turn.now)
+        let change = announcer.setAnnouncementAndDiffInterfaces(new, for: address, at: turn.now)
         turn.changes.insert(.owned)
         if new == nil, !ownership.isConflicted(address) { conflicts.forget(address) }
         // At other times than a shutdown, the process may have been paused and the waiting requests may be old.
@@ -195,13 +195,13 @@ extension Layer2Speaker {
     }
 
     /// The lists are complete, and decide about the saved addresses from now on.
-    package mutating func markSavedAddressesForReconcile(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func endOfflineUseOfSavedAddresses(_ state: ObservedState, in turn: inout Turn) {
         turn.markAddressesToReconcile(Array(state.lastKnown.remembered.keys))
         guard state.lifecycle.isOffline else { return }
         for address in state.lastKnown.remembered.keys { conflicts.forget(address) }
         // As after a restart, the lists will add the Services.
         for (address, announcement) in announcer.current {
-            _ = announcer.recordAnnouncement(
+            _ = announcer.setAnnouncementAndDiffInterfaces(
                 Announcement(interfaces: announcement.interfaces), for: address, at: turn.now)
         }
     }

@@ -71,14 +71,16 @@ package struct Layer2Speaker: Sendable {
     func recordedOwner(of address: IPAddress) -> String? { ownership.records[address]?.owner }
 
     /// All nodes that owner records name.
-    package var recordedOwners: [String] { ownership.records.digests.keys.filter(OwnerRecord.isNodeName) }
+    package var recordedOwners: [String] { ownership.records.digests.keys.filter(OwnerRecord.namesRealNode) }
 
     /// The node that announces `address`; nil if none can.
     package func owner(
         of address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
     ) -> String? {
         guard !isAnnouncing(address) else { return nodeName }
-        return candidates(for: address, state, nodes, allocation).flatMap { ownership.owner(of: address, among: $0) }
+        return candidates(for: address, state, nodes, allocation).flatMap {
+            ownership.recordedOrExpectedOwner(of: address, among: $0)
+        }
     }
 
     // MARK: What this node publishes
@@ -128,7 +130,8 @@ package struct Layer2Speaker: Sendable {
         for (address, claims) in Dictionary(grouping: handover.claims, by: \.address).sorted(by: { $0.key < $1.key }) {
             // The lists will add the Services, whose Kubernetes Events the previous daemon has sent.
             let interfaces = Set(claims.map(\.interfaceIndex)).sorted()
-            let change = announcer.recordAnnouncement(Announcement(interfaces: interfaces), for: address, at: turn.now)
+            let change = announcer.setAnnouncementAndDiffInterfaces(
+                Announcement(interfaces: interfaces), for: address, at: turn.now)
             for index in change.taken { turn.emit(.network(.take(ScopedAddress(address, on: index)))) }
             if let epoch = handover.epochs[address], epoch > 0, epoch <= OwnerRecord.maximumEpoch {
                 ownership.restoreOwnRecord(for: address, epoch: epoch)

@@ -5,7 +5,7 @@ import Wire
 
 /// Decides the state of each other host, and whether this node reaches the clients' network.
 ///
-/// Pass it what happens, then call `probeAndUpdateStates` and read `states`.
+/// Pass it what happens, then call `updateStatesAndCollectProbes` and read `states`.
 package struct HostMonitor: Sendable {
     /// The actions that the daemon is to carry out.
     package enum Directive: Hashable, Sendable {
@@ -38,7 +38,7 @@ package struct HostMonitor: Sendable {
         /// A node with these `networks` and own `addresses`, in a group that gossips on `port`.
         package init(_ networks: LocalNetworks, addresses: [IPAddress], port: UInt16) {
             (self.networks, self.port) = (networks, port)
-            let own = addresses.first { networks.scopedToInterface($0) != nil }
+            let own = addresses.first { networks.scopedToInterfaceInSubnet($0) != nil }
             isUnplugged = own.map(networks.all.map(\.prefix).hasLostLink) ?? false
         }
     }
@@ -57,7 +57,7 @@ package struct HostMonitor: Sendable {
     /// From this many other hosts on, the cluster is not small.
     private static let smallLimit = 10
 
-    /// The state of each other host, as of the last `probeAndUpdateStates`.
+    /// The state of each other host, as of the last `updateStatesAndCollectProbes`.
     package private(set) var states: [String: HostState] = [:]
     /// The owners whose daemons are unreachable or starting, and that keep their addresses meanwhile. Each has its MAC
     /// address on each of this node's interfaces.
@@ -68,7 +68,7 @@ package struct HostMonitor: Sendable {
     package private(set) var localNode = LocalNode()
     /// Whether neither the gateway nor some other host replies, or did until just now.
     package private(set) var lacksGateway = false
-    /// When `probeAndUpdateStates` has something to do.
+    /// When `updateStatesAndCollectProbes` has something to do.
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: MonitoredHost] = [:]
     private var hasNewInput = false
@@ -134,7 +134,7 @@ package struct HostMonitor: Sendable {
 
     /// Whether this node has kept its gateway while it did not reach the node `name`, until just now at least. That
     /// node's claims to this one's addresses were then needless.
-    package func rejectsClaims(of name: String) -> Bool {
+    package func shouldRejectOwnershipClaims(of name: String) -> Bool {
         hosts[name]?.partition?.rejectsClaims == true && !mutations.contains(.yieldsToAnyClaim)
     }
 
@@ -143,24 +143,24 @@ package struct HostMonitor: Sendable {
         hosts[name]?.partition.map { $0.process != nil && !$0.hasKeptGateway } ?? false
     }
 
-    /// Whether `probeAndUpdateStates` may do or change anything.
+    /// Whether `updateStatesAndCollectProbes` may do or change anything.
     package func hasNewInputOrDueTimer(at now: Instant) -> Bool {
         hasNewInput || nextDeadline.map { $0 <= now } ?? false
     }
 
     /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
-    package mutating func probeAndUpdateStates(at now: Instant, slices: EndpointSlices) -> [Directive] {
+    package mutating func updateStatesAndCollectProbes(at now: Instant, slices: EndpointSlices) -> [Directive] {
         let (isIsolated, hasGateways) = (isolation.reachesNobody, !usableGateways.isEmpty)
         var mayHaveLost = false
         for index in hosts.values.indices {
             hosts.values[index].updateTimersAndDaemonState(at: now, isIsolated: isIsolated)
-            if hosts.values[index].updatePartition(
+            if hosts.values[index].updatePartitionAndNeedsResync(
                 hasGateways: hasGateways, gatewayRepliedAt: gatewayRepliedAt, at: now)
             {
                 mayHaveLost = true
             }
         }
-        let directives = (mayHaveLost ? [.resynchronize] : []) + startDueProbes(slices, at: now)
+        let directives = (mayHaveLost ? [.resynchronize] : []) + collectDueProbes(slices, at: now)
         lacksGateway = hosts.values.contains { $0.partition?.lacksGateway == true }
         stalledOwners = hosts.compactMapValues(\.grace.ownerMACAddresses)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
@@ -182,7 +182,7 @@ package struct HostMonitor: Sendable {
     }
 
     /// Begins and continues the rounds that are due.
-    private mutating func startDueProbes(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
+    private mutating func collectDueProbes(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
         let (period, port) = (period, localNode.port)
         var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.drainAddressesToProbe() })
         let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }

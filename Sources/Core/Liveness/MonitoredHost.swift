@@ -69,7 +69,8 @@ struct MonitoredHost {
 
     private mutating func updateProbeTarget(in localNode: HostMonitor.LocalNode, at now: Instant) {
         let isMember = evidence.status != .unknown
-        guard let neighbour = evidence.addresses.lazy.compactMap(localNode.networks.scopedToInterface).first else {
+        guard let neighbour = evidence.addresses.lazy.compactMap(localNode.networks.scopedToInterfaceInSubnet).first
+        else {
             let address = isMember || evidence.isProbedByTCP ? evidence.addresses.first : nil
             return probe.setTarget(address.map(HostProbe.Target.routed), isUnplugged: false, now: now)
         }
@@ -100,7 +101,8 @@ struct MonitoredHost {
 
     /// Updates the partition between the two nodes. Returns whether it has just ended, and this node's side had no
     /// gateway.
-    mutating func updatePartition(hasGateways: Bool, gatewayRepliedAt: Instant?, at now: Instant) -> Bool {
+    mutating func updatePartitionAndNeedsResync(hasGateways: Bool, gatewayRepliedAt: Instant?, at now: Instant) -> Bool
+    {
         if let due = partition?.forgottenAt, due <= now { partition = nil }
         let isMissing = evidence.status == .dead || evidence.hasMissedHeartbeats
         guard isMissing, probe.reachability != .reachable else {

@@ -50,7 +50,7 @@ struct StalledOwnerGrace {
         _ evidence: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant
     ) {
         if case .running = phase { return }
-        guard chooseProbeAddresses(for: evidence, in: localNode) else { return }
+        guard chooseProbeAddressesIfEligible(for: evidence, in: localNode) else { return }
         // An older reply may be from before a power cut.
         replies = replies.filter { now <= $0.value.at.advanced(by: Resolver.patience) }
         phase = .overdue(until: now.advanced(by: Self.probeRoundTimeout))
@@ -64,7 +64,9 @@ struct StalledOwnerGrace {
         case .overdue where new.status == .dead: startGracePeriod(old.process, isReplaced: false, at: now)
         // systemd may restart a crashed daemon before its heartbeats are missed.
         case .idle, .overdue:
-            if isOtherProcess, !new.isParticipating, old.isAnnouncing, chooseProbeAddresses(for: old, in: localNode) {
+            if isOtherProcess, !new.isParticipating, old.isAnnouncing,
+                chooseProbeAddressesIfEligible(for: old, in: localNode)
+            {
                 startGracePeriod(old.process, isReplaced: true, at: now)
             }
         case .running(let process, _):
@@ -76,16 +78,17 @@ struct StalledOwnerGrace {
     }
 
     /// Chooses the addresses to resolve. Returns whether this owner can get a grace period.
-    private mutating func chooseProbeAddresses(for evidence: NodeEvidence, in localNode: HostMonitor.LocalNode) -> Bool
-    {
+    private mutating func chooseProbeAddressesIfEligible(
+        for evidence: NodeEvidence, in localNode: HostMonitor.LocalNode
+    ) -> Bool {
         guard localNode.waitsForOwners, evidence.isParticipating, let attributes = evidence.attributes,
             !attributes.macAddresses.isEmpty
         else { return false }
         let (networks, pools) = (localNode.networks, localNode.pools)
         let near = attributes.prefixes.filter { pools.contains(where: $0.overlapsRange) }.map(\.address)
-            .filter { !networks.addresses.contains($0) }.compactMap(networks.scopedToInterface)
+            .filter { !networks.addresses.contains($0) }.compactMap(networks.scopedToInterfaceInSubnet)
         // The address of the `HostProbe` comes first, so that one request serves both.
-        let known = evidence.addresses.compactMap(networks.scopedToInterface) + near
+        let known = evidence.addresses.compactMap(networks.scopedToInterfaceInSubnet) + near
         addresses = Set(near.map(\.interfaceIndex)).sorted().compactMap { index in
             known.first { $0.interfaceIndex == index }
         }

@@ -10,7 +10,7 @@ extension ClusterMembership {
     }
 
     /// Records another host that has written `lease`, if that is this node's own.
-    mutating func detectDuplicateName(in lease: Lease, _ state: ObservedState, at now: Instant) {
+    mutating func recordDuplicateNameFromLease(in lease: Lease, _ state: ObservedState, at now: Instant) {
         guard lease.metadata.key == daemonLeases.ownKey,
             let (number, listed) = Self.daemonIDAndAddresses(inLease: lease),
             number != state.settings.instance, !state.networks.addresses.isEmpty
@@ -28,7 +28,7 @@ extension ClusterMembership {
 
     /// Records that another host with this node's name gossips at `address`. Returns whether to announce all addresses
     /// again, because clients may have learnt that host's MAC address.
-    package mutating func recordDuplicateName(
+    package mutating func recordDuplicateNameFromGossip(
         at address: IPAddress, ownAddress: IPAddress?, _ state: ObservedState, now: Instant
     ) -> Bool {
         guard !state.networks.addresses.isEmpty, !state.networks.addresses.contains(address) else { return false }
@@ -36,7 +36,7 @@ extension ClusterMembership {
         // With a cluster only the Lease orders the two: the other host may be of another cluster.
         duplicateName.recordHost(
             at: [address],
-            isCertain: state.lifecycle.isCurrent || !hasCluster || duplicateName.hasSeenHost(at: address),
+            isCertain: state.lifecycle.isCurrent || !hasCluster || duplicateName.hasSeenHost(withAddress: address),
             winsTieBreak: hasCluster ? nil : own.map { address < $0 } ?? true, now: now)
         return !duplicateName.isLongKnownHost(address, at: now) && rightfulNameHolderAddresses(state).isEmpty
     }

@@ -16,7 +16,7 @@ extension ClusterMembership {
         let isOwnerChange =
             switch report {
             case .silent(let name, for: _): memberTable.isReachable(name)
-            case .heard(let name): memberTable.timeSinceLastHeartbeat(of: name, at: turn.now) != nil
+            case .heard(let name): memberTable.heartbeatSilence(ofFailedOwner: name, at: turn.now) != nil
             default: false
             }
         if !state.mutations.contains(.trustsLeasesAlone) { memberTable.handleHeartbeatReport(report, in: &turn) }
@@ -25,7 +25,7 @@ extension ClusterMembership {
     }
 
     /// Logs that an owner's heartbeats have stopped or are back. A stalled owner has messages of its own.
-    package func logOwnerFailureOrReturn(_ report: Heartbeat.Report, in turn: inout Turn) {
+    package func logOwnerSilentOrBack(_ report: Heartbeat.Report, in turn: inout Turn) {
         switch report {
         case .silent(let name, for: let silence) where hosts.stalledOwners[name] == nil:
             let state = hosts.states[name]?.reachability == .reachable ? "has a silent lbd" : "is unreachable"
@@ -65,7 +65,7 @@ extension ClusterMembership {
     }
 
     /// Records whether this daemon has the gossip's port, or another program does.
-    package mutating func setGossipPortOpen(_ isOpen: Bool) { memberTable.isPortOpen = isOpen }
+    package mutating func recordWhetherGossipPortIsBound(_ isOpen: Bool) { memberTable.isPortOpen = isOpen }
 
     /// Stores the metadata that the node `name` has sent directly, if they are newer.
     package mutating func updatePeerMetadata(_ bytes: [UInt8], from name: String, in turn: inout Turn) {
@@ -73,8 +73,8 @@ extension ClusterMembership {
     }
 
     /// The node `name` has replied to a sync request, so it is reachable. Returns whether that is news.
-    package mutating func markReachableAfterReply(from name: String, in turn: inout Turn) -> Bool {
-        guard memberTable.recordReplyFromNonMember(name, at: turn.now) else { return false }
+    package mutating func markReachableAfterSyncReply(from name: String, in turn: inout Turn) -> Bool {
+        guard memberTable.addNonMemberThatReplied(name, at: turn.now) else { return false }
         turn.markEligibleNodesStale()
         return true
     }
@@ -93,7 +93,7 @@ extension ClusterMembership {
     }
 
     /// Forgets the daemons that replied directly and have not joined the gossip in time.
-    package mutating func expireUnknownSenders(in turn: inout Turn) {
+    package mutating func expireUnjoinedPeers(in turn: inout Turn) {
         if memberTable.expireUnknownSenders(at: turn.now) { turn.markEligibleNodesStale() }
     }
 
@@ -107,14 +107,13 @@ extension ClusterMembership {
     }
 
     /// Records the result of an ARP or NDP probe.
-    package mutating func recordHostProbe(_ report: Resolver.Report, at now: Instant) {
+    package mutating func recordNeighborProbeResult(_ report: Resolver.Report, at now: Instant) {
         hosts.recordNeighborProbeResult(report, at: now)
     }
 
     /// Records the result of a TCP probe.
-    package mutating func recordHostProbe(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant) {
-        hosts.recordTCPProbeResult(outcome, from: address, at: now)
-    }
+    package mutating func recordTCPProbeResult(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant)
+    { hosts.recordTCPProbeResult(outcome, from: address, at: now) }
 
     /// Gives the host monitor what the gossip, the Leases and the Node objects show about each other node.
     package mutating func updateHostEvidence(
@@ -169,7 +168,8 @@ extension ClusterMembership {
     package mutating func updateHostStatesIfDue(_ cluster: Cluster, at now: Instant) -> HostUpdate? {
         guard hosts.hasNewInputOrDueTimer(at: now) else { return nil }
         let before = (hosts.states, hosts.stalledOwners)
-        return HostUpdate(directives: hosts.probeAndUpdateStates(at: now, slices: cluster.slices), before: before)
+        return HostUpdate(
+            directives: hosts.updateStatesAndCollectProbes(at: now, slices: cluster.slices), before: before)
     }
 
     /// Sends the probes of `update`. If a host's state has changed, marks the nodes and logs the stalled owners.
@@ -185,10 +185,10 @@ extension ClusterMembership {
         turn.markEligibleNodesStale()
         guard !hosts.stalledOwners.isEmpty || !update.before.stalled.isEmpty else { return }
         turn.markAllAddressesForReconcile()
-        logStalledOwnerChanges(since: Set(update.before.stalled.keys), in: &turn)
+        logOwnerStallsAndRecoveries(since: Set(update.before.stalled.keys), in: &turn)
     }
 
-    private func logStalledOwnerChanges(since before: Set<String>, in turn: inout Turn) {
+    private func logOwnerStallsAndRecoveries(since before: Set<String>, in turn: inout Turn) {
         let present = Set(hosts.stalledOwners.keys)
         for name in present.subtracting(before).sorted() {
             turn.log(.warning, .nodeStalled, "node \"\(name)\": \(Self.stallProblem)", node: name)

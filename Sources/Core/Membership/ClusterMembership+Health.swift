@@ -19,7 +19,7 @@ extension ClusterMembership {
     package mutating func recordOwnDaemonRestart() { dataPath.isRestart = true }
 
     /// Records whether this host has booted so recently that it is the last choice for an address.
-    package mutating func setJustBooted(_ hasJustBooted: Bool) { dataPath.hasJustBooted = hasJustBooted }
+    package mutating func setOwnHostJustBooted(_ hasJustBooted: Bool) { dataPath.hasJustBooted = hasJustBooted }
 
     /// Records why the kernel does not forward to the pods; nil if it does.
     package mutating func setForwardingFault(_ fault: Diagnosis?) { dataPath.forwardingFault = fault }
@@ -62,7 +62,7 @@ extension ClusterMembership {
 
     /// Records that kube-proxy's rules are stale if it is down while `object`, which `state` does not have yet, needs a
     /// new rule for an address that this node owns. Returns whether it did.
-    package mutating func detectMissedProxyRule(
+    package mutating func recordIfKubeProxyMissesRule(
         for object: Object, _ state: ObservedState, isOwned: (IPAddress) -> Bool
     ) -> Bool {
         guard dataPath.isHealthy == false, !dataPath.lacksRules, state.lifecycle.isCurrent else { return false }

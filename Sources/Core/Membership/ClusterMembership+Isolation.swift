@@ -127,7 +127,8 @@ extension ClusterMembership {
         isAwaitingGateways = false
         let peers = memberTable.addresses.filter { peer in !networks.all.contains { $0.prefix.address == peer } }
         var (probes, change) = isolation.startGatewayProbes(
-            gateways, hosts: clients, nodes: Array(peers.sorted().compactMap(networks.scopedToInterface).prefix(8)),
+            gateways, hosts: clients,
+            nodes: Array(peers.sorted().compactMap(networks.scopedToInterfaceInSubnet).prefix(8)),
             hasInterfaces: hasInterfaces, at: turn.now)
         // Otherwise one node has not replied. Any gateway's reply shows that this node can receive.
         if !isolation.isCheckingOrCutOff {
@@ -140,7 +141,9 @@ extension ClusterMembership {
     // MARK: The hold on takeovers
 
     /// Another node has sent its owner records, so the hold after an isolation may end early.
-    package mutating func shortenTakeoverHold(at now: Instant) { isolation.allowEarlyEndOfTakeoverHold(at: now) }
+    package mutating func allowEarlyEndOfTakeoverHold(at now: Instant) {
+        isolation.allowEarlyEndOfTakeoverHold(at: now)
+    }
 
     /// Ends the hold after an isolation when its time is over, or all nodes and these `owners` are reachable.
     package mutating func endTakeoverHoldIfDue(owners: [String], _ state: ObservedState, at now: Instant)

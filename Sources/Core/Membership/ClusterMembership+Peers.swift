@@ -24,7 +24,7 @@ extension ClusterMembership {
     package func isKnownToGossip(_ name: String) -> Bool { memberTable.state(of: name) != .unknown }
 
     /// Whether the daemon of the node `name` is reachable and ready to announce.
-    package func isReadyToAnnounce(_ name: String) -> Bool { memberTable.state(of: name).isAlive }
+    package func isNodeReadyToAnnounce(_ name: String) -> Bool { memberTable.state(of: name).isAlive }
 
     /// Whether the node `name` has left the gossip group in order.
     package func hasLeftGroup(_ name: String) -> Bool { memberTable.hasLeft(name) }
@@ -38,8 +38,8 @@ extension ClusterMembership {
     }
 
     /// How long the heartbeats of the owner `name` have been missing; nil if they arrive, or never did.
-    package func timeSinceLastHeartbeat(of name: String, at now: Instant) -> Duration? {
-        memberTable.timeSinceLastHeartbeat(of: name, at: now)
+    package func heartbeatSilence(ofFailedOwner name: String, at now: Instant) -> Duration? {
+        memberTable.heartbeatSilence(ofFailedOwner: name, at: now)
     }
 
     /// Why another node's daemon announces nothing; nil unless it has stopped or is unreachable.

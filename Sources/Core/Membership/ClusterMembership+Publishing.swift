@@ -90,7 +90,7 @@ extension ClusterMembership {
         switch change {
         case .upserted(.lease(let lease)):
             daemonLeases.storeLeaseAndExpireStale(lease, in: &turn)
-            detectDuplicateName(in: lease, state, at: turn.now)
+            recordDuplicateNameFromLease(in: lease, state, at: turn.now)
         case .deleted(.lease, let key):
             // It may not be possible to create it again, as when its namespace is being deleted.
             if key == daemonLeases.ownKey, state.lifecycle.phase == .current { lacksLease = true }
@@ -108,10 +108,10 @@ extension ClusterMembership {
     package mutating func suspendLeaseRenewals() { daemonLeases.suspendRenewals() }
 
     /// Sets whether this node counts itself as alive although it has no Lease.
-    package mutating func setAliveWithoutLease(_ isAlive: Bool) { lacksLease = isAlive }
+    package mutating func setSelfAliveWithoutLease(_ isAlive: Bool) { lacksLease = isAlive }
 
     /// Creates, renews or deletes this node's Lease, if that is due.
-    package mutating func writeLeaseIfDue(through outbox: inout Outbox, in turn: inout Turn) {
+    package mutating func writeOwnLeaseIfDue(through outbox: inout Outbox, in turn: inout Turn) {
         daemonLeases.writeOwnLeaseIfDue(through: &outbox, in: &turn)
     }
 

@@ -74,7 +74,7 @@ package struct ClusterMembership: Sendable {
     package var isAlive: Bool { live.byName[ownName] != nil }
 
     /// Whether another node exchanges owner records.
-    package var hasRecordPeers: Bool { live.hasRecordPeers(besides: ownName) }
+    package var hasRecordPeers: Bool { live.hasOwnerRecordPeers(besides: ownName) }
 
     /// Combines the Leases, the gossip and the probes into `live`. Returns its previous value. `own` is what this node
     /// publishes about itself.
@@ -100,7 +100,7 @@ package struct ClusterMembership: Sendable {
 
     /// Publishes the host states to the features, if they have changed. `mayFetch` is false while this node may be
     /// about to yield addresses: their connections must not be fetched then.
-    package mutating func publishHostStates(mayFetch: Bool, in turn: inout Turn) {
+    package mutating func updateReportedHostStates(mayFetchConnections mayFetch: Bool, in turn: inout Turn) {
         let fresh = Reported(
             hosts: hosts.states, isUnplugged: hosts.localNode.isUnplugged, port: memberTable.port,
             hasKubeProxy: dataPath.expectsKubeProxy, participants: mayFetch ? handoverParticipants : [],
@@ -191,7 +191,7 @@ package struct ClusterMembership: Sendable {
                 name: name, attributes: attributes,
                 exchangesRecords: blocked[name] == nil && attributes.receivesGossip(from: ownName))
         }.sorted { $0.name < $1.name }
-        let near = Election.nodesInSubnet(of: address, among: able)
+        let near = Election.nodesInSubnetOrFallback(of: address, among: able)
         let healthy = near.filter { $0.attributes.hostAddresses[address] == .passes }
         var candidates = Election.candidates(among: healthy.isEmpty ? near : healthy, for: subject)
         candidates.orderingAddress = subject
@@ -239,7 +239,7 @@ package struct ClusterMembership: Sendable {
     }
 
     /// What is wrong with this node's name, network or data path, the worst first.
-    package func problems(_ state: ObservedState) -> [String] {
+    package func ownNodeProblems(_ state: ObservedState) -> [String] {
         [duplicateNameProblem(state), hosts.isolation.problem].compactMap { $0 } + gossipProblems
             + [state.routingProblem ?? dataPathProblem].compactMap { $0 }
     }
@@ -248,7 +248,7 @@ package struct ClusterMembership: Sendable {
     package func gossipOverview(at now: Instant) -> [Overview.GossipMember] { memberTable.overview(at: now) }
 
     /// The daemons that have a Lease, for `lbd status`.
-    package func memberOverview(of cluster: Cluster) -> [Overview.Member] {
+    package func leaseMembersOverview(of cluster: Cluster) -> [Overview.Member] {
         daemonsWithLease(in: cluster).map { member in
             // The gossip knows sooner than the Lease that a node has died.
             let isDead = live.byName[member.node] == nil && memberTable.state(of: member.node).isDead

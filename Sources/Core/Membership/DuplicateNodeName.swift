@@ -39,7 +39,7 @@ struct DuplicateNodeName {
     var isEmpty: Bool { hosts.isEmpty }
 
     /// Whether the host with this address was seen before.
-    func hasSeenHost(at address: IPAddress) -> Bool { hosts.contains { $0.addresses.contains(address) } }
+    func hasSeenHost(withAddress address: IPAddress) -> Bool { hosts.contains { $0.addresses.contains(address) } }
 
     /// Whether the host with this address was first seen at least `newHostPeriod` ago.
     func isLongKnownHost(_ address: IPAddress, at now: Instant) -> Bool {

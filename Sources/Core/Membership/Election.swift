@@ -55,7 +55,7 @@ package struct Election: Hashable, Sendable {
         }.sorted { $0.name < $1.name }
         if let nodes {
             for node in present { ineligibleReasons[node.name] = IneligibleReason(nodes[node.name]) }
-            let able = Self.nodesThatCanForward(
+            let able = Self.forwardingNodesOrAll(
                 among: present.filter { ineligibleReasons[$0.name] == nil || ineligibleReasons[$0.name] == .excluded })
             isExclusionIgnored = !able.isEmpty && able.allSatisfy { ineligibleReasons[$0.name] == .excluded }
         }
@@ -84,7 +84,7 @@ package struct Election: Hashable, Sendable {
     /// The `nodes` that can forward the traffic they attract, as far as is known; all of them if none can, since an
     /// unhealthy kube-proxy only lowers a node's rank. `onlyPodNode` stays if it can serve its own pods: it has all the
     /// pods, so no other node would do better.
-    private static func nodesThatCanForward(among nodes: [LiveNode], onlyPodNode: String? = nil) -> [LiveNode] {
+    private static func forwardingNodesOrAll(among nodes: [LiveNode], onlyPodNode: String? = nil) -> [LiveNode] {
         guard nodes.contains(where: \.attributes.canDeliver) else { return nodes }
         return nodes.filter { $0.attributes.canDeliver || $0.name == onlyPodNode && $0.attributes.servesOwnPods }
     }
@@ -97,8 +97,8 @@ package struct Election: Hashable, Sendable {
 
     /// The `nodes` in the subnet of `address`. If there are none, those with an interface named in their settings; of
     /// these only the ones whose named interface has no address, if there are any.
-    static func nodesInSubnet(of address: IPAddress, among nodes: [LiveNode]) -> [LiveNode] {
-        let near = nodes.filter { $0.attributes.hasSubnet(containing: address) }
+    static func nodesInSubnetOrFallback(of address: IPAddress, among nodes: [LiveNode]) -> [LiveNode] {
+        let near = nodes.filter { $0.attributes.mayHaveSubnet(containing: address) }
         guard near.isEmpty else { return near }
         let named = nodes.filter(\.attributes.hasNamedInterface)
         let unnumbered = named.filter(\.attributes.hasUnnumberedInterface)
@@ -114,12 +114,15 @@ package struct Election: Hashable, Sendable {
     ) -> Candidates {
         // A MetalLB speaker chooses once for all addresses of a Service.
         let subject = usesMetalLBRule ? first ?? address : address
-        var eligible = Self.nodesInSubnet(of: subject, among: eligibleNodes.filter { serve.includes($0.name) })
+        var eligible = Self.nodesInSubnetOrFallback(
+            of: subject, among: eligibleNodes.filter { serve.includes($0.name) })
         if eligible.isEmpty {
-            eligible = Self.nodesInSubnet(of: subject, among: fallbackNodes.filter { serve.includes($0.name) })
+            eligible = Self.nodesInSubnetOrFallback(
+                of: subject, among: fallbackNodes.filter { serve.includes($0.name) })
         }
         guard !eligible.isEmpty else {
-            let others = Self.nodesInSubnet(of: subject, among: ineligibleNodes.filter { serve.includes($0.name) })
+            let others = Self.nodesInSubnetOrFallback(
+                of: subject, among: ineligibleNodes.filter { serve.includes($0.name) })
             return Candidates(
                 nodes: [], usesOwnerRecords: !usesMetalLBRule,
                 unservedReason: unservedReason(forIneligible: others) ?? .noNodeInSubnet(among: serve))
@@ -131,7 +134,7 @@ package struct Election: Hashable, Sendable {
         }
         let order = ordersByFirstAddress ? first ?? address : address
         let able = Self.preferredNodesOrAll(
-            Self.nodesThatCanForward(among: eligible, onlyPodNode: onlyPodNode),
+            Self.forwardingNodesOrAll(among: eligible, onlyPodNode: onlyPodNode),
             preferred: prefersReady ? ready : .everywhere)
         var candidates = Self.candidates(among: able, for: order)
         if order != address { candidates.orderingAddress = order }
@@ -140,17 +143,17 @@ package struct Election: Hashable, Sendable {
 
     /// The live node `name`, if only this node's view of the API server keeps it out of the `candidates` for `address`.
     /// `isLocal` says that only nodes with an endpoint can announce.
-    package func candidateIfViewIsStale(
+    package func candidateHiddenByStaleView(
         _ name: String, missingFrom candidates: Candidates, for address: IPAddress, isLocal: Bool
     ) -> LiveNode? {
         guard candidates.usesOwnerRecords, !candidates.contains(name) else { return nil }
         let others = (eligibleNodes + ineligibleNodes).filter { $0.name == name && $0.exchangesRecords }
-        let near = Self.nodesInSubnet(of: address, among: candidates.nodes + others)
+        let near = Self.nodesInSubnetOrFallback(of: address, among: candidates.nodes + others)
         // Even with a defect, it may know that no other node has an endpoint any more. While no node reaches the API
         // server, all know the same.
         let mayKnowMore =
             isLocal && others.contains { $0.attributes.view == .current || $0.attributes.defect == .staleView }
-        return (mayKnowMore ? near : Self.nodesThatCanForward(among: near)).first { $0.name == name }
+        return (mayKnowMore ? near : Self.forwardingNodesOrAll(among: near)).first { $0.name == name }
     }
 
     /// The candidates for `address` among the `able` nodes. If its hash order begins with a node that exchanges no
@@ -171,7 +174,7 @@ package struct Election: Hashable, Sendable {
     ) throws(UnservedReason) -> [String] {
         var fit = eligibleNodes.filter { !$0.isStalled && nodes.includes($0.name) && isFit($0.name) }
         if fit.isEmpty { fit = fallbackNodes.filter { nodes.includes($0.name) && isFit($0.name) } }
-        let speakers = Self.nodesThatCanForward(among: fit, onlyPodNode: onlyPodNode)
+        let speakers = Self.forwardingNodesOrAll(among: fit, onlyPodNode: onlyPodNode)
         guard speakers.isEmpty else { return Self.preferredNodesOrAll(speakers, preferred: ready).map(\.name) }
         throw unservedReason(forIneligible: ineligibleNodes.filter { nodes.includes($0.name) && isFit($0.name) })
             ?? .noNodeWithBGPPeer(among: nodes)

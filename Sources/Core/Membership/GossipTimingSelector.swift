@@ -19,7 +19,7 @@ struct GossipTimingSelector {
     private(set) var nextDeadline: Instant?
 
     /// Returns the timing to use, if it changes. `others` are the other members that are alive or suspected.
-    mutating func selectTiming(forMembers others: [SWIM.Member], at now: Instant) -> SWIM.Timing? {
+    mutating func switchTimingIfDue(forMembers others: [SWIM.Member], at now: Instant) -> SWIM.Timing? {
         firstNonLbdMember = others.filter { !$0.metadata.starts(with: SWIM.Member.mark) }.map(\.name).min()
         guard firstNonLbdMember == nil else {
             nextDeadline = nil

@@ -139,5 +139,5 @@ package struct LiveNodes: Hashable, Sendable {
     }
 
     /// Whether a node besides `name` exchanges owner records.
-    package func hasRecordPeers(besides name: String) -> Bool { recordPeers.contains { $0 != name } }
+    package func hasOwnerRecordPeers(besides name: String) -> Bool { recordPeers.contains { $0 != name } }
 }

@@ -241,7 +241,7 @@ struct MemberTable {
 
     /// Records that the daemon on `name`, not yet a member, has replied to a direct request: it is reachable and
     /// exchanges owner records. Returns whether it was added.
-    mutating func recordReplyFromNonMember(_ name: String, at now: Instant) -> Bool {
+    mutating func addNonMemberThatReplied(_ name: String, at now: Instant) -> Bool {
         guard members[name] == nil, unknownSenders[name] == nil, unknownSenders.count < Self.unknownSenderLimit else {
             return false
         }
@@ -318,7 +318,7 @@ struct MemberTable {
     /// Switches the gossip to the timing that suits its members, when that is due.
     mutating func updateGossipTiming(in turn: inout Turn) {
         let others = members.values.map(\.member).filter { $0.name != nodeName && $0.isListening }
-        guard let timing = timingSelector.selectTiming(forMembers: others, at: turn.now) else { return }
+        guard let timing = timingSelector.switchTimingIfDue(forMembers: others, at: turn.now) else { return }
         turn.emit(.gossip(.timing(timing)))
         let text =
             timingSelector.firstNonLbdMember.map { "uses memberlist's timing, because member \"\($0)\" is not lbd" }
@@ -472,7 +472,7 @@ struct MemberTable {
     func leaveTime(of name: String) -> Instant? { members[name].flatMap { $0.member.status == .left ? $0.since : nil } }
 
     /// How long no node has received a heartbeat from the failed owner `name`; nil for any other node.
-    func timeSinceLastHeartbeat(of name: String, at now: Instant) -> Duration? {
+    func heartbeatSilence(ofFailedOwner name: String, at now: Instant) -> Duration? {
         members[name].flatMap { $0.hasFailedAsOwner ? $0.lastHeartbeatAt?.duration(to: now) : nil }
     }
 

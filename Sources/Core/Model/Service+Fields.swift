@@ -3,7 +3,7 @@ import Wire
 
 extension Service {
     /// `text` without white space around it; nil where nothing is left.
-    package static func trimmingWhitespace(_ text: String) -> String? {
+    package static func trimmedOrNilIfBlank(_ text: String) -> String? {
         guard let first = text.firstIndex(where: { !$0.isWhitespace }),
             let last = text.lastIndex(where: { !$0.isWhitespace })
         else { return nil }

@@ -190,7 +190,7 @@ final class BGPSessions {
     }
 
     private func reportToBalancer(_ report: BGP.Report, of peering: Peering) {
-        deliver(.session(passwords?.removingPassword(from: peering) ?? peering, report))
+        deliver(.session(passwords?.removingSecretPassword(from: peering) ?? peering, report))
     }
 
     /// Releases the sessions that have ended. BFD stops last: a router that sees it go down first may treat that as a

@@ -28,7 +28,7 @@ final class ClientTableSync {
             // The file's ages leave out the time since it was written, in which the clients may have moved.
             announcer.learn(clients.map(\.datedBack))
         }
-        announcer.onClients = { [unowned self] in publishToPeers($0) }
+        announcer.onClients = { [unowned self] in publishToOtherNodes($0) }
         gossip.onHosts = { [announcer] in announcer.learn(nodes: $0) }
         gossip.onClientMessage = { [unowned self] in mergeClientsOrAnswerRequest($0, from: $1) }
     }
@@ -42,7 +42,7 @@ final class ClientTableSync {
         }
     }
 
-    private func publishToPeers(_ clients: [Client]) {
+    private func publishToOtherNodes(_ clients: [Client]) {
         isUnsaved = true
         gossip.sendClientTableMessages(ClientMessage.parts(of: clients))
         if savedAt.duration(to: loop.now) > Self.savePeriod { saveIfChanged() }

@@ -62,7 +62,7 @@ final class ClusterConnection {
         self.onOutcome = onOutcome
         let (folder, name) = FilePath.split(path)
         do {
-            debounceTimer = try loop.timer { [unowned self] in reloadKubeconfigAndReconnect() }
+            debounceTimer = try loop.timer { [unowned self] in reconnectIfKubeconfigChanged() }
             watch = try loop.watch(folder: folder) { [unowned self] changed in
                 if changed == name { debounceTimer?.arm(at: loop.now.advanced(by: Self.debounceTime)) }
             }
@@ -70,15 +70,15 @@ final class ClusterConnection {
             // Not a lasting problem: the kubeconfig is read every `pollPeriod` in any case.
             report.warn("\(error): it may take up to a minute to detect a new kubeconfig")
         }
-        pollTimer = try? loop.timer(slack: Self.pollSlack) { [unowned self] in reloadKubeconfigAndReconnect() }
+        pollTimer = try? loop.timer(slack: Self.pollSlack) { [unowned self] in reconnectIfKubeconfigChanged() }
         joiner = try? KubeconfigFetcher(loop: loop) { [unowned self] answer in
             advice = answer
-            reloadKubeconfigAndReconnect()
+            reconnectIfKubeconfigChanged()
         }
     }
 
     /// Reads the kubeconfig, and connects anew if it has changed.
-    func reloadKubeconfigAndReconnect() {
+    func reconnectIfKubeconfigChanged() {
         pollTimer?.arm(at: loop.now.advanced(by: Self.pollPeriod))
         if access(path, R_OK) != 0, Sandbox.isActive, let objection = Sandbox.objection(toReading: path) {
             return report.problem(.kubeconfig, "no kubeconfig at \(path): \(objection)")
@@ -123,7 +123,7 @@ final class ClusterConnection {
             joiner?.schedulePeriodicFetch(after: Self.rejoinTimeout)
             return
         }
-        joiner?.stop()
+        joiner?.stopAfterFirstFetch()
         if advice != nil {
             advice = nil
             report.problem(.kubeconfig, nil)
@@ -131,7 +131,7 @@ final class ClusterConnection {
     }
 
     /// Sends a write; without a connection it ends as unanswered.
-    func write(_ number: UInt64, _ write: Write) {
+    func sendAPIWrite(_ number: UInt64, _ write: Write) {
         guard let connection else {
             onOutcome(number, .unanswered(reason: "there is no kubeconfig"))
             return
@@ -140,7 +140,7 @@ final class ClusterConnection {
     }
 
     /// Sends a feature's request. Its refusal says nothing about the kubeconfig.
-    func call(_ call: APICall, completion: @escaping (Reply?) -> Void) {
+    func sendFeatureRequest(_ call: APICall, completion: @escaping (Reply?) -> Void) {
         if let connection { connection.call(call, completion: completion) } else { completion(nil) }
     }
 
@@ -150,21 +150,21 @@ final class ClusterConnection {
         do {
             // In base64, as in MetalLB's instructions.
             let bytes = try known ?? Array(Data(try Random.bytes(Self.secretBytes)).base64EncodedString().utf8)
-            write(number, .createSecret(Secret(metadata: ObjectMeta(key: gossipSecret), secretKey: bytes)))
+            sendAPIWrite(number, .createSecret(Secret(metadata: ObjectMeta(key: gossipSecret), secretKey: bytes)))
         } catch { onOutcome(number, .unanswered(reason: "\(error)")) }
     }
 
     /// Reads the Secret `name` in the namespace of the pools; the result goes to `onChange`.
     func requestSecret(named name: String) {
         // Nobody waits for the outcome, and no other write has the number 0.
-        write(0, .readSecret(ObjectKey(namespace: settings.namespace, name: name)))
+        sendAPIWrite(0, .readSecret(ObjectKey(namespace: settings.namespace, name: name)))
     }
 
     /// Begins to watch the routes. Further calls do nothing.
     func startWatchingWebRoutes() {
         guard !watchesRoutes else { return }
         watchesRoutes = true
-        for kind in Kind.routes { write(0, .relist(kind)) }
+        for kind in Kind.routes { sendAPIWrite(0, .relist(kind)) }
     }
 
     /// Closes all connections before another byte leaves on them.

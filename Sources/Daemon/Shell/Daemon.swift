@@ -99,7 +99,7 @@ package final class Daemon: FeatureHost {
             let gossip = try startGossip()
             self.gossip = gossip
             clients = ClientTableSync(network.announcer, gossip, kept: state.clients, loop: loop) { [unowned self] in
-                writeStateFile($0, at: state.clientsPath, "the list of clients is")
+                queueStateFileWrite($0, at: state.clientsPath, "the list of clients is")
             }
             bgpSessions = try BGPSessions(
                 loop: loop, listenAt: configuration.bgpListen, report: report, isRestart: handover != nil,
@@ -125,7 +125,7 @@ package final class Daemon: FeatureHost {
                 monitor.web?.ownAddress = balancer.ownAddress
                 supervision.notifySystemdReady()
             }
-            if configuration.kubernetes.isEnabled { try startPoolsClusterAndFeatures() }
+            if configuration.kubernetes.isEnabled { try startKubernetesComponents() }
             if configuration.kubernetes.isEnabled, configuration.bypasses {
                 features.append(try Bypasser(host: self, inherited: tables))
             }
@@ -158,7 +158,8 @@ package final class Daemon: FeatureHost {
         let status = { [unowned self] () -> @Sendable () -> NodeStatus in
             { [account = fullStatusBuilder] in account().status }
         }
-        report.problem(.statusSocket, monitor.openStatusSocket(in: configuration.runtime, loop: loop, status: status))
+        report.problem(
+            .statusSocket, monitor.openSocketAndReturnProblem(in: configuration.runtime, loop: loop, status: status))
     }
 
     /// A closure that builds the whole status, and the availability history of the apps and nodes.
@@ -225,7 +226,7 @@ package final class Daemon: FeatureHost {
         try Gossip(
             configuration, number: balancer.settings.instance, kept: state.gossip, loop: loop, report: report,
             save: { [unowned self] contents in
-                writeStateFile(contents, at: state.gossipPath, "the gossip members and secret are")
+                queueStateFileWrite(contents, at: state.gossipPath, "the gossip members and secret are")
             }, secretName: { [unowned self] in cluster?.gossipSecret ?? configuration.kubernetes.gossipSecret },
             deliver: { [unowned self] event in
                 if case .posted(let bytes) = event, features.contains(where: { $0.receive(bytes) }) { return }
@@ -248,7 +249,7 @@ package final class Daemon: FeatureHost {
         }
     }
 
-    private func startPoolsClusterAndFeatures() throws(Errno) {
+    private func startKubernetesComponents() throws(Errno) {
         let kubernetes = configuration.kubernetes
         let poolsFile = try PoolsFile(
             configuration.pools, mirroring: kubernetes.configMapName, loop: loop, files: files,
@@ -266,7 +267,7 @@ package final class Daemon: FeatureHost {
                 runBalancerAndFeatures(on: .wrote(WriteID(number), outcome))
             })
         self.cluster = cluster
-        cluster.reloadKubeconfigAndReconnect()
+        cluster.reconnectIfKubeconfigChanged()
         if configuration.publishesNames {
             features.append(try NamePublisher(host: self, leaseNamespace: balancer.settings.leaseNamespace))
         }
@@ -302,8 +303,8 @@ package final class Daemon: FeatureHost {
         }
         openStatusSocket()
         poolsFile?.reloadOrRestoreMirror(force: true)
-        gossip?.readSecretFile()
-        cluster?.reloadKubeconfigAndReconnect()
+        gossip?.loadSecretFromFile()
+        cluster?.reconnectIfKubeconfigChanged()
         ServiceManager.ready()
     }
 
@@ -340,7 +341,7 @@ package final class Daemon: FeatureHost {
         switch directive {
         case .write(let id, let write):
             monitor.counts.begin(id.rawValue, at: loop.now)
-            cluster?.write(id.rawValue, write)
+            cluster?.sendAPIWrite(id.rawValue, write)
         case .createSecret(let id, _): cluster?.createGossipSecret(id.rawValue, gossip?.fileSecret)
         case .gossip(let event): gossip?.forwardToSWIM(event)
         case .withdraw(let isWithdrawn): gossip?.isWithdrawn = isWithdrawn
@@ -418,7 +419,7 @@ package final class Daemon: FeatureHost {
     package func watchRoutes() { cluster?.startWatchingWebRoutes() }
 
     package func call(_ call: APICall, completion: @escaping (Reply?) -> Void) {
-        cluster?.call(call, completion: completion)
+        cluster?.sendFeatureRequest(call, completion: completion)
     }
 
     package func reportToBalancer(_ report: FeatureReport) { runBalancerAndFeatures(on: .feature(report)) }
@@ -439,11 +440,11 @@ package final class Daemon: FeatureHost {
     }
 
     private func saveBalancerState(_ saved: Saved) {
-        writeStateFile(state.encodeSavedState(saved), at: state.savedPath, "the list of announced addresses is")
+        queueStateFileWrite(state.encodeSavedState(saved), at: state.savedPath, "the list of announced addresses is")
     }
 
     /// Writes a file of the state folder. `subject` names the contents in the message about a failure.
-    private func writeStateFile(_ contents: [UInt8], at path: String, _ subject: String) {
+    private func queueStateFileWrite(_ contents: [UInt8], at path: String, _ subject: String) {
         guard state.problem == nil else { return }
         files.write(path: path, contents: contents, mode: 0o600) { [unowned self] result in
             if case .failure(let error) = result {

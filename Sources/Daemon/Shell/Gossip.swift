@@ -134,13 +134,13 @@ final class Gossip {
             runFailureDetector(on: Heartbeat.Event.timer)
         }
         runPeriodicTasks()
-        readSecretFile()
+        loadSecretFromFile()
     }
 
     // MARK: Input from files, the cluster and the interfaces
 
     /// Reads the secret's file, if one is set.
-    func readSecretFile() {
+    func loadSecretFromFile() {
         guard settings.isEncrypted, let path = settings.secretFile else { return }
         do throws(Errno) {
             guard let file = SecretFile(try File.read(path, limit: SecretRotation.maximumLength)) else {
@@ -161,7 +161,7 @@ final class Gossip {
         switch change {
         case .upserted(.node(let object)) where object.metadata.key.name == node:
             nodeAddresses = object.internalAddresses
-            updateAddressAndJoin()
+            updateAddressAndJoinIfReady()
         case .upserted(.secret(let secret)):
             guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
                 let problem = "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
@@ -188,7 +188,7 @@ final class Gossip {
         links = fresh
         rendezvous.recordOwnAddressesAndLinks(fresh)
         transport?.hear(on: rendezvous.multicastInterfaces)
-        updateAddressAndJoin()
+        updateAddressAndJoinIfReady()
     }
 
     // MARK: Directives of the Balancer
@@ -198,7 +198,7 @@ final class Gossip {
         rendezvous.cacheOwnGossipState(from: event)
         if case .metadata(let bytes) = event, waitsUntilReady, Balancer.LoadBalancer.takesPart(by: bytes) {
             waitsUntilReady = false
-            updateAddressAndJoin()
+            updateAddressAndJoinIfReady()
         }
         guard let transport else {
             if event == .leave { deliver(.gossip(.hasLeft)) }
@@ -214,7 +214,7 @@ final class Gossip {
             switch destination {
             case .links(let interfaces): transport.sendToNetwork(bytes, by: interfaces)
             case .member(let address):
-                if recordNamesAndAdmitPeer(address) { transport.sendDirectly(bytes, to: address) }
+                if recordNamesAndCheckAdmission(address) { transport.sendDirectly(bytes, to: address) }
             }
         }
     }
@@ -244,7 +244,7 @@ final class Gossip {
             recordNodeNameClaim(to: packet.sender, by: packet.instance, at: source.address)
             guard packet.sender != node else { return confirmAndReportDuplicateName(packet, from: source) }
         }
-        guard recordNamesAndAdmitPeer(source) else { return }
+        guard recordNamesAndCheckAdmission(source) else { return }
         guard let packet else {
             let message = try? ClientMessage(bytes, at: loop.now)
             return message.map { onClientMessage($0, source) } ?? deliver(.posted(bytes))
@@ -254,7 +254,7 @@ final class Gossip {
     }
 
     /// Records the node names that `peer` claims in `members`, and returns whether to exchange gossip with it.
-    private func recordNamesAndAdmitPeer(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
+    private func recordNamesAndCheckAdmission(_ peer: SocketAddress, members: [Alive] = []) -> Bool {
         if let own = members.first(where: { $0.address.address == peer.address }) {
             recordNodeNameClaim(
                 to: own.node, by: Balancer.LoadBalancer.daemon(inMetadata: own.metadata), at: peer.address)
@@ -293,7 +293,7 @@ final class Gossip {
     /// Updates the set of node addresses, and requests the client table from each daemon once.
     private func refreshHostsAndRequestClientTables() {
         if hosts != rendezvous.hosts { hosts = rendezvous.hosts }
-        for address in rendezvous.drainDaemonsToAskForClients() { sendClientTableMessages([.wanted], to: address) }
+        for address in rendezvous.markAndReturnUnaskedDaemons() { sendClientTableMessages([.wanted], to: address) }
     }
 
     // MARK: Membership
@@ -303,7 +303,7 @@ final class Gossip {
         if isPortOutdated { transport = nil }
         isPortOutdated = false
         secrets.promoteAndExpireSecrets(at: loop.now)
-        updateAddressAndJoin()
+        updateAddressAndJoinIfReady()
         if mayGossip { applySecretsToTransport() }
         saveStateIfChanged()
         refreshHostsAndRequestClientTables()
@@ -320,7 +320,7 @@ final class Gossip {
             alongside: clusterSecrets.filter { $0 != secrets.current })
     }
 
-    private func updateAddressAndJoin() {
+    private func updateAddressAndJoinIfReady() {
         guard let fresh = advertisedAddress, fresh != address || transport == nil else { return }
         address = fresh
         let there = SocketAddress(fresh, port: settings.port)
@@ -340,7 +340,7 @@ final class Gossip {
             transport.onDirect = { [unowned self] bytes, source, age in
                 dispatchDirectMessage(bytes, from: source, age: age)
             }
-            transport.admits = { [unowned self] peer, members in recordNamesAndAdmitPeer(peer, members: members) }
+            transport.admits = { [unowned self] peer, members in recordNamesAndCheckAdmission(peer, members: members) }
             transport.hear(on: rendezvous.multicastInterfaces)
             transport.onReport = { [unowned self] report in recordAndForwardSWIMReport(report) }
             transport.onTrouble = { [report, deliver] error in
@@ -426,7 +426,7 @@ final class Gossip {
     /// A second cluster on the same network is reported once. A host of this group with another secret is a problem.
     private func reportUnreadableGossip() {
         guard let transport else { return }
-        for host in unreadable.recordAndReturnNewSenders(
+        for host in unreadable.recordAndReturnNewOutsiders(
             transport.takeRefused(), isOfGroup: rendezvous.hosts.contains, at: loop.now)
         {
             report.inform(

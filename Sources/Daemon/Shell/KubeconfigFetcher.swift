@@ -38,7 +38,7 @@ final class KubeconfigFetcher {
 
     /// Stops the requests. The very first one is still sent if it is scheduled: `lbd enroll` may have found MetalLB in
     /// another place since the kubeconfig was written.
-    func stop() {
+    func stopAfterFirstFetch() {
         isNeeded = false
         if hasAsked { timer?.disarm() }
     }
@@ -47,7 +47,7 @@ final class KubeconfigFetcher {
         isAsking = true
         hasAsked = true
         worker.run { [socket] in
-            Self.connectAndReadResponse(from: socket)
+            Self.triggerFetchAndReadProblem(from: socket)
         } completion: { [unowned self] answer in
             isAsking = false
             guard isNeeded else { return }
@@ -57,7 +57,7 @@ final class KubeconfigFetcher {
     }
 
     /// Connects to `socket` and reads the response; nil if there is none, as where lbd runs without systemd.
-    private static func connectAndReadResponse(from socket: String) -> String? {
+    private static func triggerFetchAndReadProblem(from socket: String) -> String? {
         var bytes: [UInt8] = []
         do throws(Errno) {
             let connection = try UnixSocket(connectingTo: socket, timeoutSeconds: timeoutSeconds)

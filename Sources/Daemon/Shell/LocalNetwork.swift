@@ -56,7 +56,7 @@ final class LocalNetwork {
             loop: loop, onVendor: { deliver(.vendor($0, $1)) }, deliver: { deliver(.probed($0)) })
         self.vendorLookups = vendorLookups
         prober = try ProberTransport(loop: loop) { [unowned vendorLookups] in vendorLookups.deliverAfterLookup($0) }
-        announcer.onTrouble = { [unowned self] in report.problem(.answering, socketErrorMessage($0)) }
+        announcer.onTrouble = { [unowned self] in report.problem(.answering, responderErrorMessage($0)) }
         placement.onProblem = { report.problem(.placement, $0) }
     }
 
@@ -146,7 +146,7 @@ final class LocalNetwork {
         case .checkKernel:
             deliver(
                 .kernel(isAnswering: KernelSettings.kernelRepliesForServices(patterns.links(for: interfaces ?? []))))
-        case .answer(let isOn): setAnnouncing(isOn)
+        case .answer(let isOn): setARPAndNDPEnabled(isOn)
         case .answerWaiting: announcer.replyToQueuedRequests()
         case .announceAll: announcer.announceAll()
         case .defend(let claim): announcer.defend(claim.address, on: claim.interfaceIndex)
@@ -176,7 +176,7 @@ final class LocalNetwork {
     /// Reads the queued ARP and NDP replies, so that no host counts as unreachable because of an unread one.
     func readQueuedARPReplies() { resolver.receiveWaiting() }
 
-    private func setAnnouncing(_ isOn: Bool) {
+    private func setARPAndNDPEnabled(_ isOn: Bool) {
         if isOn {
             placement.answer(true)
             placement.settle()
@@ -254,7 +254,7 @@ final class LocalNetwork {
         }
     }
 
-    private func socketErrorMessage(_ errors: [UInt32: Errno]) -> String? {
+    private func responderErrorMessage(_ errors: [UInt32: Errno]) -> String? {
         guard !errors.isEmpty else { return nil }
         return errors.sorted { $0.key < $1.key }.map { index, error in
             let name = interfaces?.first { $0.index == index }?.name ?? "interface \(index)"

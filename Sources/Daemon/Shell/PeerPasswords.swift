@@ -77,7 +77,7 @@ final class PeerPasswords {
     }
 
     /// `peering` as the Balancer knows it.
-    func removingPassword(from peering: Peering) -> Peering {
+    func removingSecretPassword(from peering: Peering) -> Peering {
         var stripped = peering
         if peering.peer.passwordSecret != nil { stripped.peer.password = "" }
         return stripped

@@ -87,7 +87,7 @@ package final class PoolsFile {
         report.warn(
             "\(path) mirrors the \(mirrored.origin), so make your edits there; the file has been restored",
             .poolsFilePutBack)
-        write(mirrored.bytes)
+        queueFileWrite(mirrored.bytes)
     }
 
     /// Parses and delivers the cluster's pools, or an event of their watch.
@@ -114,7 +114,7 @@ package final class PoolsFile {
         // If the source is gone from the cluster, users edit the file instead.
         mirrored = isThere ? (bytes, origin) : nil
         guard bytes != contents else { return }
-        write(bytes)
+        queueFileWrite(bytes)
     }
 
     /// Stops mirroring `origin`, which is gone: the file stays as it is and is the source again.
@@ -122,7 +122,7 @@ package final class PoolsFile {
         if mirrored?.origin == origin { mirrored = nil }
     }
 
-    private func write(_ bytes: [UInt8]) {
+    private func queueFileWrite(_ bytes: [UInt8]) {
         contents = bytes
         files.write(path: path, contents: bytes, mode: Self.mode, delegate: RootServices.mirrorSocket) {
             [unowned self] result in

@@ -22,7 +22,8 @@ final class StatusEndpoints {
     }
 
     /// Opens the socket for `lbd status` in `folder`, unless it is open. Returns the problem, if there is one.
-    func openStatusSocket(in folder: String, loop: Loop, status: @escaping () -> @Sendable () -> NodeStatus) -> String?
+    func openSocketAndReturnProblem(in folder: String, loop: Loop, status: @escaping () -> @Sendable () -> NodeStatus)
+        -> String?
     {
         guard statusServer == nil else { return nil }
         do throws(Errno) {

@@ -160,7 +160,7 @@ struct Faults {
         guard let backend = rule.backend else { return nil }
         let service: ObjectKey = backend.service
         let subject: String = "its Service \(service.namespace == key.namespace ? service.name : service.description)"
-        switch routing.fault(of: backend) {
+        switch routing.backendFault(of: backend) {
         case .noService:
             return invalid("not installed", "\(subject) does not exist", "Create the Service, or correct the route:")
         case .noPort:

@@ -58,7 +58,7 @@ struct Links {
             let port = ports == nil ? "a port number" : "the name or number of one of its TCP ports"
             ignored.append((WebPort.annotation, "\(port), with `https:` before it for TLS"))
         }
-        let wish = annotations[Service.tileAnnotation].flatMap(Service.trimmingWhitespace)?.lowercased() ?? "true"
+        let wish = annotations[Service.tileAnnotation].flatMap(Service.trimmedOrNilIfBlank)?.lowercased() ?? "true"
         if Bool(wish) == nil { ignored.append((Service.tileAnnotation, "`false` to hide the tile")) }
         for (annotation, expected) in ignored {
             let text = shortened(annotations[annotation] ?? "", limit: TextLimit.name)

@@ -28,7 +28,7 @@ enum Risks {
                 } else if controllers.contains(key) {
                     risk.controllers.append(key.description)
                     let served = routes.filter { $0.controller == key }.flatMap(\.route.backends)
-                    behind.formUnion(served.filter { routing.fault(of: $0) == nil }.map(\.service.description))
+                    behind.formUnion(served.filter { routing.backendFault(of: $0) == nil }.map(\.service.description))
                 } else if service.isLoadBalancer || backends.contains(key) {
                     risk.apps.append(key.description)
                     apps.append(key)

@@ -100,7 +100,7 @@ struct NameTable {
 
         init(_ text: String, _ wish: Wish) {
             let valid = NameTable.localName(text)
-            (name, isValid, self.wish) = (valid ?? Service.trimmingWhitespace(text) ?? text, valid != nil, wish)
+            (name, isValid, self.wish) = (valid ?? Service.trimmedOrNilIfBlank(text) ?? text, valid != nil, wish)
         }
     }
 
@@ -188,7 +188,7 @@ struct NameTable {
 
     /// `text` in small letters and without a last dot; nil unless it is a host's name (RFC 1123) in `.local`.
     static func localName(_ text: String) -> String? {
-        guard text.utf8.count <= 512, var name = Service.trimmingWhitespace(text)?.lowercased() else { return nil }
+        guard text.utf8.count <= 512, var name = Service.trimmedOrNilIfBlank(text)?.lowercased() else { return nil }
         if name.hasSuffix(".") { name.removeLast() }
         let areLabels = name.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
             .allSatisfy { (1...63).contains($0.count) && $0.allSatisfy(isInHostNames) }

@@ -79,7 +79,7 @@ public struct FailureDetector: Sendable {
         switch event {
         case .claims(let count, let digest):
             self.digest = digest
-            setAdvertisedAddressCount(UInt32(clamping: count), at: now)
+            setOwnAddressCount(UInt32(clamping: count), at: now)
         case .steady(let isOn):
             guard isOn != isSteady else { break }
             isSteady = isOn
@@ -106,10 +106,10 @@ public struct FailureDetector: Sendable {
         sendHeartbeatIfDue(at: now, &directives)
         var deadline = nextDeadline
         if let due = deadline, due <= now {
-            for name in peers.keys.sorted() { probeOrFailOverduePeer(name, at: now, using: &rng, &directives) }
+            for name in peers.keys.sorted() { probeOrFailPeerIfOverdue(name, at: now, using: &rng, &directives) }
             deadline = nextDeadline
         }
-        scheduleTimer(for: deadline, &directives)
+        requestNextWakeUp(peerDeadline: deadline, &directives)
         return directives
     }
 
@@ -127,7 +127,7 @@ public struct FailureDetector: Sendable {
 
     // MARK: This node
 
-    private mutating func setAdvertisedAddressCount(_ count: UInt32, at now: Instant) {
+    private mutating func setOwnAddressCount(_ count: UInt32, at now: Instant) {
         guard count != claimCount else { return }
         let hasBegun = claimCount == 0
         claimCount = count
@@ -152,7 +152,7 @@ public struct FailureDetector: Sendable {
 
     /// Sends one heartbeat by multicast, and by unicast where needed. A receiver drops a duplicate.
     private mutating func broadcastHeartbeat(at now: Instant, pauseMilliseconds: UInt16 = 0) -> [Directive] {
-        let heartbeat = makeHeartbeat(to: .network, pauseMilliseconds: pauseMilliseconds)
+        let heartbeat = makeHeartbeatDirective(to: .network, pauseMilliseconds: pauseMilliseconds)
         guard case .send(let packet, to: _) = heartbeat else { return [heartbeat] }
         return [heartbeat] + membersWithoutMulticast(at: now).map { Directive.send(packet, to: .unreached($0)) }
     }
@@ -162,7 +162,7 @@ public struct FailureDetector: Sendable {
         unicastFallback.nodesNeedingUnicast(at: now).filter { members[$0] != nil }
     }
 
-    private mutating func makeHeartbeat(to audience: Audience, pauseMilliseconds: UInt16 = 0) -> Directive {
+    private mutating func makeHeartbeatDirective(to audience: Audience, pauseMilliseconds: UInt16 = 0) -> Directive {
         let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
         let payload = HeartbeatPayload(
             claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
@@ -185,7 +185,7 @@ public struct FailureDetector: Sendable {
         if let aloneSince, aloneSince.duration(to: heardAt) > Self.isolationTimeout {
             for name in peers.keys { peers[name]?.excludeGapFromJitter() }
         }
-        reportIfDigestDiffers(packet, at: now, &directives)
+        reportIfAddressDigestDiffers(packet, at: now, &directives)
         guard members[packet.sender] == packet.instance else {
             return recordAndReportUnknownSender(packet, at: now, &directives)
         }
@@ -216,8 +216,8 @@ public struct FailureDetector: Sendable {
         switch packet.body {
         case .beat: break
         case .inquiry(let number, name):
-            if claimCount > 0 || isSteady { unicastFallback.recordProbe(number, from: packet.sender, at: now) }
-            directives.append(makeHeartbeat(to: .member(packet.sender)))
+            if claimCount > 0 || isSteady { unicastFallback.recordIncomingProbe(number, from: packet.sender, at: now) }
+            directives.append(makeHeartbeatDirective(to: .member(packet.sender)))
         case .inquiry(let number, let node):
             let silence = peers[node].map { $0.lastSeenAt.duration(to: now).nanoseconds / 1_000_000 }
             let milliseconds = silence.map { UInt32(clamping: $0) } ?? .max
@@ -246,7 +246,9 @@ public struct FailureDetector: Sendable {
     private func mayOwnAddresses(_ node: String) -> Bool { peers[node]?.isSteady != true || isKnownAddressOwner(node) }
 
     /// Reports a heartbeat whose sender announces other addresses than this node believes.
-    private mutating func reportIfDigestDiffers(_ packet: Packet, at now: Instant, _ directives: inout [Directive]) {
+    private mutating func reportIfAddressDigestDiffers(
+        _ packet: Packet, at now: Instant, _ directives: inout [Directive]
+    ) {
         guard case .beat(let payload) = packet.body else { return }
         guard payload.digest != digests[packet.sender] ?? 0 else {
             mismatchReportedAt[packet.sender] = nil
@@ -306,7 +308,7 @@ public struct FailureDetector: Sendable {
     }
 
     /// Sends the probes that are due for `node`, or declares it unreachable once they have failed.
-    private mutating func probeOrFailOverduePeer(
+    private mutating func probeOrFailPeerIfOverdue(
         _ node: String, at now: Instant, using rng: inout PRNG, _ directives: inout [Directive]
     ) {
         if let due = peers[node]?.reprobeAt, due <= now {
@@ -405,7 +407,7 @@ public struct FailureDetector: Sendable {
         return next
     }
 
-    private mutating func scheduleTimer(for deadline: Instant?, _ directives: inout [Directive]) {
+    private mutating func requestNextWakeUp(peerDeadline deadline: Instant?, _ directives: inout [Directive]) {
         guard let next = deadline.map({ min($0, nextHeartbeatAt ?? $0) }) ?? nextHeartbeatAt, next != wakeAt else {
             return
         }

@@ -24,7 +24,7 @@ struct UnicastFallback: Hashable {
     private var listeners: [String: Listener] = [:]
 
     /// Records that `node` has probed this one, and switches it to unicast if it does so too often.
-    mutating func recordProbe(_ number: UInt32, from node: String, at now: Instant) {
+    mutating func recordIncomingProbe(_ number: UInt32, from node: String, at now: Instant) {
         if listeners[node] == nil, listeners.count >= Self.limit { listeners = [:] }
         var listener = listeners[node] ?? Listener()
         guard listener.number != number else { return }

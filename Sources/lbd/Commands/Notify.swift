@@ -11,7 +11,7 @@ enum Notify {
             Console.error("lbd: notifications are off: set notifications.urlFile in lbd.yaml (see man lbd.yaml)")
             return ExitStatus.failed
         }
-        if let failure = TestNotification.send(settings, from: configuration.node) {
+        if let failure = TestNotification.sendAndReturnError(settings, from: configuration.node) {
             Console.error("lbd: cannot send the test message: \(failure)")
             return ExitStatus.failed
         }

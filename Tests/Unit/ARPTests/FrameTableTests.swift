@@ -60,7 +60,7 @@ private let table: [String: [UInt8]] = {
         let asker = MACAddress(rawValue: 0x0200_C0A8_0232)
         let prefixes = ["192.168.2.50/24", "fd00:2::50/64"].compactMap { Prefix($0) }
         let station = Resolver.LocalInterface(asker, addresses: prefixes)
-        let questions = Self.addresses.compactMap { Frame.request(for: $0, from: station) }
+        let questions = Self.addresses.compactMap { Frame.requestOrProbe(for: $0, from: station) }
         #expect(try announced(asked: questions) == named("arp-reply", "ndp-answer"))
         // A unicast solicitation, and a probe from a host that has no address yet.
         let sixth = try #require(IPv6Address("fd00:2::1000"))

@@ -26,7 +26,7 @@ import Wire
     private mutating func replies(for address: IPAddress, from source: String) throws -> [Frame] {
         let station = Resolver.LocalInterface(Self.asker, addresses: [Prefix(source)].compactMap { $0 })
         var writer = ByteWriter(capacity: 128)
-        try #require(Frame.request(for: address, from: station)).write(to: &writer)
+        try #require(Frame.requestOrProbe(for: address, from: station)).write(to: &writer)
         return frames(after: .received(writer.bytes[...], on: 2))
     }
 

@@ -11,7 +11,7 @@ extension LoadBalancer {
     var problems: [String] { StatusLine.listProblems(state, api, nodes, allocation, layer2, bgp) }
     var duplicateNameProblem: String? { nodes.duplicateNameProblem(state) }
 
-    func owner(of address: IPAddress) -> String? { reporter.owner(of: address) }
+    func owner(of address: IPAddress) -> String? { reporter.layer2Owner(of: address) }
 
     func candidates(for address: IPAddress) -> Candidates? { layer2.candidates(for: address, state, nodes, allocation) }
 }

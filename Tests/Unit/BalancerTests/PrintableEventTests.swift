@@ -16,7 +16,7 @@ import Wire
         turn.recordEvent(
             EventRecord(kind: .service, object: object, level: .warning, reason: "Test", message: "\u{1b}\(long): cure")
         )
-        queue.sendDueEvents(through: &outbox, in: &turn)
+        queue.enqueueAndSendDueEvents(through: &outbox, in: &turn)
         guard case .write(_, .event(let event))? = turn.directives.first else {
             Issue.record("no Event was written")
             return

@@ -232,7 +232,7 @@ import Wire
             var before = -1
             while sent != before {
                 before = sent
-                queue.sendDueEvents(through: &outbox, in: &turn)
+                queue.enqueueAndSendDueEvents(through: &outbox, in: &turn)
                 for directive in turn.directives {
                     if case .write(let id, _) = directive, outbox.removeInFlightWrite(id) != nil { sent += 1 }
                 }

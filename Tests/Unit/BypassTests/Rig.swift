@@ -125,7 +125,7 @@ struct Rig: Clocked {
         }
         var slice = EndpointSlice(metadata: ObjectMeta(key: key("web")), serviceName: "web", endpoints: endpoints)
         slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
-        for directive in hosts.probeAndUpdateStates(at: now, slices: EndpointSlices([slice])) {
+        for directive in hosts.updateStatesAndCollectProbes(at: now, slices: EndpointSlices([slice])) {
             probes.append(directive)
             switch directive {
             case .resolve(let address):

@@ -106,13 +106,13 @@ import Wire
     @Test func eachDaemonIsAskedForItsClientsOnce() {
         var rendezvous = rendezvous()
         _ = rendezvous.recordMemberChange(.changed(daemon("b", b)), at: .zero)
-        #expect(rendezvous.drainDaemonsToAskForClients() == [b])
+        #expect(rendezvous.markAndReturnUnaskedDaemons() == [b])
         _ = rendezvous.recordMemberChange(.changed(daemon("c", c)), at: .zero)
         let speaker = SocketAddress(.v4(IPv4Address(rawValue: 0x0A00_0004)), port: 7946)
         _ = rendezvous.recordMemberChange(
             .changed(Member(name: "d", address: speaker, metadata: [], status: .alive)), at: .zero)
-        #expect(rendezvous.drainDaemonsToAskForClients() == [c])
-        #expect(rendezvous.drainDaemonsToAskForClients() == [])
+        #expect(rendezvous.markAndReturnUnaskedDaemons() == [c])
+        #expect(rendezvous.markAndReturnUnaskedDaemons() == [])
     }
 
     @Test func heartbeatsAreReceivedOnUsableLinksOnly() {

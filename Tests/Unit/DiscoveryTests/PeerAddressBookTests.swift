@@ -97,16 +97,16 @@ import Wire
     /// A daemon that has just started replies to senders before they are gossip members.
     @Test func aSenderCanBeReachedBeforeItIsAMember() throws {
         var book = book()
-        #expect(book.address(of: "b") == nil)
+        #expect(book.bestKnownDaemonAddress(of: "b") == nil)
         #expect(book.recordSenderAddress("b", at: try #require(SocketAddress("10.0.0.2:7946"))))
-        #expect(book.address(of: "b")?.description == "10.0.0.2:7946")
+        #expect(book.bestKnownDaemonAddress(of: "b")?.description == "10.0.0.2:7946")
         #expect(book.liveDaemonAddresses == [])
         #expect(seeds(book) == ["10.0.0.2:7946"], "it is joined")
         book.updateMember(try member("b", "10.0.0.9:7946"), at: .zero)
         #expect(!book.recordSenderAddress("b", at: try #require(SocketAddress("10.0.0.2:7946"))))
-        #expect(book.address(of: "b")?.description == "10.0.0.9:7946", "what the group tells is better")
+        #expect(book.bestKnownDaemonAddress(of: "b")?.description == "10.0.0.9:7946", "what the group tells is better")
         book.removeMember("b")
-        #expect(book.address(of: "b") == nil)
+        #expect(book.bestKnownDaemonAddress(of: "b") == nil)
     }
 
     /// After a restart, gossip has not yet reported the addresses of the others.
@@ -114,11 +114,11 @@ import Wire
         var book = book(remembered: ["b": "10.0.0.2:7950"])
         book.setAddresses(ofNode: "c", addresses("10.0.0.3"))
         let before = try #require(SocketAddress("10.0.0.2:7950"))
-        #expect(book.address(of: "b") == before)
-        #expect(book.address(of: "c")?.description == "10.0.0.3:7946")
+        #expect(book.bestKnownDaemonAddress(of: "b") == before)
+        #expect(book.bestKnownDaemonAddress(of: "c")?.description == "10.0.0.3:7946")
         #expect(book.liveAndRecentDaemonAddresses(at: .zero) == [before])
         book.updateMember(try member("b", "10.0.0.2:7946"), at: .zero)
-        #expect(book.address(of: "b")?.description == "10.0.0.2:7946")
+        #expect(book.bestKnownDaemonAddress(of: "b")?.description == "10.0.0.2:7946")
         #expect(book.liveAndRecentDaemonAddresses(at: .zero) == [])
     }
 
@@ -149,6 +149,7 @@ import Wire
         for number in 0..<(PeerAddressBook.maximumRemembered + 10) {
             _ = book.recordSenderAddress("n\(number)", at: try #require(SocketAddress("10.0.0.2:\(1000 + number)")))
         }
-        #expect((0..<100).count { book.address(of: "n\($0)") != nil } == PeerAddressBook.maximumRemembered)
+        #expect(
+            (0..<100).count { book.bestKnownDaemonAddress(of: "n\($0)") != nil } == PeerAddressBook.maximumRemembered)
     }
 }

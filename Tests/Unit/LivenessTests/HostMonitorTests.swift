@@ -98,9 +98,9 @@ import Wire
         #expect(rig.hosts.lacksGateway == !hasGateway && rig.hosts.mayHaveClaimsRejected(by: "pi2") == !hasGateway)
         (rig.links, rig.hasGateway) = ([Rig.cable], true)
         rig.receiveHeartbeats(of: 1)
-        #expect(rig.hosts.rejectsClaims(of: "pi2") == hasGateway)
+        #expect(rig.hosts.shouldRejectOwnershipClaims(of: "pi2") == hasGateway)
         #expect(rig.directives.contains(.resynchronize) == !hasGateway)
         rig.pass(.seconds(2))
-        #expect(!rig.hosts.rejectsClaims(of: "pi2") && !rig.hosts.lacksGateway)
+        #expect(!rig.hosts.shouldRejectOwnershipClaims(of: "pi2") && !rig.hosts.lacksGateway)
     }
 }

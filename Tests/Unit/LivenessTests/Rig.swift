@@ -76,7 +76,7 @@ struct Rig: Clocked {
     }
 
     private mutating func runProbes() {
-        let new = hosts.probeAndUpdateStates(at: now, slices: EndpointSlices())
+        let new = hosts.updateStatesAndCollectProbes(at: now, slices: EndpointSlices())
         directives += new
         for case .connect(let address) in new { hosts.recordTCPProbeResult(.failed, from: address, at: now) }
         if hosts.hasNewInputOrDueTimer(at: now) { runProbes() }

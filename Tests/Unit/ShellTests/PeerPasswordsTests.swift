@@ -31,7 +31,7 @@ import Wire
         passwords.storePassword(from: secret("router", "a"))
         #expect(changes == 1 && missing == [nil])
         let complete = try #require(passwords.addingPassword(to: peering))
-        #expect(complete.peer.password == "a" && passwords.removingPassword(from: complete) == peering)
+        #expect(complete.peer.password == "a" && passwords.removingSecretPassword(from: complete) == peering)
         passwords.storePassword(from: secret("router", "b"))
         #expect(changes == 2 && passwords.addingPassword(to: peering)?.peer.password == "b")
 

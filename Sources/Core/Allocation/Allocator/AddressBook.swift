@@ -105,7 +105,7 @@ struct AddressBook {
 
     /// Removes and returns the addresses that have lost their last assignee since the last call, if only for a change
     /// of sharing settings. No other host can have taken them yet.
-    mutating func drainVacatedAddresses() -> [IPAddress] {
+    mutating func drainNewlyUnassignedAddresses() -> [IPAddress] {
         defer { vacated = [] }
         return vacated
     }
@@ -116,7 +116,7 @@ struct AddressBook {
 
     private mutating func addAssignee(to address: IPAddress, service key: ObjectKey, withSharingKey sharingKey: String)
     {
-        if assigneesByAddress[address] == nil, let pool = poolIndex(of: address) {
+        if assigneesByAddress[address] == nil, let pool = assignablePoolIndex(of: address) {
             usedCounts[pool][address.family] += 1
         }
         let others = assignees(of: address)
@@ -136,13 +136,13 @@ struct AddressBook {
         guard assigneesByAddress[address]?.isEmpty == true else { return }
         assigneesByAddress[address] = nil
         vacated.append(address)
-        guard let pool = poolIndex(of: address) else { return }
+        guard let pool = assignablePoolIndex(of: address) else { return }
         usedCounts[pool][address.family] -= 1
         rewindSearchCursor(to: address)
     }
 
     /// The pool that may assign `address`; nil if the address is in a former network.
-    private func poolIndex(of address: IPAddress) -> Int? {
+    private func assignablePoolIndex(of address: IPAddress) -> Int? {
         pools.poolIndex(containing: address).flatMap { pools.pools[$0].canAssign(address) ? $0 : nil }
     }
 
@@ -155,7 +155,7 @@ struct AddressBook {
         poolOrder = places.sorted(by: <).map(\.2)
         rebuildAssignableRanges()
         for address in assigneesByAddress.keys {
-            if let pool = poolIndex(of: address) { usedCounts[pool][address.family] += 1 }
+            if let pool = assignablePoolIndex(of: address) { usedCounts[pool][address.family] += 1 }
         }
     }
 
@@ -171,7 +171,7 @@ struct AddressBook {
     /// Recomputes the assignable ranges, and resets their search cursors.
     private mutating func rebuildAssignableRanges() {
         assignableRanges = pools.pools.map { pool in
-            pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.overlappingParts)
+            pool.announcementProtocol == .bgp ? pool.ranges : pool.ranges.flatMap(subnets.announceableParts)
         }
         cursors = assignableRanges.map { $0.map(\.first.rawValue) }
     }
@@ -191,7 +191,7 @@ struct AddressBook {
     }
 
     private mutating func rewindSearchCursor(to address: IPAddress) {
-        guard let pool = poolIndex(of: address) else { return }
+        guard let pool = assignablePoolIndex(of: address) else { return }
         for (index, range) in assignableRanges[pool].enumerated() where range.contains(address) {
             cursors[pool][index] = min(cursors[pool][index], address.rawValue)
         }
@@ -199,7 +199,7 @@ struct AddressBook {
 
     /// The first free address of `family` in the pool at `index` that is not in the history and that `suits`; nil if
     /// there is none. The search ends as soon as `suits` returns nil.
-    mutating func firstFreeAddress(
+    mutating func firstFreeAddressNotInHistory(
         inPoolAt index: Int, of family: AddressFamily, where suits: (IPAddress) -> Bool?
     ) -> IPAddress? {
         let pool = pools.pools[index]
@@ -228,30 +228,30 @@ struct AddressBook {
 
     /// The free addresses of `family` in the pool at `index` that are in the history, the longest unused first.
     func freeAddressesInHistory(inPoolAt index: Int, of family: AddressFamily) -> [IPAddress] {
-        history.longestUnused.filter { $0.family == family && isAssignable($0, fromPoolAt: index) }
+        history.longestUnused.filter { $0.family == family && isFreeAndAssignable($0, fromPoolAt: index) }
     }
 
-    private func isAssignable(_ address: IPAddress, fromPoolAt index: Int) -> Bool {
+    private func isFreeAndAssignable(_ address: IPAddress, fromPoolAt index: Int) -> Bool {
         isFree(address) && pools.pools[index].canAssign(address)
             && assignableRanges[index].contains { $0.contains(address) }
     }
 
     /// The addresses that will be assigned next, at most `limit`. The pools and families take turns, so that none waits
     /// for the thousands of another. Other hosts may use some of them.
-    mutating func nextFreeAddresses(limit: Int) -> [IPAddress] {
+    mutating func nextFreeAddressesToProbe(limit: Int) -> [IPAddress] {
         // Grouped by pool once: a cluster may have thousands of history entries and hundreds of pools.
         let remembered = Dictionary(grouping: history.longestUnused) { pools.poolIndex(containing: $0) }
         var groups: [[IPAddress]] = []
         for index in pools.pools.indices where pools.pools[index].isProbed {
             for family in [AddressFamily.ipv4, .ipv6] {
                 var group: [IPAddress] = []
-                _ = firstFreeAddress(inPoolAt: index, of: family) { address in
+                _ = firstFreeAddressNotInHistory(inPoolAt: index, of: family) { address in
                     guard group.count < limit else { return nil }
                     group.append(address)
                     return false
                 }
                 let former = (remembered[index] ?? []).filter {
-                    $0.family == family && isAssignable($0, fromPoolAt: index)
+                    $0.family == family && isFreeAndAssignable($0, fromPoolAt: index)
                 }
                 groups += [group, former].filter { !$0.isEmpty }
             }

@@ -6,7 +6,7 @@ import Wire
 extension Allocator {
     /// Records the addresses and ports that a Service had in its version `old` and no longer has in `new`. Either is
     /// nil if the Service did not exist.
-    mutating func recordReleasedAddresses(from old: Service?, to new: Service?, at now: Instant) {
+    mutating func recordReleasedAddressesAndPorts(from old: Service?, to new: Service?, at now: Instant) {
         forwardedPorts.recordReleasedPorts(from: old, to: new, at: now)
         guard old?.ingress != new?.ingress else { return }
         let held = new?.ingressAddresses ?? []
@@ -41,7 +41,7 @@ extension Allocator {
 
     /// Merges the history that is stored in `lease`, unless this node is the leader.
     mutating func mergeStoredAddressHistory(from lease: Lease, at now: Instant) {
-        guard let text = historyLease.updateCachedLease(lease), !isLeader else { return }
+        guard let text = historyLease.cacheLeaseReturningChangedText(lease), !isLeader else { return }
         book.mergeHistory(AddressHistory.parseEntries(from: text))
         historyLease.scheduleWrite(at: now)
     }

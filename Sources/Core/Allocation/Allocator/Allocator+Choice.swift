@@ -29,7 +29,7 @@ extension Allocator {
         }
         if let name = request.pool {
             guard let index = pools.pools.firstIndex(where: { $0.matchesName(name) }) else { throw .unknownPool(name) }
-            guard request.mayUse(pools.pools[index]) else { throw .notForService(name) }
+            guard request.mayGetNewAddress(from: pools.pools[index]) else { throw .notForService(name) }
             return try chooseAddresses(inPoolAt: index, for: request, keeping: [], of: key)
         }
         return try chooseFromAutoAssignPools(for: request, of: key)
@@ -49,7 +49,7 @@ extension Allocator {
         var awaited: AllocationFailure?
         for index in book.poolOrder where pools.pools[index].isAutoAssigned {
             let pool = pools.pools[index]
-            guard request.mayUse(pool) else {
+            guard request.mayGetNewAddress(from: pool) else {
                 closed = closed ?? .notForService(pool.name)
                 continue
             }
@@ -159,9 +159,9 @@ extension Allocator {
     /// Throws unless the Service `key` may have `address`.
     func throwUnlessAssignable(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure)
     {
-        if let hosts = pools.hostRangeIfDeprecated(for: address) { throw .otherNetwork(address, hosts) }
-        let pool: Pool = try request.pool(for: address, in: pools)
-        guard request.mayUse(pool) else { throw .notForService(pool.name) }
+        if let hosts = pools.hostRange(forOutdatedAddress: address) { throw .otherNetwork(address, hosts) }
+        let pool: Pool = try request.validatedPool(containing: address, in: pools)
+        guard request.mayGetNewAddress(from: pool) else { throw .notForService(pool.name) }
         if let reserved = book.reservedAddresses[address] { throw .reservedAddress(address, reserved) }
         if let assignee = book.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
             ?? assignments.swaps.reservations.conflictingAssignee(of: address, besides: key, sharing: request.sharing)
@@ -176,7 +176,8 @@ extension Allocator {
         guard pool.announcementProtocol == .bgp || book.subnets.contains(address) else {
             throw .outOfReach(address.description, pool: pool.name)
         }
-        guard pool.isProbed, book.assignees(of: address).isEmpty, !conflictDetection.isFree(address) else { return }
+        guard pool.isProbed, book.assignees(of: address).isEmpty, !conflictDetection.isFreeOrCannotBeProbed(address)
+        else { return }
         if let macAddress = conflictDetection.conflictingHost(of: address) {
             throw .usedElsewhere(address, by: macAddress)
         }
@@ -240,7 +241,7 @@ extension Allocator {
                 forwarded = forwarded ?? port
                 return false
             }
-            guard pool.isProbed, !conflictDetection.isFree(address) else { return true }
+            guard pool.isProbed, !conflictDetection.isFreeOrCannotBeProbed(address) else { return true }
             if conflictDetection.conflictingHost(of: address) == nil { unproven.append(address) }
             return false
         }
@@ -257,7 +258,7 @@ extension Allocator {
             case .refused: return .unleased(isUnanswered: true)
             }
         }
-        let free = book.firstFreeAddress(inPoolAt: index, of: family) { address in
+        let free = book.firstFreeAddressNotInHistory(inPoolAt: index, of: family) { address in
             isUsable(address) ? true : unproven.count < ConflictDetection.probeAheadLimit ? false : nil
         }
         if let free { return .found(free) }

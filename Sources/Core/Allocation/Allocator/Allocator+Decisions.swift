@@ -25,7 +25,7 @@ extension Allocator {
             allowance -= 1
             guard let service = cluster.services[key], assignments.pending[key] == nil else { continue }
             reconcileService(service, in: &turn)
-            allowAddressReuseIfProbeBacklog()
+            updateAddressReuseForProbeBacklog()
             sendPendingStatus(of: service, through: &outbox, in: &turn)
         }
     }
@@ -47,7 +47,7 @@ extension Allocator {
 
     /// Allows other Services' previous addresses to be assigned while many Services wait for probes: addresses are
     /// probed one after the other, and a hundred take ten seconds.
-    private mutating func allowAddressReuseIfProbeBacklog() {
+    private mutating func updateAddressReuseForProbeBacklog() {
         let count = assignments.awaitingProbe.count
         conflictDetection.waitingCount = count
         let isBacklogged = avoidsPreviousAddresses ? count > Self.probeWaiterLimit : count > 0
@@ -78,7 +78,7 @@ extension Allocator {
             if let due = nextClassTakeoverCheckTime(of: service, at: turn.now) {
                 assignments.scheduleRequeue(of: key, at: due)
             }
-            if !service.isLoadBalancer, service.ingressAddresses.contains(where: pools.isPoolAddress) {
+            if !service.isLoadBalancer, service.ingressAddresses.contains(where: pools.containsAddressOrHostPart) {
                 stageStatusWrite([], to: service)
             }
             return
@@ -107,7 +107,7 @@ extension Allocator {
         // lbd cannot assign an address that is in no pool. One that cannot be probed counts as free, as it does for any
         // other Service, unless the reason is that this node has no link.
         let isOffline = settings.probes && conflictDetection.networks.isEmpty
-        let isOurs = addresses.allSatisfy { pools.isPoolAddress($0) && !isOffline }
+        let isOurs = addresses.allSatisfy { pools.containsAddressOrHostPart($0) && !isOffline }
         guard settings.mayServeForeignClass(of: service), isOurs, service.ingress.isEmpty == addresses.isEmpty else {
             unservedSince[key] = nil
             return false
@@ -120,7 +120,7 @@ extension Allocator {
             return false
         }
         guard since.advanced(by: Self.takeoverDelay) <= now else { return false }
-        guard addresses.allSatisfy(conflictDetection.isFree) else {
+        guard addresses.allSatisfy(conflictDetection.isFreeOrCannotBeProbed) else {
             if since.advanced(by: Self.takeoverRecheckInterval) <= now { unservedSince[key] = nil }
             return false
         }
@@ -155,13 +155,14 @@ extension Allocator {
             return reportInvalidRequest(of: service, in: &turn)
         }
         do throws(AllocationFailure) {
-            let addresses = try chooseAddresses(for: request, preferringThoseOf: service)
+            let addresses = try chooseAddresses(for: request, preferringExistingOf: service)
             assignments.waiting.markGroupForRetry(WaitingList.Group(request))
             reserveAndStageStatusWrite(addresses, to: service, for: request, in: &turn)
         } catch {
             assignments.waiting.insert(key, waitingFor: WaitingList.Group(request))
-            assignments.swaps.addWaitingService(key, isBlocked: error.isUsedByOtherServices && !service.ingress.isEmpty)
-            guard requestProbesIfWaiting(after: error) else {
+            assignments.swaps.addWaitingIfBlockedOrSwapping(
+                key, isBlocked: error.isUsedByOtherServices && !service.ingress.isEmpty)
+            guard checkIfWaitingAndRequestProbes(after: error) else {
                 return reportAllocationFailure(error, of: service, in: &turn)
             }
             assignments.markAwaitingProbe(error, for: key, requesting: request)
@@ -169,7 +170,7 @@ extension Allocator {
     }
 
     /// Returns whether `failure` only means a wait for a DHCP lease or for probes. Such probes get priority.
-    private mutating func requestProbesIfWaiting(after failure: AllocationFailure) -> Bool {
+    private mutating func checkIfWaitingAndRequestProbes(after failure: AllocationFailure) -> Bool {
         if case .unleased(_, on: _, let isUnanswered) = failure { return !isUnanswered }
         guard case .awaitingProbe(let addresses) = failure else { return false }
         for address in addresses { conflictDetection.requestPriorityProbe(for: address) }
@@ -183,7 +184,7 @@ extension Allocator {
             book.reserve(addresses, for: service.metadata.key, sharing: request.sharing), in: &turn)
         // The other Services that share a lease may be deleted before this write takes effect.
         for address in addresses where dhcpLeases.holder(of: address) != nil {
-            keepDHCPLease(of: address, for: service)
+            queueDHCPLeaseRequestIfNew(of: address, for: service)
         }
         let holdings = assignmentState(of: service).assigned
         let remnants = oldAddressesToKeep(of: holdings, beside: addresses, for: request, at: turn.now)
@@ -196,7 +197,7 @@ extension Allocator {
     /// Chooses the addresses, in this order of preference: those reserved by a write whose outcome is unknown; those in
     /// the status; the successor of an address in a former network; those of a Service with the same sharing key;
     /// those that the Service had before; the first free ones.
-    mutating func chooseAddresses(for request: Request, preferringThoseOf service: Service) throws(AllocationFailure)
+    mutating func chooseAddresses(for request: Request, preferringExistingOf service: Service) throws(AllocationFailure)
         -> [IPAddress]
     {
         let key = service.metadata.key
@@ -274,7 +275,7 @@ extension Allocator {
             let forward = forwardedPorts.conflictingForward(
                 forUID: service.metadata.uid, withPorts: service.ports, at: address)
             if let forward, forward.justifiesEviction {
-                return reassignConflicting(
+                return stageReassignmentAfterConflict(
                     service, from: address, of: addresses, because: .forwarded(forward), in: &turn)
             }
             guard let firstAssignee = book.earlierConflictingService(for: key, at: address) else { continue }
@@ -282,7 +283,7 @@ extension Allocator {
                 assignments.scheduleRequeue(of: key, at: end)
                 continue
             }
-            return reassignConflicting(
+            return stageReassignmentAfterConflict(
                 service, from: address, of: addresses, because: .duplicate(address, of: firstAssignee), in: &turn)
         }
         guard case .success(let request) = service.parsedRequest(in: pools) else {
@@ -322,14 +323,14 @@ extension Allocator {
                 reserveAndStageStatusWrite(both, to: service, for: request, in: &turn)
                 return true
             }
-        } catch { isOpen = requestProbesIfWaiting(after: error) }
+        } catch { isOpen = checkIfWaitingAndRequestProbes(after: error) }
         assignments.waiting.insert(service.metadata.key, waitingFor: WaitingList.Group(request))
         return isOpen
     }
 
     /// Assigns `service` another address, or none if no other is free, because another Service had `address` or one of
     /// its ports first.
-    private mutating func reassignConflicting(
+    private mutating func stageReassignmentAfterConflict(
         _ service: Service, from address: IPAddress, of held: [IPAddress], because reason: AllocationFailure,
         in turn: inout Turn
     ) {
@@ -381,11 +382,11 @@ extension Allocator {
         let words = addresses.map { "\"\($0)\"" }.joined(separator: ", ")
         turn.recordEvent(for: service, .normal, "IPAllocated", "Assigned IP \(words)")
         reportWhyNotShared(service, in: &turn)
-        reportIgnoredAnnotations(of: service, in: &turn)
+        reportIgnoredSettings(of: service, in: &turn)
     }
 
     /// Reports the ignored settings of `service`, except those that its `old` version had too.
-    func reportIgnoredAnnotations(of service: Service, since old: Service? = nil, in turn: inout Turn) {
+    func reportIgnoredSettings(of service: Service, since old: Service? = nil, in turn: inout Turn) {
         let reported = old.map { $0.ignoredSettingWarnings(for: try? Request($0, in: pools)) } ?? []
         for remark in service.ignoredSettingWarnings(for: try? Request(service, in: pools))
         where !reported.contains(remark) {

@@ -64,7 +64,7 @@ extension Allocator {
 
     /// Whether a live node is in the network of `address`.
     func hasLiveNodeInNetwork(of address: IPAddress) -> Bool {
-        renumbering.networks.contains { !$0.hasUnknownNetworks && $0.hasSubnet(containing: address) }
+        renumbering.networks.contains { !$0.hasUnknownNetworks && $0.mayHaveSubnet(containing: address) }
     }
 
     /// Schedules another check of the addresses in `gone` that may have to be dropped later.

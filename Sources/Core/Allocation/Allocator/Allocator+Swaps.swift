@@ -32,7 +32,7 @@ extension Allocator {
         else { return }
         assignments.swaps.isStale = false
         let moves = feasibleSwapMoves(for: assignments.swaps.waiting, of: cluster, isResuming: false)
-        reserveSwapTargets(of: moves)
+        replaceSwapReservations(with: moves)
         // A probe takes seconds, which no Service should spend without an address.
         guard moves.allSatisfy(\.unproven.isEmpty) else { return }
         let blocked = moves.map { move in (move: move, blockers: self.servicesBlocking(move)) }
@@ -49,7 +49,7 @@ extension Allocator {
         guard cluster.services.values.contains(where: { settings.serves($0) && $0.isAnnotatedButLacksAddress }) else {
             return
         }
-        reserveSwapTargets(of: feasibleSwapMoves(for: Set(cluster.services.keys), of: cluster, isResuming: true))
+        replaceSwapReservations(with: feasibleSwapMoves(for: Set(cluster.services.keys), of: cluster, isResuming: true))
     }
 
     /// Queues the Services that wait for `address`, which may be available now.
@@ -82,7 +82,7 @@ extension Allocator {
     }
 
     /// Replaces the swap reservations by the targets of `moves`.
-    private mutating func reserveSwapTargets(of moves: [SwapMove]) {
+    private mutating func replaceSwapReservations(with moves: [SwapMove]) {
         let old = assignments.swaps.reservations
         var new = AddressBook()
         for move in moves {
@@ -158,19 +158,19 @@ extension Allocator {
             _ = copy.book.removeService(move.key)
             _ = copy.book.reserve(kept, for: move.key, sharing: move.request.sharing)
         }
-        for address in copy.book.drainVacatedAddresses() {
-            copy.conflictDetection.markReleasedAsFree(address, at: .zero)
+        for address in copy.book.drainNewlyUnassignedAddresses() {
+            copy.conflictDetection.markFreeUnlessConflicting(address, at: .zero)
         }
         return moves.compactMap { move in
             // A DHCP address belongs to the holder of its lease, so it cannot be swapped.
             guard let move = copy.chooseAndReserveSwapTarget(of: move),
-                servicesBlocking(move, where: isFromDHCPPool).isEmpty
+                servicesBlocking(move, where: isDHCPPoolIPv4Address).isEmpty
             else { return nil }
             return move
         }
     }
 
-    private func isFromDHCPPool(_ address: IPAddress) -> Bool {
+    private func isDHCPPoolIPv4Address(_ address: IPAddress) -> Bool {
         address.family == .ipv4 && pools.pool(holding: address)?.isLeased == true
     }
 
@@ -180,13 +180,13 @@ extension Allocator {
         move.unproven = []
         for _ in 0...move.request.families.count {
             do throws(AllocationFailure) {
-                move.target = try chooseAddresses(for: move.request, preferringThoseOf: move.service)
+                move.target = try chooseAddresses(for: move.request, preferringExistingOf: move.service)
                 _ = book.reserve(move.target, for: move.key, sharing: move.request.sharing)
                 return move
             } catch {
                 guard case .awaitingProbe(let addresses) = error else { return nil }
                 move.unproven += addresses
-                for address in addresses { conflictDetection.markReleasedAsFree(address, at: .zero) }
+                for address in addresses { conflictDetection.markFreeUnlessConflicting(address, at: .zero) }
             }
         }
         return nil

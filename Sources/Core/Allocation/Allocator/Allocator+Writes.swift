@@ -74,7 +74,7 @@ extension Allocator {
         if let lease = origin.lease { new.annotations[Service.leaseAnnotation] = lease }
         guard cluster.storeServiceUnlessOlder(new) else { return }
         turn.changes.insert(.services)
-        updateServiceCount(adding: new, removing: old)
+        updateServedServiceCount(adding: new, removing: old)
         recordAddressesAndQueueConflicts(with: new, old: old, in: &turn)
     }
 
@@ -125,15 +125,15 @@ extension Allocator {
             (self.listWantedAt, listedAt) = (nil, sent.sentAt)
             turn.changes.insert(.services)
         }
-        for key in assignments.writesResolved(byListSentAt: sent.sentAt) {
+        for key in assignments.servicesWithResolvedWrites(byListSentAt: sent.sentAt) {
             if let service = cluster.services[key] { finishPendingWrite(for: service, in: &turn) }
         }
-        if leadership.becomeLeaderAfterList(sentAt: sent.sentAt) {
+        if leadership.becomeLeaderIfServiceListIsFresh(sentAt: sent.sentAt) {
             // A Service may have been created and deleted unnoticed.
             forwardedPorts.markStale()
             enqueueAllServices(of: cluster)
         }
-        assignments.scheduleServiceList(notBefore: turn.now.advanced(by: .seconds(1)))
+        assignments.rescheduleListForPendingWrites(notBefore: turn.now.advanced(by: .seconds(1)))
     }
 
     // MARK: Slow writes

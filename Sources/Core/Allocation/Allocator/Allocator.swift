@@ -81,7 +81,7 @@ struct Allocator {
     mutating func handleServiceChange(_ service: Service, from old: Service?, in turn: inout Turn) {
         let key = service.metadata.key
         let isRelisted = old == service
-        updateServiceCount(adding: service, removing: old)
+        updateServedServiceCount(adding: service, removing: old)
         trackExternallyClearedStatus(of: service, from: old)
         // A newer version resolves a write that was based on an older one: it has happened, or no longer can.
         if !isRelisted, assignments.pending[key].map({ $0.base.isOlder(than: service.metadata) }) ?? true {
@@ -92,7 +92,7 @@ struct Allocator {
         guard isLeader, !isRelisted else { return }
         assignments.queue.append(key)
         if let old, !old.ingress.isEmpty, old.annotations != service.annotations, settings.serves(service) {
-            reportIgnoredAnnotations(of: service, since: old, in: &turn)
+            reportIgnoredSettings(of: service, since: old, in: &turn)
         }
         // A new sharing key moves no Service.
         if let old, settings.serves(service), !service.ingress.isEmpty, Sharing(old).key != Sharing(service).key,
@@ -122,16 +122,16 @@ struct Allocator {
     }
 
     /// Updates the number of Services that lbd serves when `service` replaces `old`.
-    mutating func updateServiceCount(adding service: Service?, removing old: Service?) {
+    mutating func updateServedServiceCount(adding service: Service?, removing old: Service?) {
         serviceCount += (service.map(settings.serves) ?? false ? 1 : 0) - (old.map(settings.serves) ?? false ? 1 : 0)
     }
 
     /// Frees the addresses of the deleted `service`, and drops its state.
     mutating func handleServiceDeleted(_ service: Service, in turn: inout Turn) {
         let key = service.metadata.key
-        updateServiceCount(adding: nil, removing: service)
+        updateServedServiceCount(adding: nil, removing: service)
         turn.markAddressesToReconcile(service.ingressAddresses)
-        recordReleasedAddresses(from: service, to: nil, at: turn.now)
+        recordReleasedAddressesAndPorts(from: service, to: nil, at: turn.now)
         let freed = book.removeService(key)
         assignments.pending[key] = nil
         assignments.removeService(key)
@@ -151,7 +151,7 @@ struct Allocator {
         let addresses = service.ingressAddresses
         turn.markAddressesToReconcile(old?.ingressAddresses ?? [])
         turn.markAddressesToReconcile(addresses)
-        recordReleasedAddresses(from: old, to: service, at: turn.now)
+        recordReleasedAddressesAndPorts(from: old, to: service, at: turn.now)
         let freed = book.recordServiceAddresses(
             key, held: addresses, sharing: Sharing(service), version: service.metadata.version,
             finalizers: service.finalizers, at: turn.now)
@@ -167,7 +167,9 @@ struct Allocator {
 
     /// Retries the Services that wait for `addresses`, which other Services have released or now share differently.
     mutating func markFreedAndWakeWaitingServices(_ addresses: [IPAddress], in turn: inout Turn) {
-        for address in book.drainVacatedAddresses() { conflictDetection.markReleasedAsFree(address, at: turn.now) }
+        for address in book.drainNewlyUnassignedAddresses() {
+            conflictDetection.markFreeUnlessConflicting(address, at: turn.now)
+        }
         if !addresses.isEmpty, !mutations.contains(.trustsLeaseWatch) { forwardedPorts.markStale() }
         for address in addresses {
             turn.markAddressToReconcile(address)
@@ -256,7 +258,9 @@ struct Allocator {
     mutating func recordProbeResult(_ finding: ConflictDetection.ProbeResult, for address: IPAddress, at now: Instant)
         -> Bool
     {
-        guard conflictDetection.recordResult(finding, for: address, at: now) || finding == .free else { return false }
+        guard conflictDetection.recordResultReturningChanged(finding, for: address, at: now) || finding == .free else {
+            return false
+        }
         wakeServices(waitingFor: address)
         return true
     }
@@ -301,7 +305,7 @@ struct Allocator {
     /// Starts the probes that are due: for the requested addresses, and on the leader for those that are assigned next.
     mutating func startDueConflictProbes(in turn: inout Turn) {
         guard hasPools, conflictDetection.isProbeSelectionDue(at: turn.now) else { return }
-        let ahead = isLeader ? book.nextFreeAddresses(limit: ConflictDetection.probeAheadLimit) : []
+        let ahead = isLeader ? book.nextFreeAddressesToProbe(limit: ConflictDetection.probeAheadLimit) : []
         for probe in conflictDetection.selectDueProbesAndMarkInFlight(ahead: ahead, at: turn.now) {
             turn.emit(.network(.probe(probe)))
         }

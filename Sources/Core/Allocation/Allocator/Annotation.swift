@@ -40,7 +40,7 @@ extension Service {
     var requestsSpecificAddress: Bool { loadBalancerIP != nil || metalLBAnnotation(Annotation.addresses) != nil }
 
     /// The value of the annotation `key` without white space around it; nil where unset or blank.
-    func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmingWhitespace) }
+    func text(ofAnnotation key: String) -> String? { annotations[key].flatMap(Self.trimmedOrNilIfBlank) }
 
     /// The annotations that begin like MetalLB's and whose name is not known but resembles a known one, ascending.
     var misspeltAnnotations: [MisspeltAnnotation] {

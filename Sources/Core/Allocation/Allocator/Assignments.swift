@@ -175,7 +175,7 @@ struct Assignments {
     }
 
     /// The Services whose writes are resolved by a list that was requested at `sentAt`, ascending.
-    func writesResolved(byListSentAt sentAt: Instant) -> [ObjectKey] {
+    func servicesWithResolvedWrites(byListSentAt sentAt: Instant) -> [ObjectKey] {
         pending.filter { entry in
             switch entry.value.phase {
             case .sent: false
@@ -186,7 +186,7 @@ struct Assignments {
     }
 
     /// Schedules the next list of the Services, if a pending write still needs one.
-    mutating func scheduleServiceList(notBefore earliest: Instant) {
+    mutating func rescheduleListForPendingWrites(notBefore earliest: Instant) {
         listDue = nil
         for key in pending.keys {
             guard let phase = pending[key]?.phase else { continue }

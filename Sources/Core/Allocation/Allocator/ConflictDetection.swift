@@ -48,7 +48,7 @@ package struct ConflictDetection: Sendable {
     var networks: [LocalNetworks.Network] = [] {
         didSet { if networks != oldValue { needsProbeSelection = true } }
     }
-    /// Whether to call `startDueProbes` at once.
+    /// Whether to call `collectDueProbes` at once.
     var needsProbeSelection = true
     private(set) var dueAt: Instant?
 
@@ -58,7 +58,7 @@ package struct ConflictDetection: Sendable {
     }
 
     /// Whether `address` may be assigned: nobody has it, or it cannot be probed.
-    func isFree(_ address: IPAddress) -> Bool {
+    func isFreeOrCannotBeProbed(_ address: IPAddress) -> Bool {
         results[address]?.finding == .free || probeInterface(for: address) == nil
     }
 
@@ -111,7 +111,7 @@ package struct ConflictDetection: Sendable {
     }
 
     /// Marks an address that a Service has given up as free, since nobody else can have had it meanwhile.
-    mutating func markReleasedAsFree(_ address: IPAddress, at now: Instant) {
+    mutating func markFreeUnlessConflicting(_ address: IPAddress, at now: Instant) {
         if conflictingHost(of: address) == nil { results[address] = (.free, now) }
     }
 
@@ -129,7 +129,8 @@ package struct ConflictDetection: Sendable {
     }
 
     /// Records the result of a probe for `address`. Returns whether it differs from the previous one.
-    mutating func recordResult(_ finding: ProbeResult, for address: IPAddress, at now: Instant) -> Bool {
+    mutating func recordResultReturningChanged(_ finding: ProbeResult, for address: IPAddress, at now: Instant) -> Bool
+    {
         requested.remove(address)
         let old = results.updateValue((finding, now), forKey: address)?.finding
         if case .used(by: let mac) = finding, old != finding, proxyARPHost == nil { detectProxyARP(by: mac) }
@@ -138,7 +139,7 @@ package struct ConflictDetection: Sendable {
         return old != finding
     }
 
-    /// Whether `startDueProbes` has something to do.
+    /// Whether `collectDueProbes` has something to do.
     func isProbeSelectionDue(at now: Instant) -> Bool { needsProbeSelection || dueAt.map { $0 <= now } ?? false }
 
     /// The probes to begin now: for the addresses that Services ask for, and for those in `ahead`, in their order.

@@ -39,7 +39,7 @@ struct ForwardedPorts {
     }
 
     /// Stores the feature's report. Returns the addresses whose forwards have changed, ascending.
-    mutating func replaceAllReturningChanged(with new: [ForwardedPort]) -> [IPAddress] {
+    mutating func replaceReturningChangedAddresses(with new: [ForwardedPort]) -> [IPAddress] {
         defer { ports = new }
         return Set(Set(all).symmetricDifference(new).map(\.address)).sorted()
     }
@@ -75,7 +75,7 @@ struct ForwardedPorts {
 extension Allocator {
     /// Stores the feature's report, and queues the Services that it affects.
     mutating func setForwardedPorts(_ ports: [ForwardedPort], at now: Instant) {
-        let changed = forwardedPorts.replaceAllReturningChanged(with: ports)
+        let changed = forwardedPorts.replaceReturningChangedAddresses(with: ports)
         guard isLeader, !changed.isEmpty else { return }
         dhcpLeases.scheduleUnusedLeaseCheck(at: now)
         let waiting = assignments.reasons.filter { if case .forwarded = $0.value { true } else { false } }
@@ -98,7 +98,7 @@ extension Allocator {
     }
 
     /// Requests the DHCP leases of forwarded addresses that no Service has. Returns whether one of them is new.
-    mutating func keepDHCPLeasesOfPortForwards() -> Bool {
+    mutating func queueDHCPRequestsForPortForwards() -> Bool {
         let count = dhcpLeases.entries.count
         for port in forwardedPorts.all where book.assignees(of: port.address).isEmpty {
             // The annotation with the lease's name stays on a Service that has moved to another pool.

@@ -20,7 +20,7 @@ package struct KeyQueue: Sendable {
     }
 
     /// Puts `key` before all others, unless it waits already.
-    mutating func prepend(_ key: ObjectKey) {
+    mutating func prependIfAbsent(_ key: ObjectKey) {
         guard members.insert(key).inserted else { return }
         if head > 0 {
             head -= 1

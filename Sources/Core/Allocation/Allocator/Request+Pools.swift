@@ -4,7 +4,7 @@ import Wire
 /// Checks of a request against the pools alone, whatever addresses are in use.
 extension Request {
     /// The pool that has the requested `address`.
-    func pool(for address: IPAddress, in pools: Pools) throws(AllocationFailure) -> Pool {
+    func validatedPool(containing address: IPAddress, in pools: Pools) throws(AllocationFailure) -> Pool {
         guard let holder = pools.pool(holding: address) else {
             if let pool = pools.pools.first(where: { $0.ranges.contains { $0.contains(address) } }) {
                 throw .reservedAddress(address, .buggy(pool: pool.name))
@@ -18,7 +18,7 @@ extension Request {
     fileprivate func validateAddressesAndPool(against pools: Pools) throws(AllocationFailure) {
         // The network of a pool that follows an interface is known only on a node.
         for address in addresses where pools.pool(withHostPartOf: address) == nil {
-            _ = try pool(for: address, in: pools)
+            _ = try validatedPool(containing: address, in: pools)
         }
         if let name = pool, !pools.pools.contains(where: { $0.matchesName(name) }) { throw .unknownPool(name) }
     }

@@ -93,7 +93,7 @@ struct Request: Hashable {
             case nil: undecidedPools.insert(name)
             }
         }
-        let field = service.loadBalancerIP.flatMap(Service.trimmingWhitespace)
+        let field = service.loadBalancerIP.flatMap(Service.trimmedOrNilIfBlank)
         let annotation = service.metalLBAnnotation(Annotation.addresses)
         for text in [field, annotation].compactMap({ $0 }) {
             let named = try parseAddresses(text)
@@ -102,7 +102,7 @@ struct Request: Hashable {
             }
             addresses += named.filter { !addresses.contains($0) }
         }
-        if addresses.isEmpty { readThirdPartyAddresses(of: service, in: pools) }
+        if addresses.isEmpty { readThirdPartyOrExternalIPs(of: service, in: pools) }
         if pool == nil, addresses.isEmpty, let leasing = pools.pools.first(where: \.isLeased) {
             let others = ignoredParts.filter { if case .anyAddress = $0 { false } else { true } }
             if others.count < ignoredParts.count { (pool, ignoredParts) = (leasing.name, others) }
@@ -130,7 +130,7 @@ struct Request: Hashable {
 
     /// Reads the addresses that annotations of other load balancers name, for people who move from those to lbd; if
     /// there are none, those in spec.externalIPs.
-    private mutating func readThirdPartyAddresses(of service: Service, in pools: Pools) {
+    private mutating func readThirdPartyOrExternalIPs(of service: Service, in pools: Pools) {
         for annotation in Annotation.thirdPartyAddresses {
             guard let text = service.text(ofAnnotation: annotation) else { continue }
             for word in Self.words(in: text) {
@@ -165,11 +165,13 @@ struct Request: Hashable {
     }
 
     /// Whether the Service may get a new address of `pool`.
-    func mayUse(_ pool: Pool) -> Bool { !closedPools.contains(pool.name) && !undecidedPools.contains(pool.name) }
+    func mayGetNewAddress(from pool: Pool) -> Bool {
+        !closedPools.contains(pool.name) && !undecidedPools.contains(pool.name)
+    }
 
     /// Whether the Service may get an address of `pool` that it does not name.
     func allowsAutoAssignment(from pool: Pool) -> Bool {
-        mayUse(pool)
+        mayGetNewAddress(from: pool)
             && (self.pool.map(pool.matchesName) ?? (pool.isAutoAssigned || addresses.contains(where: pool.contains)))
     }
 

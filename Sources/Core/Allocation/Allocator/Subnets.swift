@@ -27,7 +27,7 @@ struct Subnets: Hashable {
     }
 
     /// The parts of `range` that a node can announce, ascending.
-    func overlappingParts(of range: AddressRange) -> [AddressRange] {
+    func announceableParts(of range: AddressRange) -> [AddressRange] {
         guard !isEverywhere else { return [range] }
         return ranges.filter { $0.family == range.family && $0.overlaps(range) }.compactMap {
             AddressRange(max($0.first, range.first), min($0.last, range.last))

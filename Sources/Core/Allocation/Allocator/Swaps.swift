@@ -19,7 +19,7 @@ struct Swaps {
     func includes(_ key: ObjectKey) -> Bool { reservations.entries[key] != nil }
 
     /// Adds the Service `key` if it is in a swap or `isBlocked`: it has addresses, and others have those it requests.
-    mutating func addWaitingService(_ key: ObjectKey, isBlocked: Bool) {
+    mutating func addWaitingIfBlockedOrSwapping(_ key: ObjectKey, isBlocked: Bool) {
         guard isBlocked || includes(key) else { return }
         waiting.insert(key)
         isStale = true

@@ -70,7 +70,7 @@ struct WaitingList {
         remove(key)
         groups[key] = group
         if key == lastTried {
-            queues[group, default: KeyQueue()].prepend(key)
+            queues[group, default: KeyQueue()].prependIfAbsent(key)
         } else {
             queues[group, default: KeyQueue()].append(key)
         }

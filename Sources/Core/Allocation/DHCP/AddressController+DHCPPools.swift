@@ -15,7 +15,7 @@ extension AddressController {
         config.leased = leasedAddresses(inPools: dhcpPoolNames, state)
         guard let new = config.resolvedPools(ifDifferentFrom: pools) else { return }
         allocator.applyDHCPPoolChanges(new)
-        updateFilterAndMarkAllAddresses(in: &turn)
+        updateFilterAndRequestReconcile(in: &turn)
     }
 
     /// The leased addresses by pool: those that Services have, and those that this node as the leader has just got for

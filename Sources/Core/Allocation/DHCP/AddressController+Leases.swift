@@ -33,7 +33,7 @@ extension AddressController {
     package var usesDHCP: Bool { config.firstDHCPPool != nil || !allocator.dhcpLeases.isEmpty }
 
     /// Whether this node holds the lease of `address`, or of its successor.
-    package func holdsDHCPLease(of address: IPAddress) -> Bool {
+    package func hasCurrentOrReplacedDHCPLease(for address: IPAddress) -> Bool {
         allocator.dhcpLeases.hasCurrentOrReplacedLease(for: address)
     }
 
@@ -43,7 +43,7 @@ extension AddressController {
     }
 
     /// Has the leases verified if `report` shows that the gateway is back, since it may have lost them.
-    package mutating func verifyLeasesIfGatewayReturned(_ report: Resolver.Report, at now: Instant) {
+    package mutating func verifyDHCPLeasesIfGatewayReturned(_ report: Resolver.Report, at now: Instant) {
         allocator.dhcpLeases.verifyLeasesIfGatewayReturned(report, at: now)
     }
 
@@ -61,7 +61,7 @@ extension AddressController {
 
     /// Keeps the leases that are this node's to renew, and gives back what nobody needs. The leader renews all. If
     /// there can be none, each node renews those of its `announced` addresses.
-    package mutating func keepOrReleaseDHCPLeases(
+    package mutating func updateDHCPLeasesRenewedByThisNode(
         announced: [IPAddress: Announcement], isWithdrawn: (IPAddress) -> Bool, _ state: ObservedState,
         in turn: inout Turn
     ) {
@@ -69,11 +69,11 @@ extension AddressController {
         if state.lifecycle.isOffline {
             allocator.dhcpLeases.clusterID = state.lastKnown.leases.clusterID
             selectDHCPInterface(state, in: &turn)
-            keepOnlySavedDHCPLeases(ofAnnounced: announced, state.lastKnown, in: &turn)
+            renewOnlySavedDHCPLeases(ofAnnounced: announced, state.lastKnown, in: &turn)
             probeGatewayAndVerifyLeasesIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
         } else if state.lifecycle.isCurrent, allocator.isLeader || state.cluster.preventsLeaderElection || isDisputed {
             selectDHCPInterface(state, in: &turn)
-            if !allocator.isLeader { keepOnlyLeasesOfAnnouncedAddresses(announced, state.cluster, in: &turn) }
+            if !allocator.isLeader { renewOnlyAnnouncedOrDisputedLeases(announced, state.cluster, in: &turn) }
             probeGatewayAndVerifyLeasesIfDue(state.gateways, isWithdrawn: isWithdrawn, in: &turn)
             if allocator.releaseUnusedDHCPLeases(for: state.cluster, in: &turn) {
                 rebuildDHCPPoolsFromLeases(state, in: &turn)
@@ -91,7 +91,7 @@ extension AddressController {
             place, name: place.flatMap { state.networks.interfaceName(of: $0.interfaceIndex) }, in: &turn)
     }
 
-    private mutating func keepOnlySavedDHCPLeases(
+    private mutating func renewOnlySavedDHCPLeases(
         ofAnnounced announced: [IPAddress: Announcement], _ saved: Saved, in turn: inout Turn
     ) {
         var keys: Set<ObjectKey> = []
@@ -104,7 +104,7 @@ extension AddressController {
     }
 
     /// Keeps the leases of all `announced` addresses while there can be no leader, else of the disputed ones.
-    private mutating func keepOnlyLeasesOfAnnouncedAddresses(
+    private mutating func renewOnlyAnnouncedOrDisputedLeases(
         _ announced: [IPAddress: Announcement], _ cluster: Cluster, in turn: inout Turn
     ) {
         let addresses = cluster.preventsLeaderElection ? Array(announced.keys) : allocator.dhcpLeases.disputes.addresses
@@ -113,8 +113,8 @@ extension AddressController {
             for key in announced[address]?.services ?? [] {
                 keys.insert(key)
                 guard let service = cluster.services[key] else { continue }
-                let former = self.addresses(of: service).former
-                if !former.contains(address) { allocator.keepDHCPLease(of: address, for: service) }
+                let former = self.addressesAssigned(to: service).former
+                if !former.contains(address) { allocator.queueDHCPLeaseRequestIfNew(of: address, for: service) }
                 for old in former {
                     if let pool = dhcpPool(of: old) {
                         allocator.dhcpLeases.recordReplacedAddress(old, of: pool.name, at: turn.now)
@@ -151,7 +151,7 @@ extension AddressController {
     ) -> LeaseVerdict {
         let services = assignees(of: address).compactMap { state.cluster.services[$0] }
         guard state.lifecycle.isCurrent, !services.isEmpty, dhcpPool(of: address) != nil else { return .ours }
-        let isReplaced = services.contains { addresses(of: $0).former.contains(address) }
+        let isReplaced = services.contains { addressesAssigned(to: $0).former.contains(address) }
         guard allocator.dhcpLeases.isRefusedOrReplaced(address) || isReplaced else {
             allocator.dhcpLeases.openDisputeAndQueueVerification(of: address, claimedBy: host, at: now)
             return allocator.dhcpLeases.disputes.isAwaitingServerReply(for: address) ? .pending : .ours
@@ -173,20 +173,20 @@ extension AddressController {
     }
 
     /// Probes the addresses whose lease is lost, since the host that has one now may send nothing by itself.
-    package mutating func sendARPProbesForLostLeases(_ state: ObservedState, in turn: inout Turn) {
+    package mutating func sendARPProbesForLostDHCPLeases(_ state: ObservedState, in turn: inout Turn) {
         for address in allocator.dhcpLeases.disputes.popDueARPProbes(at: turn.now) where state.settings.probes {
-            if let probe = state.networks.scopedToInterface(address) { turn.emit(.network(.ask(probe))) }
+            if let probe = state.networks.scopedToInterfaceInSubnet(address) { turn.emit(.network(.ask(probe))) }
         }
     }
 
-    /// Removes and returns the disputes to pass to `resolveLeaseDispute`, ascending.
-    package mutating func drainEndedLeaseDisputes(at now: Instant) -> [EndedDispute] {
+    /// Removes and returns the disputes to pass to `resolveDHCPLeaseDispute`, ascending.
+    package mutating func drainEndedDHCPLeaseDisputes(at now: Instant) -> [EndedDispute] {
         allocator.dhcpLeases.disputes.drainResolvedDisputes(at: now)
     }
 
     /// Keeps an address unless the server has refused it: clients know it, and the other host will be refused once it
     /// asks the server.
-    package mutating func resolveLeaseDispute(
+    package mutating func resolveDHCPLeaseDispute(
         _ dispute: EndedDispute, isWithdrawn: Bool, _ state: ObservedState, in turn: inout Turn
     ) -> LeaseRequest? {
         let address = dispute.address

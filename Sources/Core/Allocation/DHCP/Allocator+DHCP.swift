@@ -31,7 +31,7 @@ extension Allocator {
     mutating func keepDHCPLeasesAndDropExpired(_ holdings: AssignedAddresses, of service: Service, in turn: inout Turn)
     {
         for address in holdings.current where !mutations.contains(.abandonsLeases) {
-            keepDHCPLease(of: address, for: service)
+            queueDHCPLeaseRequestIfNew(of: address, for: service)
         }
         for address in holdings.former where address.family == .ipv4 {
             if let pool = pools.pool(holding: address), pool.isLeased {
@@ -48,7 +48,7 @@ extension Allocator {
     }
 
     /// Keeps the lease of `address`, which `service` has, if the address is from a DHCP pool.
-    mutating func keepDHCPLease(of address: IPAddress, for service: Service) {
+    mutating func queueDHCPLeaseRequestIfNew(of address: IPAddress, for service: Service) {
         guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
         let key = service.metadata.key
         let holder = dhcpLeases.holder(of: address) ?? service.text(ofAnnotation: Service.leaseAnnotation)
@@ -58,10 +58,10 @@ extension Allocator {
     /// Releases the leases that no Service or port forward needs. Returns whether the leased addresses have changed.
     mutating func releaseUnusedDHCPLeases(for cluster: Cluster, in turn: inout Turn) -> Bool {
         guard isLeader, forwardedPorts.isComplete else { return false }
-        var hasChanged = keepDHCPLeasesOfPortForwards()
+        var hasChanged = queueDHCPRequestsForPortForwards()
         let forwarded = Set(forwardedPorts.all.compactMap { dhcpLeases.holder(of: $0.address) ?? $0.lease })
         let (settings, pools, former) = (settings, pools, Set(dhcpLeases.former.keys))
-        let hasReleased = dhcpLeases.releaseUnusedLeases(keeping: forwarded, in: &turn) { key, entry in
+        let hasReleased = dhcpLeases.releaseUnusedLeasesIfDue(keeping: forwarded, in: &turn) { key, entry in
             guard let service = cluster.services[key], settings.serves(service), !service.isBeingDeleted else {
                 return false
             }

@@ -236,7 +236,7 @@ struct DHCPLeases {
 
     /// Releases the leases that no Service needs, if that check is due. Returns whether there was one, or a replaced
     /// address has expired.
-    mutating func releaseUnusedLeases(
+    mutating func releaseUnusedLeasesIfDue(
         keeping kept: Set<Holder>, in turn: inout Turn, unless isNeeded: (ObjectKey, Entry) -> Bool
     ) -> Bool {
         guard let due = reviewDue, due <= turn.now else { return false }

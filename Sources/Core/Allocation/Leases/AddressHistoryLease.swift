@@ -28,7 +28,7 @@ struct AddressHistoryLease {
     func matchesKey(_ key: ObjectKey) -> Bool { key == self.key }
 
     /// Stores the Lease as the watch shows it. Returns its text, if that has changed.
-    mutating func updateCachedLease(_ new: Lease) -> String? {
+    mutating func cacheLeaseReturningChangedText(_ new: Lease) -> String? {
         if let lease, new.metadata.isOlder(than: lease.metadata) { return nil }
         defer { lease = new }
         return new.addresses == lease?.addresses ? nil : new.addresses

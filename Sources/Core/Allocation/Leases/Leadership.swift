@@ -218,7 +218,7 @@ struct Leadership {
 
     /// Handles a quorum list of the Services that was requested at `sentAt`. Returns whether this daemon leads from now
     /// on.
-    mutating func becomeLeaderAfterList(sentAt: Instant) -> Bool {
+    mutating func becomeLeaderIfServiceListIsFresh(sentAt: Instant) -> Bool {
         guard case .listing(let since) = role, since <= sentAt else { return false }
         role = .leader
         return true

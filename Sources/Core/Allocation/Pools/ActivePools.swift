@@ -98,7 +98,7 @@ struct ActivePools {
 
     /// Stores a configuration that was read. Returns whether to call `activateOrRefusePending` now. Custom resources
     /// wait while MetalLB serves them without lbd, unless they were taken over before.
-    mutating func setPending(
+    mutating func storeConfigReturningIsPending(
         _ pools: Pools, from source: PoolsSource, problems mistakes: [PoolsProblem] = [], isMetalLBServing: Bool = false
     ) -> Bool {
         let new = PoolsConfig(pools: pools, source: source, problems: mistakes)
@@ -139,7 +139,9 @@ struct ActivePools {
         let until = deferredUntil
         self.deferredResources = nil
         deferredUntil = nil
-        guard let until else { return setPending(deferred.pools, from: deferred.source, problems: deferred.problems) }
+        guard let until else {
+            return storeConfigReturningIsPending(deferred.pools, from: deferred.source, problems: deferred.problems)
+        }
         guard now < until else { return false }
         pending = deferred
         blockingService = nil
@@ -229,7 +231,7 @@ struct ActivePools {
     }
 
     private func resolvingDynamicParts(of pools: Pools) -> Pools {
-        pools.resolvingHostRanges(with: prefixes).resolvingNamespaces(with: namespaces).addingLeasedAddresses(leased)
+        pools.resolvingHostRanges(with: prefixes).resolvingNamespaces(with: namespaces).addingDHCPAddresses(leased)
     }
 
     /// Whether a configuration waits for a decision.
@@ -338,7 +340,7 @@ struct ActivePools {
     // MARK: Reporting
 
     /// Reports each problem in custom resources or the ConfigMap once in a Kubernetes Event. Only the leader does that.
-    mutating func recordRefusalEvents(in turn: inout Turn) {
+    mutating func recordPoolProblemEvents(in turn: inout Turn) {
         func warn(_ object: ResourceReference?, _ text: String) {
             guard let object else { return }
             turn.recordEvent(

@@ -23,7 +23,7 @@ extension AddressBook {
                         text: text))
             }
             guard pool.announcementProtocol == .layer2, let subnets else { continue }
-            for range in pool.ranges where subnets.overlappingParts(of: range).isEmpty {
+            for range in pool.ranges where subnets.announceableParts(of: range).isEmpty {
                 let text =
                     "no node has an address in the network of \(range) (pool \"\(pool.name)\"), so no node can "
                     + "announce its addresses: check `interfaces.include` in lbd.yaml"

@@ -5,7 +5,7 @@ struct PoolPrefixLogger {
     private var lastMessage: String?
 
     /// Logs which networks of this `node` the pools follow, if that has changed.
-    mutating func logIfChanged(node: String, pools current: Pools, in turn: inout Turn) {
+    mutating func logFollowedPrefixesIfChanged(node: String, pools current: Pools, in turn: inout Turn) {
         let pools = current.pools
         let hosts = pools.flatMap(\.hosts)
         let interfaces = Set(hosts.map(\.interface)).sorted().joined(separator: ", ")

@@ -39,7 +39,7 @@ extension AddressController {
             state.lifecycle.isCurrent || isLeader
             ? cases.filter { !holdsRequestedAddressesAlone($0) }.map(\.service) : []
         let failures = allocator.allocationFailures(for: open, at: now)
-        let isMetalLBAnnouncing = isMetalLBAnnouncing(state, nodes)
+        let isMetalLBAnnouncing = isMetalLBAnnouncingOutsideGossip(state, nodes)
         return cases.map { one in
             let isNew = waitTime(one.service.metadata.key) ?? Self.assignmentTime < Self.assignmentTime
             var failure = failures[one.service.metadata.key]
@@ -179,7 +179,7 @@ extension AddressController {
             return "its loadBalancerClass is \(other): to have lbd serve it, set `kubernetes.loadBalancerClass` to "
                 + "\(other) in lbd.yaml"
         }
-        return service.ingressAddresses.allSatisfy(allocator.pools.isPoolAddress)
+        return service.ingressAddresses.allSatisfy(allocator.pools.containsAddressOrHostPart)
             ? "its loadBalancerClass is \(other): lbd takes it over if that load balancer does not serve it"
             : "its loadBalancerClass is \(other), and its address is in no pool: lbd takes it over once a pool "
                 + "contains the address"

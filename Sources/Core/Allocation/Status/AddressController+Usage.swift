@@ -27,7 +27,7 @@ extension AddressController {
             $0
         }
         problems += config.unadvertised.problems
-        if isMetalLBAnnouncing(state, nodes), let node = independentSpeakerNode(state, nodes) {
+        if isMetalLBAnnouncingOutsideGossip(state, nodes), let node = metalLBNodeOutsideGossip(state, nodes) {
             problems.append(
                 "MetalLB's speaker on node \"\(node)\" announces its IPAddressPools and is not in lbd's "
                     + "gossip group: lbd takes over when it is gone")

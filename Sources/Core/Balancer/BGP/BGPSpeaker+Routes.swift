@@ -7,12 +7,12 @@ import Wire
 /// over them (ECMP).
 extension BGPSpeaker {
     /// Has sessions with the peers whose node selectors match this node.
-    mutating func peerWithMatchingRouters(from pools: Pools, _ state: ObservedState, in turn: inout Turn) {
+    mutating func requestSessionsWithSelectedPeers(from pools: Pools, _ state: ObservedState, in turn: inout Turn) {
         guard state.lifecycle.isCurrent || inherited != nil, !state.lifecycle.isLeaving else { return }
         let node = state.cluster.nodes[state.nodeName]
         let labels = node?.labels ?? inherited?.labels ?? [:]
         let addresses = node?.internalAddresses ?? inherited?.nodeAddresses ?? []
-        let peers = pools.peers.filter { $0.nodeSelectors.selects(labels) }
+        let peers = pools.peers.filter { $0.nodeSelectors.isEmptyOrAnyMatches(labels) }
         requestSessions(withOnly: peers.map { Peering($0, node: state.nodeName, addresses: addresses) }, in: &turn)
     }
 
@@ -58,7 +58,7 @@ extension BGPSpeaker {
         else { return nil }
         let (keys, labels) = (services.map(\.key), state.cluster.nodes[name]?.labels ?? [:])
         let routes = pool.advertisements(selecting: keys, in: state.cluster).filter { [peerings] advertisement in
-            advertisement.nodeSelectors.selects(labels)
+            advertisement.nodeSelectors.isEmptyOrAnyMatches(labels)
                 && (advertisement.peers.isEmpty || peerings.contains { advertisement.appliesToPeer($0.peer) })
         }.compactMap { $0.route(for: address) }
         guard !routes.isEmpty else { return nil }
@@ -85,14 +85,14 @@ extension BGPSpeaker {
         guard allocation.bgpPool(of: address) != nil,
             let serving = TrafficNodes.forSharedAddress(of: services.map(\.nodes))
         else { return [] }
-        let found = try? electSpeakers(
+        let found = try? nodesAbleToAdvertise(
             for: address, of: services.map(\.key), among: serving, ready: services.readyLocalNodes,
             onlyPodNode: services.onlyPodNode, state, nodes, allocation)
         return found ?? []
     }
 
     /// Those of the `serving` nodes that can advertise `address` for these Services, ascending; or why there are none.
-    static func electSpeakers(
+    static func nodesAbleToAdvertise(
         for address: IPAddress, of keys: [ObjectKey], among serving: TrafficNodes, ready: TrafficNodes = .everywhere,
         onlyPodNode: String? = nil, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
     ) throws(UnservedReason) -> [String] {
@@ -102,8 +102,10 @@ extension BGPSpeaker {
         return try nodes.election.bgpSpeakers(among: serving, ready: ready, onlyPodNode: onlyPodNode) {
             [objects = state.cluster.nodes] name in
             let labels = objects[name]?.labels ?? [:]
-            let own = peers.filter { $0.nodeSelectors.selects(labels) }
-            return applying.contains { $0.nodeSelectors.selects(labels) && own.contains(where: $0.appliesToPeer) }
+            let own = peers.filter { $0.nodeSelectors.isEmptyOrAnyMatches(labels) }
+            return applying.contains {
+                $0.nodeSelectors.isEmptyOrAnyMatches(labels) && own.contains(where: $0.appliesToPeer)
+            }
         }
     }
 
@@ -113,9 +115,9 @@ extension BGPSpeaker {
     ) -> Set<String> {
         let labels = cluster.nodes[name]?.labels ?? [:]
         let applying = (allocation.bgpPool(of: address)?.advertisements(selecting: [key], in: cluster) ?? [])
-            .filter { $0.nodeSelectors.selects(labels) }
+            .filter { $0.nodeSelectors.isEmptyOrAnyMatches(labels) }
         let peers = allocation.pools.peers.filter { peer in
-            peer.nodeSelectors.selects(labels) && applying.contains { $0.appliesToPeer(peer) }
+            peer.nodeSelectors.isEmptyOrAnyMatches(labels) && applying.contains { $0.appliesToPeer(peer) }
         }
         return Set(peers.compactMap(\.resourceName))
     }
@@ -133,7 +135,7 @@ extension BGPSpeaker {
     }
 
     /// What the next daemon needs to keep the routes; nil if there are no sessions.
-    func routesForRestart(_ state: ObservedState) -> RestartHandover.Routed? {
+    func restartHandoverState(_ state: ObservedState) -> RestartHandover.Routed? {
         guard state.lifecycle.isCurrent else { return inherited }
         guard !peerings.isEmpty, let node = state.cluster.nodes[state.nodeName] else { return nil }
         return RestartHandover.Routed(
@@ -145,7 +147,7 @@ extension Pool {
     /// Its BGPAdvertisements whose serviceSelectors match one of these Services.
     fileprivate func advertisements(selecting keys: [ObjectKey], in cluster: Cluster) -> [Advertisement] {
         advertisements.filter { [services = cluster.services] advertisement in
-            keys.contains { advertisement.serviceSelectors.selects(services[$0]?.labels ?? [:]) }
+            keys.contains { advertisement.serviceSelectors.isEmptyOrAnyMatches(services[$0]?.labels ?? [:]) }
         }
     }
 }

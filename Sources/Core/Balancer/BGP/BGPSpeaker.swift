@@ -64,7 +64,7 @@ struct BGPSpeaker {
     }
 
     /// Withdraws all routes and ends the sessions.
-    mutating func closeSessions(node: String, in turn: inout Turn) {
+    mutating func requestSessionShutdown(node: String, in turn: inout Turn) {
         guard phase != .ending, phase != .ended else { return }
         phase = .ending
         if !peerings.isEmpty { turn.emit(.speak(.end(text: "lbd on \(node) has been stopped"))) }

@@ -57,7 +57,7 @@ final class ClusterSnapshot: ClusterView {
         }
     }
 
-    func addresses(of service: Service) -> [IPAddress] { parts.allocation.addresses(of: service).current }
+    func addresses(of service: Service) -> [IPAddress] { parts.allocation.addressesAssigned(to: service).current }
     func exclusiveSince(_ service: Service) -> Instant? { parts.allocation.portsExclusiveSince(for: service) }
     func isLayer2(_ address: IPAddress) -> Bool { parts.allocation.usesLayer2(address) }
     func owns(_ address: IPAddress) -> Bool { parts.layer2.isAnnouncing(address) }

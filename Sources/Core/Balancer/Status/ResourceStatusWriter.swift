@@ -96,11 +96,11 @@ struct ResourceStatusWriter {
     mutating func enqueue(service key: ObjectKey, now: Instant) {
         guard isActive else { return }
         queue.append(key)
-        scheduleSync(at: now)
+        scheduleStatusComparison(at: now)
     }
 
     /// Schedules the next comparison. Call this when the usage of the pools may have changed.
-    mutating func scheduleSync(at now: Instant) {
+    mutating func scheduleStatusComparison(at now: Instant) {
         if isActive, dueAt == nil { dueAt = now.advanced(by: Self.debounceTime) }
     }
 
@@ -112,7 +112,7 @@ struct ResourceStatusWriter {
     // MARK: What to write
 
     /// On the leader, writes a pool's status that has changed, if that is due. Returns true if the Services are next.
-    mutating func writePoolStatusIfDue(
+    mutating func writePoolOrYieldToServices(
         _ state: ObservedState, _ allocation: AddressController, through outbox: inout Outbox, in turn: inout Turn
     ) -> Bool {
         guard !state.lifecycle.isLeaving, allocation.holdsLeaderLease, allocation.poolObjectNamespace != nil else {

@@ -47,7 +47,7 @@ extension StatusLine {
         }
         if state.lifecycle.isOffline { problems.append("serving the last known state: \(state.offlineCause)") }
         if state.networks.isKnown, let problem = state.networks.problem { problems.append(problem) }
-        problems += nodes.problems(state) + layer2.problems(state, nodes)
+        problems += nodes.ownNodeProblems(state) + layer2.problems(state, nodes)
         guard state.settings.hasCluster else { return problems }
         problems += api.refusalMessages + bgp.problems + allocation.poolAndAssignmentProblems(state, nodes)
         if nodes.lacksNodeObject { problems.append("no Node is named \"\(state.nodeName)\": set `node` in lbd.yaml") }

@@ -20,7 +20,7 @@ extension StatusReporter {
         var reported: Set<ObjectKey> = []
         for entry in entries {
             guard let service = state.cluster.services[entry.service], !service.isBeingDeleted,
-                allocation.addresses(of: service).current.contains(entry.address),
+                allocation.addressesAssigned(to: service).current.contains(entry.address),
                 let reason = unservedReason(of: service, at: addressOverview(entry.address, at: turn.now), down: down),
                 reported.insert(entry.service).inserted
             else { continue }
@@ -56,7 +56,7 @@ extension StatusReporter {
             let idle = down.isEmpty ? [] : state.cluster.endpointNodes(of: key)
             return !idle.isEmpty && idle.isSubset(of: down) ? .nodesDown(idle) : error
         }
-        guard !allocation.isMetalLBAnnouncing(state, nodes) else { return nil }
+        guard !allocation.isMetalLBAnnouncingOutsideGossip(state, nodes) else { return nil }
         if case .only(let names) = own, names.isDisjoint(with: nodes.live.byName.keys) {
             return names.isDisjoint(with: down) ? .noDaemon(names) : .nodesDown(names.intersection(down))
         }
@@ -81,7 +81,7 @@ extension StatusReporter {
         }
         let services = allocation.readyServices(at: address, state)
         do throws(UnservedReason) {
-            _ = try BGPSpeaker.electSpeakers(
+            _ = try BGPSpeaker.nodesAbleToAdvertise(
                 for: address, of: services.map(\.key) + [key],
                 among: TrafficNodes.forSharedAddress(of: services.map(\.nodes)) ?? own, state, nodes, allocation)
             return nil

@@ -21,7 +21,7 @@ extension StatusReporter {
         return Overview(
             leader: allocation.leader, hostAddresses: hostAddressOverviews(at: now), services: services,
             others: allocation.ignoredServiceOverviews(waitTime: waitTime, state), pools: allocation.poolOverviews,
-            members: nodes.memberOverview(of: state.cluster), gossip: nodes.gossipOverview(at: now),
+            members: nodes.leaseMembersOverview(of: state.cluster), gossip: nodes.gossipOverview(at: now),
             problems: StatusLine.listProblems(state, api, nodes, allocation, layer2, bgp),
             isCurrent: nodes.isViewCurrent(state))
     }
@@ -38,15 +38,16 @@ extension StatusReporter {
         let outage = isUnassigned ? one.outage : unannounced ?? outageFromDefectiveOwner(of: addresses)
         return Overview.Service(
             namespace: key.namespace, name: key.name, addresses: addresses,
-            readyEndpoints: state.cluster.readyEndpointCount(of: key),
-            problem: one.problem ?? unannounced?.cause ?? announcementProblem(of: one, at: addresses) ?? one.warning,
+            readyEndpoints: state.cluster.servingEndpointCount(of: key),
+            problem: one.problem ?? unannounced?.cause ?? firstOwnerOrShareProblem(of: one, at: addresses)
+                ?? one.warning,
             links: links, outage: state.lifecycle.isCurrent && !service.isBeingDeleted ? outage : nil)
     }
 
     func addressOverview(_ address: IPAddress, loads: [MACAddress: Int] = [:], at now: Instant) -> Overview.Address {
         let since = layer2.announcementStart(of: address) ?? bgp.table.announcedSince[address]
         return Overview.Address(
-            address: address.description, owner: owner(of: address), advertisers: advertisingNodes(for: address),
+            address: address.description, owner: layer2Owner(of: address), advertisers: advertisingNodes(for: address),
             interfaces: (layer2.announcements[address]?.interfaces ?? []).compactMap(state.networks.interfaceName)
                 .sorted(), announcedSeconds: since.map { Int($0.duration(to: now).components.seconds) },
             carriers: layer2.shareNodeOverviews(of: address, loads: loads, nodes))
@@ -109,18 +110,18 @@ extension StatusReporter {
 
     /// The first problem with the announcement of one of these addresses. A lazy search would copy this whole value for
     /// each Service.
-    private func announcementProblem(of one: AssignmentStatus, at addresses: [Overview.Address]) -> String? {
+    private func firstOwnerOrShareProblem(of one: AssignmentStatus, at addresses: [Overview.Address]) -> String? {
         for address in addresses {
-            if let problem = announcementProblem(of: one, at: address) { return problem }
+            if let problem = ownerOrShareProblem(of: one, at: address) { return problem }
         }
         return nil
     }
 
     /// What is wrong with the node that announces `shown`, an address of the Service, or with its share.
-    private func announcementProblem(of one: AssignmentStatus, at shown: Overview.Address) -> String? {
+    private func ownerOrShareProblem(of one: AssignmentStatus, at shown: Overview.Address) -> String? {
         let held = one.assigned.addresses
         guard let address = held.first(where: { $0.description == shown.address }) else { return nil }
-        var problem = layer2.shareProblem(at: address)
+        var problem = layer2.shareRefusalReason(at: address)
         // A node whose kube-proxy is unhealthy is a candidate only if the others' are too, or if it has all the pods.
         if let owner = shown.owner, let defect = nodes.live.byName[owner]?.defect {
             problem = "\"\(owner)\" keeps the address, since no eligible node is better off: \(defect)"

@@ -14,7 +14,7 @@ struct StatusReporter {
     let bgp: BGPSpeaker
 
     /// The node that announces `address` in layer 2; nil if none can.
-    func owner(of address: IPAddress) -> String? { layer2.owner(of: address, state, nodes, allocation) }
+    func layer2Owner(of address: IPAddress) -> String? { layer2.owner(of: address, state, nodes, allocation) }
 
     /// The nodes that advertise `address` by BGP, ascending.
     func advertisingNodes(for address: IPAddress) -> [String] {
@@ -30,9 +30,9 @@ struct StatusReporter {
         else { return [] }
         var interfaces: [String: Set<String>] = [:]
         var peers: [String: Set<String>] = [:]
-        for address in allocation.addresses(of: service).addresses {
+        for address in allocation.addressesAssigned(to: service).addresses {
             // MetalLB's speakers write about themselves.
-            if let owner = owner(of: address), !nodes.live.isMetalLBSpeaker(owner) {
+            if let owner = layer2Owner(of: address), !nodes.live.isMetalLBSpeaker(owner) {
                 interfaces[owner, default: []].formUnion(
                     layer2.selectedInterfaceNames(for: address, of: key, on: owner, state, nodes, allocation))
             }

@@ -21,7 +21,7 @@ package struct APIClient: Sendable {
     // MARK: The watches
 
     /// Updates the server's health, the gossip Secret and the features' Leases after `cluster` has got `change`.
-    package mutating func dispatchWatchChange(_ change: Change, _ cluster: Cluster, in turn: inout Turn) {
+    package mutating func applyWatchChange(_ change: Change, _ cluster: Cluster, in turn: inout Turn) {
         switch change {
         case .upserted(.lease(let lease)): featureLeases.updateCachedLease(lease, at: lease.metadata.key, in: &turn)
         case .deleted(.lease, let key): featureLeases.updateCachedLease(nil, at: key, in: &turn)
@@ -100,8 +100,8 @@ package struct APIClient: Sendable {
         switch (sent.purpose, sent.write) {
         case (.controllerLease, _), (.nodeLease, _):
             leaseConflicts.countAndRelistAtLimit(outcome, through: &outbox, in: &turn)
-        case (.event, .event(let event)): events.retryOnceIfBusy(event, outcome, in: &turn)
-        case (.secret, _): gossipSecret.endWriteAndRetryIfMissing(outcome, at: turn.now)
+        case (.event, .event(let event)): events.requeueOnceIfServerBusy(event, outcome, in: &turn)
+        case (.secret, _): gossipSecret.endWriteAndScheduleRetry(outcome, at: turn.now)
         default: break
         }
         return sent
@@ -118,7 +118,9 @@ package struct APIClient: Sendable {
     }
 
     /// Sends the Kubernetes Events that may leave now.
-    package mutating func sendQueuedEvents(in turn: inout Turn) { events.sendDueEvents(through: &outbox, in: &turn) }
+    package mutating func sendQueuedEvents(in turn: inout Turn) {
+        events.enqueueAndSendDueEvents(through: &outbox, in: &turn)
+    }
 
     // MARK: Reporting
 

@@ -29,7 +29,7 @@ struct KubernetesEventQueue {
     }
 
     /// Queues the Events of this turn, and sends as many as the rate limit allows.
-    mutating func sendDueEvents(through outbox: inout Outbox, in turn: inout Turn) {
+    mutating func enqueueAndSendDueEvents(through outbox: inout Outbox, in turn: inout Turn) {
         for var event in turn.drainKubernetesEvents() {
             event.message = printable(event.message, limit: Self.messageLimitBytes)
             appendUnlessFull(QueuedEvent(event: event, isRetry: false))
@@ -56,14 +56,14 @@ struct KubernetesEventQueue {
         pausedUntil.map { now < $0 } ?? false
     }
 
-    mutating func retryOnceIfBusy(_ event: EventRecord, _ outcome: Outcome, in turn: inout Turn) {
+    mutating func requeueOnceIfServerBusy(_ event: EventRecord, _ outcome: Outcome, in turn: inout Turn) {
         let wasRepeated = retried.remove(event) != nil
         guard case .busy(let after) = outcome, !wasRepeated else { return }
         pausedUntil = turn.now.advanced(by: after ?? .seconds(1))
         appendUnlessFull(QueuedEvent(event: event, isRetry: true))
     }
 
-    /// When to call `sendDueEvents` next.
+    /// When to call `enqueueAndSendDueEvents` next.
     var nextDeadline: Instant? {
         guard head < waiting.count else { return nil }
         let payable = paidUntil?.advanced(by: Self.interval)

@@ -116,7 +116,9 @@ struct AddressConflicts {
 
     /// Announces `address` once more on these `interfaces`. Returns false instead if that was done just now, in vain.
     @discardableResult
-    mutating func defend(_ address: IPAddress, on interfaces: [UInt32], in turn: inout Turn) -> Bool {
+    mutating func defendUnlessRecentlyDefended(_ address: IPAddress, on interfaces: [UInt32], in turn: inout Turn)
+        -> Bool
+    {
         let old = activeConflict(on: address)
         if let last = old?.defendedAt, last.duration(to: turn.now) < Self.defendInterval { return false }
         states[address] = .contested(
@@ -159,7 +161,7 @@ struct AddressConflicts {
                 turn.markAddressToReconcile(address)
             case .withdrawn:
                 states[address] = .withdrawn(probeAt: turn.now.advanced(by: Self.withdrawnPause))
-                if let probe = networks.scopedToInterface(address) { turn.emit(.network(.probe(probe))) }
+                if let probe = networks.scopedToInterfaceInSubnet(address) { turn.emit(.network(.probe(probe))) }
             default: forget(address)
             }
         }

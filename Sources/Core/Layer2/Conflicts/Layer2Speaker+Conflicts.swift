@@ -27,7 +27,8 @@ extension Layer2Speaker {
             guard case .seen(let probe, by: let host) = report, case let address = probe.address else { return true }
             return isAnnouncing(address)
                 || allocation.isLeader && !state.hostAddresses.includes(address) && !allocation.isAssigned(address)
-                || conflicts.nodeMACAddresses.nodeAddress(of: host) == nil && allocation.holdsDHCPLease(of: address)
+                || conflicts.nodeMACAddresses.nodeAddress(of: host) == nil
+                    && allocation.hasCurrentOrReplacedDHCPLease(for: address)
         }
     }
 
@@ -40,12 +41,12 @@ extension Layer2Speaker {
 
     /// Whether this node may take one of `hostAddresses`: another node had it until now, or a probe has shown that no
     /// other host uses it. Otherwise the first candidate probes it.
-    mutating func probeHostAddressUnlessFree(
+    mutating func isHostAddressFreeElseProbe(
         _ address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: ClusterMembership,
         in turn: inout Turn
     ) -> Bool {
         guard state.settings.probes, ownership.records[address]?.owner ?? OwnerRecord.noOwner == OwnerRecord.noOwner,
-            !conflicts.isFree(address, at: turn.now), let probe = state.networks.scopedToInterface(address)
+            !conflicts.isFree(address, at: turn.now), let probe = state.networks.scopedToInterfaceInSubnet(address)
         else { return true }
         let mayTake = ownership.sync.hostAddressHold.isOver && !nodes.isolation.isTakeoverBlocked
         if mayTake, candidates.rankedNodes(for: address).first == nodeName {
@@ -131,7 +132,7 @@ extension Layer2Speaker {
         in turn: inout Turn
     ) -> [AddressConflict] {
         guard case .answered(let probe, by: let host) = report, state.settings.probes,
-            allocation.holdsDHCPLease(of: probe.address)
+            allocation.hasCurrentOrReplacedDHCPLease(for: probe.address)
         else { return [] }
         return probeWhetherHostIsNode(
             .init(address: probe.address, macAddress: host, isForLease: true), state, nodes, in: &turn)
@@ -145,7 +146,7 @@ extension Layer2Speaker {
             + nodes.lastPeerAttributes.values
         let listed = state.cluster.nodes.filter { $0.key != nodeName }.values.flatMap(\.internalAddresses)
         return Set(attributes.flatMap(\.prefixes).map(\.address) + listed).sorted().compactMap(
-            state.networks.scopedToInterface)
+            state.networks.scopedToInterfaceInSubnet)
     }
 
     /// Stores the vendor of a MAC address, for messages.
@@ -175,7 +176,8 @@ extension Layer2Speaker {
             reportConflict(text, at: address, of: announcement.services, state.cluster, in: &turn)
         }
         // A share has its own defence, as long as it lasts.
-        guard !isShared(address), !conflicts.defend(address, on: announcement.interfaces, in: &turn),
+        guard !isShared(address),
+            !conflicts.defendUnlessRecentlyDefended(address, on: announcement.interfaces, in: &turn),
             state.settings.withdraws, candidates(for: address, state, nodes, allocation)?.usesOwnerRecords == true
         else { return }
         let text = "no node announces \(subject) until another host, \(other), releases it"

@@ -16,8 +16,8 @@ extension Layer2Speaker {
         }
         // If several daemons become unreachable at once on hosts that are up, this node's firewall is the likely cause.
         let isAwaited = nodes.reachablePeerCount > 1
-        for (name, address) in first.sorted(by: { $0.key < $1.key }) where OwnerRecord.isNodeName(name) {
-            guard let probe = state.networks.scopedToInterface(address) else { continue }
+        for (name, address) in first.sorted(by: { $0.key < $1.key }) where OwnerRecord.namesRealNode(name) {
+            guard let probe = state.networks.scopedToInterfaceInSubnet(address) else { continue }
             let isOnInterface = state.settings.bearsAddresses || state.hostAddresses.includes(address)
             ownerProbes.startProbingUnreachableOwner(
                 name, probe, isAwaited: isAwaited, isOnInterface: isOnInterface, at: now)
@@ -25,7 +25,7 @@ extension Layer2Speaker {
     }
 
     /// Another node is reachable again, so the gossip will tell what has become of those owners.
-    package mutating func windDownOwnerProbes(_ nodes: ClusterMembership, at now: Instant) {
+    package mutating func phaseOutUnreachableOwnerProbes(_ nodes: ClusterMembership, at now: Instant) {
         ownerProbes.phaseOutUnreachableOwners(hosts: nodes.hosts.states, at: now)
     }
 
@@ -35,7 +35,7 @@ extension Layer2Speaker {
         _ node: IPAddress, announcing address: IPAddress, hasMetalLBSpeakers: @autoclosure () -> Bool,
         _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) {
-        guard let probe = state.networks.scopedToInterface(address),
+        guard let probe = state.networks.scopedToInterfaceInSubnet(address),
             let name = nodes.attributesOfAllKnownNodes(state).merging(
                 nodes.lastPeerAttributes, uniquingKeysWith: { $1 }
             ).first(where: { $0.value.prefixes.contains { $0.address == node } })?.key
@@ -43,7 +43,7 @@ extension Layer2Speaker {
         // A MetalLB speaker announces for a moment after it has left the group, and after its pod is gone.
         let isEndingSpeaker = !nodes.isKnownToGossip(name) && (nodes.hasLeftGroup(name) || hasMetalLBSpeakers())
         ownerProbes.startProbingConflictingNode(
-            name, probe, mayRelease: nodes.isReadyToAnnounce(name) || isEndingSpeaker,
+            name, probe, mayRelease: nodes.isNodeReadyToAnnounce(name) || isEndingSpeaker,
             deadFor: nodes.timeSinceDeath(of: name, at: now),
             isOnInterface: state.settings.bearsAddresses || state.hostAddresses.includes(address), at: now)
     }
@@ -70,7 +70,7 @@ extension Layer2Speaker {
 
     /// Whether an unreachable owner's host is up, and the first probe of its address has not ended yet.
     package func isAwaitingOwnerProbe(_ nodes: ClusterMembership) -> Bool {
-        ownerProbes.isAwaitingFirstResult(among: nodes.hosts.states)
+        ownerProbes.isAnyUpHostAwaitingFirstResult(among: nodes.hosts.states)
     }
 
     /// Records the result of a probe. Returns the nodes that still reply, if that has changed.
@@ -89,6 +89,6 @@ extension Layer2Speaker {
         guard ownerProbes.hasConflictingAnnouncer(at: probe), isAnnouncing(probe.address),
             !yieldsToConflictingNode(probe.address, state, nodes, allocation, at: turn.now)
         else { return }
-        conflicts.defend(probe.address, on: [probe.interfaceIndex], in: &turn)
+        conflicts.defendUnlessRecentlyDefended(probe.address, on: [probe.interfaceIndex], in: &turn)
     }
 }

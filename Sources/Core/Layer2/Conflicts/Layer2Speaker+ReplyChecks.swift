@@ -15,7 +15,7 @@ extension Layer2Speaker {
         guard state.lifecycle.isCurrent, !state.lifecycle.isLeaving, nodes.hasRecordPeers else { return }
         ownership.replyCheck.scheduleFirstProbe(at: turn.now, using: &turn.rng)
         guard let due = ownership.replyCheck.dueAt, due <= turn.now else { return }
-        ownership.replyCheckResults.removeResults(where: { announcer.current[$0] == nil }, at: turn.now)
+        ownership.replyCheckResults.removeResultsAndOldHoldOffs(where: { announcer.current[$0] == nil }, at: turn.now)
         // A node that may be isolated gets no replies, which is not the others' fault.
         let target =
             !ownership.isResyncing && !nodes.isolation.shouldBlockTakeover
@@ -53,7 +53,7 @@ extension Layer2Speaker {
         guard let owner = recordedOwner(of: address), owner != nodeName, owner != OwnerRecord.noOwner,
             nodes.live.exchangesOwnerRecords(owner), !nodes.live.stalled.contains(owner), !isAnnouncing(address),
             allocation.usesLayer2(address) && allocation.isAssigned(address) || state.hostAddresses.includes(address),
-            let scoped = state.networks.scopedToInterface(address)
+            let scoped = state.networks.scopedToInterfaceInSubnet(address)
         else { return nil }
         return ReplyCheck.Target(scopedAddress: scoped, owner: owner)
     }

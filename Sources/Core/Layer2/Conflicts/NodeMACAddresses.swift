@@ -53,7 +53,7 @@ package struct NodeMACAddresses: Sendable {
         if !suspects.contains(suspect), suspects.count < Self.limit { suspects.append(suspect) }
         guard openRequests.isEmpty else { return ([], []) }
         openRequests = Set(requests)
-        return (openRequests.sorted(), drainIdentifiedSuspects())
+        return (openRequests.sorted(), drainSuspectsIfProbesEnded())
     }
 
     /// Handles a reply, or the end of a request. Returns the results for all suspects once every request has ended.
@@ -64,11 +64,11 @@ package struct NodeMACAddresses: Sendable {
             return []
         case .ended(let request, answers: _), .failed(let request):
             guard openRequests.remove(request) != nil else { return [] }
-            return drainIdentifiedSuspects()
+            return drainSuspectsIfProbesEnded()
         }
     }
 
-    private mutating func drainIdentifiedSuspects() -> [Identification] {
+    private mutating func drainSuspectsIfProbesEnded() -> [Identification] {
         guard openRequests.isEmpty else { return [] }
         defer { suspects = [] }
         return suspects.map { Identification(suspect: $0, node: nodes[$0.macAddress]?.address) }

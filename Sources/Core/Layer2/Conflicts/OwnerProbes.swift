@@ -31,7 +31,7 @@ struct OwnerProbes {
         /// Whether the first result is worth waiting for, as long as the node's host is up.
         var isAwaited = false
 
-        func isAwaitingFirstResult(among hosts: [String: HostState]) -> Bool {
+        func isHostUpAndAwaitingFirstResult(among hosts: [String: HostState]) -> Bool {
             isAwaited && hosts[name]?.reachability == .reachable
         }
     }
@@ -83,7 +83,7 @@ struct OwnerProbes {
     /// Ends the probes of unreachable owners, since a peer is reachable again and reports on them. One that shows signs
     /// of life gets time for its next heartbeat, or it would count as dead. Conflicting announcers remain.
     mutating func phaseOutUnreachableOwners(hosts: [String: HostState], at now: Instant) {
-        targets.removeAll { !$0.isConflicting && !$0.isReplying && !$0.isAwaitingFirstResult(among: hosts) }
+        targets.removeAll { !$0.isConflicting && !$0.isReplying && !$0.isHostUpAndAwaitingFirstResult(among: hosts) }
         guard forgetAt == nil, targets.contains(where: { !$0.isConflicting }) else { return }
         forgetAt = now.advanced(by: HostMonitor.heartbeatTime)
     }
@@ -142,8 +142,8 @@ struct OwnerProbes {
     var replyingNodes: Set<String> { Set(targets.filter(\.isReplying).map(\.name)) }
 
     /// Whether an unreachable owner's host is up, and its first probe may still get a reply.
-    func isAwaitingFirstResult(among hosts: [String: HostState]) -> Bool {
-        targets.contains { $0.isAwaitingFirstResult(among: hosts) && hosts[$0.name]?.daemon != .alive }
+    func isAnyUpHostAwaitingFirstResult(among hosts: [String: HostState]) -> Bool {
+        targets.contains { $0.isHostUpAndAwaitingFirstResult(among: hosts) && hosts[$0.name]?.daemon != .alive }
     }
 
     var isEmpty: Bool { targets.isEmpty }

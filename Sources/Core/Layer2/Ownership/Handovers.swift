@@ -84,7 +84,9 @@ struct Handovers {
 
     /// Requests the connections of `address` once this node has been its better owner for `podStableTime`. Returns when
     /// to call this again.
-    mutating func scheduleOptionalFetch(for address: IPAddress, from source: String, at now: Instant) -> Instant {
+    mutating func enqueueOptionalFetchOnceStable(for address: IPAddress, from source: String, at now: Instant)
+        -> Instant
+    {
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
             enqueueOptionalFetch(for: address, from: source)

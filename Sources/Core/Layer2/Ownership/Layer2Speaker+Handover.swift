@@ -26,12 +26,12 @@ extension Layer2Speaker {
         -> Ownership.ConnectionSource?
     {
         guard ownership.handovers.isSupported, let owner = recordedOwner(of: address), owner != nodeName,
-            OwnerRecord.isNodeName(owner),
+            OwnerRecord.namesRealNode(owner),
             // Their clients are spread over several nodes.
             !isShared(address), allocation.bgpPool(of: address) == nil
         else { return nil }
         if nodes.canHandOverConnections(owner) { return .reachable(owner) }
-        let isWell = nodes.isReadyToAnnounce(owner) && nodes.live.byName[owner]?.hasNoNetwork == false
+        let isWell = nodes.isNodeReadyToAnnounce(owner) && nodes.live.byName[owner]?.hasNoNetwork == false
         return isWell || nodes.hasLeftGroup(owner) ? nil : .unreachable(owner)
     }
 
@@ -109,14 +109,14 @@ extension Layer2Speaker {
         in turn: inout Turn
     ) {
         guard !nodes.hosts.stalledOwners.isEmpty || !announcer.proxies.isEmpty else { return }
-        let new = candidates.flatMap { proxyForStalledOwner(of: address, among: $0, state, nodes) }
+        let new = candidates.flatMap { ownProxyARPForStalledOwner(of: address, among: $0, state, nodes) }
         guard new != announcer.proxies[address] else { return }
         announcer.proxies[address] = new
         turn.emit(.network(.proxy(address, new)))
     }
 
     /// The first node by name in the address's network does it.
-    private func proxyForStalledOwner(
+    private func ownProxyARPForStalledOwner(
         of address: IPAddress, among candidates: Candidates, _ state: ObservedState, _ nodes: ClusterMembership
     ) -> Proxy? {
         guard let owner = ownership.records[address]?.owner, candidates.contains(owner),
@@ -124,7 +124,7 @@ extension Layer2Speaker {
             let macAddress = nodes.hosts.stalledOwners[owner]?[index],
             !nodes.live.byName.contains(where: { name, attributes in
                 name < nodeName && name != owner && nodes.hosts.states[name]?.daemon == .alive
-                    && attributes.hasSubnet(containing: address)
+                    && attributes.mayHaveSubnet(containing: address)
             })
         else { return nil }
         let others = Array(nodes.live.byName.values) + nodes.lastPeerAttributes.values

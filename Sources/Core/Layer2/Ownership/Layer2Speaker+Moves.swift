@@ -36,7 +36,7 @@ extension Layer2Speaker {
             // An owner whose replies reach nobody gives its address up, and another one takes it at once.
             if to == nil { addresses.removeAll { allocation.isAssigned($0) } }
             guard let first = addresses.first else { continue }
-            let from = OwnerRecord.isNodeName(route.from) ? route.from : nil
+            let from = OwnerRecord.namesRealNode(route.from) ? route.from : nil
             var reason: Move.Reason? =
                 to == nil
                 ? .unneeded : from.map { failoverReason(of: first, from: $0, state, nodes, allocation) } ?? .new
@@ -44,7 +44,7 @@ extension Layer2Speaker {
             var move = Move(
                 addresses: addresses, services: Set(addresses.flatMap(allocation.assignees)).sorted(), from: from,
                 to: to, reason: reason ?? .order, at: now,
-                silence: reason == .silent ? from.flatMap { nodes.timeSinceLastHeartbeat(of: $0, at: now) } : nil)
+                silence: reason == .silent ? from.flatMap { nodes.heartbeatSilence(ofFailedOwner: $0, at: now) } : nil)
             move.isHostReachable = from.flatMap { nodes.hosts.states[$0] }?.reachability == .reachable
             ownership.moves.enqueue(move, hasReason: reason != nil, at: now)
         }
@@ -69,6 +69,6 @@ extension Layer2Speaker {
         if state.hostAddresses.includes(address) { return .check }
         if attributes.defect != nil { return .defect }
         if attributes.kubeProxy == .silent { return .kubeProxy }
-        return attributes.hasSubnet(containing: address) ? .endpoint : .network
+        return attributes.mayHaveSubnet(containing: address) ? .endpoint : .network
     }
 }

@@ -28,7 +28,7 @@ extension Layer2Speaker {
     // MARK: Receiving
 
     /// The records in the gossip state of another member; nil if they are the same as this node's.
-    package func newRecords(inGossipState state: [UInt8]) -> ReceivedOwnerRecords? {
+    package func peerRecordsIfDifferent(inGossipState state: [UInt8]) -> ReceivedOwnerRecords? {
         ownership.exchange.recordBytesIfDifferent(inGossipState: state).flatMap { ReceivedOwnerRecords($0, from: nil) }
     }
 
@@ -39,7 +39,7 @@ extension Layer2Speaker {
     ) {
         ownership.records.evictUnusedIfFull { allocation.isAssigned($0) || state.hostAddresses.includes($0) }
         for (address, record) in claimsToReject(among: records.entries, state, nodes, allocation) {
-            guard ownership.rejectClaim(record, to: address, now: turn.now) else { continue }
+            guard ownership.overrideClaimOnce(record, to: address, now: turn.now) else { continue }
             turn.log(
                 .notice, .addressTaken,
                 "keeping \(address): node \"\(record.owner)\" has claimed it while it was cut off from this one",
@@ -63,7 +63,7 @@ extension Layer2Speaker {
             return []
         }
         return entries.filter { address, record in
-            nodes.hosts.rejectsClaims(of: record.owner) && ownership.wouldLose(address, to: record)
+            nodes.hosts.shouldRejectOwnershipClaims(of: record.owner) && ownership.wouldLose(address, to: record)
                 && isAnnouncing(address)
                 && candidates(for: address, state, nodes, allocation)?.contains(nodeName) == true
         }
@@ -76,7 +76,7 @@ extension Layer2Speaker {
         if nodes.hosts.states[name]?.reachability == .unreachable {
             ownership.concedeOverdueRejectedClaims(to: name, in: &turn)
         }
-        ownership.exchange.requestRecords(from: name, requestID: ownership.sync.requestID, in: &turn)
+        ownership.exchange.requestRecordsUnlessInCooldown(from: name, requestID: ownership.sync.requestID, in: &turn)
     }
 
     /// The node `name` has replied. It is not asked again at once, unless its records turn out to be news.
@@ -92,7 +92,7 @@ extension Layer2Speaker {
     }
 
     /// The API server has delivered something new, so this node's view counts against new owners again.
-    package mutating func markDisputedAddressesForReconcile(in turn: inout Turn) {
+    package mutating func confirmOwnersAndMarkDisputed(in turn: inout Turn) {
         turn.markAddressesToReconcile(Array(ownership.unconfirmed.confirmAllAndDrainDisputed()))
     }
 
@@ -107,7 +107,7 @@ extension Layer2Speaker {
     }
 
     /// Repeats the notices of released addresses, and continues long replies.
-    package mutating func sendDueNoticesAndSyncReplies(in turn: inout Turn) {
+    package mutating func sendDueReleasesAndSyncReplies(in turn: inout Turn) {
         ownership.exchange.sendDueReleaseNotices(in: &turn)
         ownership.exchange.sendDueSyncReplies(in: &turn)
     }
@@ -120,13 +120,13 @@ extension Layer2Speaker {
     // MARK: The start
 
     /// Asks for the owner records. Until they come, this node takes no Service's address that it did not have.
-    package mutating func beginStartupHold(at now: Instant) { ownership.startHoldAndFailbackTimer(at: now) }
+    package mutating func beginServiceAddressHold(at now: Instant) { ownership.startHoldAndFailbackTimer(at: now) }
 
     /// The same for `hostAddresses`.
     package mutating func beginHostAddressHold(at now: Instant) { ownership.sync.beginHostAddressStartupHold(at: now) }
 
     /// Lets this node take the addresses of Services once it knows their owners, or that it is alone.
-    package mutating func endStartupHoldIfReady(_ live: LiveNodes, in turn: inout Turn) {
+    package mutating func endServiceAddressHoldIfReady(_ live: LiveNodes, in turn: inout Turn) {
         let isAlone = !live.hasLiveLbdNodes(besides: nodeName)
         if ownership.sync.endServiceHoldIfReady(
             isAlone: isAlone, hasUnjoinedDaemons: live.hasUnjoinedDaemons, at: turn.now)
@@ -148,10 +148,10 @@ extension Layer2Speaker {
     ) {
         // A node that was cut off may have announced this node's addresses on its side.
         if live.hasNewNodes(since: before) { announceAllAgain(in: &turn) }
-        if live.hasRecordPeers(besides: nodeName), !before.hasRecordPeers(besides: nodeName) {
+        if live.hasOwnerRecordPeers(besides: nodeName), !before.hasOwnerRecordPeers(besides: nodeName) {
             ownership.sync.expediteRequestForNewPeers(at: turn.now)
         }
-        endStartupHoldIfReady(live, in: &turn)
+        endServiceAddressHoldIfReady(live, in: &turn)
     }
 
     // MARK: A resync
@@ -181,7 +181,7 @@ extension Layer2Speaker {
 
     /// Gives the other side of a partition the time to reject this node's claims and send its own. Otherwise clients
     /// would be led here for a moment, and their connections reset.
-    package mutating func extendResyncAfterPartition(at now: Instant) {
+    package mutating func deferResyncEndAfterPartition(at now: Instant) {
         ownership.sync.quietUntil = now.advanced(by: HostMonitor.heartbeatTime)
     }
 
@@ -195,7 +195,7 @@ extension Layer2Speaker {
     }
 
     /// Prolongs a resync that is overdue, if a reply may still come. Returns true if it has to end instead.
-    package mutating func extendResyncOrReportTimeout(
+    package mutating func extendResyncElseShouldEnd(
         _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) -> Bool {
         guard let until = ownership.sync.resyncDeadline, until <= now else { return false }

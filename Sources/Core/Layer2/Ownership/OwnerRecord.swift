@@ -14,7 +14,7 @@ struct OwnerRecord: Hashable {
     static let conflicted = "?"
 
     /// Whether `owner` is a node's name, and neither of the two above.
-    static func isNodeName(_ owner: String) -> Bool { owner != noOwner && owner != conflicted }
+    static func namesRealNode(_ owner: String) -> Bool { owner != noOwner && owner != conflicted }
 
     /// How often the address has changed hands.
     var epoch: UInt64

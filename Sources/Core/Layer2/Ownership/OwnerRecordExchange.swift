@@ -93,7 +93,7 @@ struct OwnerRecordExchange {
 
     /// Requests the owner records of the node `name`, which has different ones, unless its last reply was recent and
     /// held nothing new. If it did not reply, the request may have been lost.
-    func requestRecords(from name: String, requestID: UInt32, in turn: inout Turn) {
+    func requestRecordsUnlessInCooldown(from name: String, requestID: UInt32, in turn: inout Turn) {
         if let last = lastReplyWithoutNews[name], last.duration(to: turn.now) < Self.requestCooldown { return }
         sendMessage(.syncRequest(id: requestID), to: .member(name), in: &turn)
     }

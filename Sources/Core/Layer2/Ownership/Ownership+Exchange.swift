@@ -17,7 +17,7 @@ extension Ownership {
         let own: OwnerRecords.Entries = entries.compactMap { address, _ in
             records[address].flatMap { $0.owner == nodeName && isAnnouncing(address) ? (address, $0) : nil }
         }
-        let (changed, outdated) = mergeRecords(entries, at: turn.now)
+        let (changed, outdated) = mergePeerRecords(entries, at: turn.now)
         turn.markAddressesToReconcile(changed)
         let lost = own.filter { records[$0.address] != $0.record }
         for case (let owner?, let group) in Dictionary(grouping: lost, by: { records[$0.address]?.owner }) {

@@ -115,7 +115,7 @@ struct Ownership {
 
     /// Merges the owner records that another daemon has sent. Returns the addresses whose record has changed, and the
     /// later records that the other daemon lacks.
-    mutating func mergeRecords(
+    mutating func mergePeerRecords(
         _ entries: OwnerRecords.Entries, at now: Instant
     ) -> (changed: [IPAddress], outdated: OwnerRecords.Entries) {
         var changed: [IPAddress] = []
@@ -128,7 +128,7 @@ struct Ownership {
                 handovers.forgetHandover(of: entry.address)
                 // The records that a new daemon first learns are not changes.
                 if before != nil || sync.serviceHold.isOver {
-                    if !mutations.contains(.trustsOwnView) { unconfirmed.insert(entry.address) }
+                    if !mutations.contains(.trustsOwnView) { unconfirmed.insertAddress(entry.address) }
                     recordOwnerChange(of: entry.address, from: before, to: entry.record.owner)
                 }
                 let isFree = entry.record.owner == OwnerRecord.noOwner
@@ -147,7 +147,7 @@ struct Ownership {
     }
 
     /// Overrides another node's claim to an address of this one with a higher epoch. Returns whether it did.
-    mutating func rejectClaim(_ record: OwnerRecord, to address: IPAddress, now: Instant) -> Bool {
+    mutating func overrideClaimOnce(_ record: OwnerRecord, to address: IPAddress, now: Instant) -> Bool {
         guard wouldLose(address, to: record), rejectedClaims.insertIfNew(address, claimedBy: record.owner, at: now)
         else { return false }
         _ = records.merge(record, for: address)
@@ -178,7 +178,7 @@ struct Ownership {
     // MARK: Decisions
 
     /// The node that announces `address`, as far as is known; nil if there is none.
-    func owner(of address: IPAddress, among candidates: Candidates) -> String? {
+    func recordedOrExpectedOwner(of address: IPAddress, among candidates: Candidates) -> String? {
         guard let record = authoritativeRecord(of: address, among: candidates) else {
             return candidates.rankedNodes(for: address).first
         }
@@ -198,7 +198,7 @@ struct Ownership {
         let (candidates, isAnnouncing) = (input.candidates, input.isAnnouncing)
         dueAt[address] = nil
         guard let holdEnd = input.startupHoldEndedAt else { return isAnnouncing && !isOwnedByOther(address) }
-        if candidates.isOwnerAssumedEligible { unconfirmed.markForReevaluation(address) }
+        if candidates.isOwnerAssumedEligible { unconfirmed.reevaluateOnceConfirmed(address) }
         if handovers.popFetchedFlag(for: address), candidates.contains(nodeName), !isResyncing, !input.isHeldBack {
             takeOwnership(of: address, at: now)
             return true
@@ -238,7 +238,7 @@ struct Ownership {
             handovers.enqueueOptionalFetch(for: address, from: source)
         }
         // Without the pods, the order does not depend on the view.
-        let isInformed = candidates.pods == .everywhere || input.isFresh && !unconfirmed.contains(address)
+        let isInformed = candidates.pods == .everywhere || input.isFresh && !unconfirmed.containsAddress(address)
         if mayTake, isInformed, !candidates.isOwnerAssumedEligible, !candidates.isStalled(owner) {
             if isFailbackDueElseSchedule(address, given: input, at: now) {
                 guard !startOrAwaitHandover(of: address, given: input, at: now) else { return false }
@@ -249,11 +249,11 @@ struct Ownership {
                 candidates.shouldFollowPod(to: nodeName, address: address, from: owner)
             {
                 scheduleReevaluation(
-                    of: address, at: handovers.scheduleOptionalFetch(for: address, from: source, at: now))
+                    of: address, at: handovers.enqueueOptionalFetchOnceStable(for: address, from: source, at: now))
                 return false
             }
         }
-        if !isInformed, failsBack || !candidates.pods.includes(owner) { unconfirmed.markForReevaluation(address) }
+        if !isInformed, failsBack || !candidates.pods.includes(owner) { unconfirmed.reevaluateOnceConfirmed(address) }
         handovers.forgetHandover(of: address)
         return false
     }
@@ -344,7 +344,7 @@ struct Ownership {
     mutating func reclaimAfterConflict(_ address: IPAddress) { setOwnerAndQueueClaim(of: address) }
 
     /// Clears the timers of `address`, which no node is to announce. Also releases it if no Service has it any more.
-    mutating func forgetAddress(_ address: IPAddress, releasingOwnership isFree: Bool) {
+    mutating func clearTimers(_ address: IPAddress, releasingOwnership isFree: Bool) {
         dueAt[address] = nil
         vacantSince[address] = nil
         keptUntil[address] = nil

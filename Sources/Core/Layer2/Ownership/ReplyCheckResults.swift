@@ -87,7 +87,7 @@ struct ReplyCheckResults {
     }
 
     /// Removes the results for addresses that are no longer this node's, and old hold-offs.
-    mutating func removeResults(where isOver: (IPAddress) -> Bool, at now: Instant) {
+    mutating func removeResultsAndOldHoldOffs(where isOver: (IPAddress) -> Bool, at now: Instant) {
         updatedAt = now
         results = results.filter { !isOver($0.key) }
         givenUp = givenUp.filter { $0.value.until.duration(to: now) <= Self.longestHoldOff }

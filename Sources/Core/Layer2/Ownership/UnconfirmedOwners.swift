@@ -7,12 +7,12 @@ struct UnconfirmedOwners {
     /// Those of them that this node would take, going by its view.
     private(set) var disputed: Set<IPAddress> = []
 
-    func contains(_ address: IPAddress) -> Bool { addresses.contains(address) }
+    func containsAddress(_ address: IPAddress) -> Bool { addresses.contains(address) }
 
-    mutating func insert(_ address: IPAddress) { addresses.insert(address) }
+    mutating func insertAddress(_ address: IPAddress) { addresses.insert(address) }
 
     /// Has `address` re-evaluated when the view is confirmed.
-    mutating func markForReevaluation(_ address: IPAddress) { disputed.insert(address) }
+    mutating func reevaluateOnceConfirmed(_ address: IPAddress) { disputed.insert(address) }
 
     /// Clears all entries after a new event from the API server. Returns the addresses to re-evaluate.
     mutating func confirmAllAndDrainDisputed() -> Set<IPAddress> {

@@ -10,7 +10,9 @@ extension Layer2Speaker {
     package func isShared(_ address: IPAddress) -> Bool { announcer.shares.current[address] != nil }
 
     /// Why they are not, although a Service asks for that.
-    package func shareProblem(at address: IPAddress) -> String? { announcer.shares.refusals[address]?.description }
+    package func shareRefusalReason(at address: IPAddress) -> String? {
+        announcer.shares.refusals[address]?.description
+    }
 
     /// Stores the `lbd.io/share` annotation of the Service `key`; nil for none. Returns whether it has changed.
     package mutating func updateShareAnnotation(_ value: String?, of key: ObjectKey) -> Bool {
@@ -56,7 +58,7 @@ extension Layer2Speaker {
         guard !state.hostAddresses.includes(address),
             nodesAllowedToAnnounce(reservedAddress: address, nodes, allocation) == .everywhere
         else { throw .onInterface }
-        let place = state.networks.scopedToInterface(address)
+        let place = state.networks.scopedToInterfaceInSubnet(address)
         guard let candidates = candidates(for: address, state, nodes, allocation),
             interfacesToAnnounceOn(for: address, of: keys, state, nodes, allocation).allSatisfy({
                 $0 == place?.interfaceIndex
@@ -75,7 +77,7 @@ extension Layer2Speaker {
     }
 
     /// Updates whether this node can take a part of a share. Returns whether its attributes change.
-    package mutating func updateShareOffer(_ state: ObservedState, _ allocation: AddressController) -> Bool {
+    package mutating func updateOwnShareOffer(_ state: ObservedState, _ allocation: AddressController) -> Bool {
         let offer = announcer.shares.isEmpty ? nil : makeShareOffer(state, allocation)
         defer { announcer.shares.offer = offer }
         return offer != announcer.shares.offer

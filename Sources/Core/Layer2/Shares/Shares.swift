@@ -49,7 +49,7 @@ struct Shares {
         of place: ScopedAddress, among candidates: Candidates, _ live: LiveNodes, knowsPods: Bool
     ) throws(ShareRefusal) -> Share {
         let address = place.address
-        let neighbours = live.byName.filter { $0.value.hasSubnet(containing: address) }.sorted { $0.key < $1.key }
+        let neighbours = live.byName.filter { $0.value.mayHaveSubnet(containing: address) }.sorted { $0.key < $1.key }
         for (name, attributes) in neighbours {
             if live.isMetalLBSpeaker(name) { throw .speaker(on: name) }
             // A daemon that serves from its saved state has not seen the annotation.

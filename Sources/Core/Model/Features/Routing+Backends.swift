@@ -5,7 +5,7 @@ extension Routing {
     package enum BackendFault { case noService, noPort, noPods }
 
     /// What is wrong with `backend`, as far as the objects show.
-    package func fault(of backend: WebRoute.Backend) -> BackendFault? {
+    package func backendFault(of backend: WebRoute.Backend) -> BackendFault? {
         guard let service = services[backend.service] else { return .noService }
         let isServing = slices.endpoints(of: backend.service).contains(where: \.isServing)
         // The type ExternalName leads out of the cluster.

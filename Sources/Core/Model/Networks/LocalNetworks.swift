@@ -64,7 +64,7 @@ package struct LocalNetworks: Hashable, Sendable {
                 isWireless: link.isWireless, hardwareAddress: link.interface.macAddress,
                 prefixes: link.interface.addresses,
                 secondaries: Set(link.interface.states.filter(\.value.isSecondary).keys),
-                globalPrefixes: GlobalPrefix.all(of: link.interface))
+                globalPrefixes: GlobalPrefix.globalPrefixes(of: link.interface))
         }.sorted { $0.index < $1.index }
         for link in links where !link.isUsable && !link.interface.isLoopback {
             let prefixes = link.interface.addresses.filter { $0.address.family == .ipv4 }
@@ -124,7 +124,7 @@ package struct LocalNetworks: Hashable, Sendable {
     }
 
     /// `address` scoped to the interface in its subnet; nil if there is none.
-    package func scopedToInterface(_ address: IPAddress) -> ScopedAddress? {
+    package func scopedToInterfaceInSubnet(_ address: IPAddress) -> ScopedAddress? {
         interfaceInSubnet(of: address).map { ScopedAddress(address, on: $0) }
     }
 

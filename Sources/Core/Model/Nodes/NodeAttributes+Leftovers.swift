@@ -9,8 +9,7 @@ extension NodeAttributes {
     /// if the node also has one in a network.
     package var leftovers: [LeftoverAddress] {
         prefixes.filter {
-            leftoverInterfaces[$0] != nil
-                || $0.isSingleHost && prefixes.contains(where: $0.sharesFamilyWithNonHostPrefix)
+            leftoverInterfaces[$0] != nil || $0.isSingleHost && prefixes.contains(where: $0.isSameFamilySubnet)
         }.sorted().map { LeftoverAddress(prefix: $0, interface: leftoverInterfaces[$0]) }
     }
 
@@ -38,7 +37,7 @@ extension Prefix {
     var isSingleHost: Bool { length == address.family.bitWidth }
 
     /// Whether `other` is of the same family, and an address in a network.
-    func sharesFamilyWithNonHostPrefix(_ other: Prefix) -> Bool {
+    func isSameFamilySubnet(_ other: Prefix) -> Bool {
         other.address.family == address.family && !other.isSingleHost && !other.isLinkLocalIPv6
     }
 

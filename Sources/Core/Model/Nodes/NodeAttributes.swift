@@ -228,7 +228,7 @@ package struct NodeAttributes: Hashable, Sendable {
     package var rank: Int { (isReturning ? 4 : 0) + (isPreferred ? 0 : 2) + (isWireless ? 1 : 0) }
 
     /// Whether one of the node's interfaces is in the subnet of `address`.
-    package func hasSubnet(containing address: IPAddress) -> Bool {
+    package func mayHaveSubnet(containing address: IPAddress) -> Bool {
         hasUnknownNetworks || prefixes.contains { $0.contains(address) }
     }
 }

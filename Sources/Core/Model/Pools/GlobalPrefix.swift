@@ -12,7 +12,7 @@ package struct GlobalPrefix: Hashable, Sendable {
 
     /// The global networks of an interface, ascending. The prefix of a single host names no network. Unique local
     /// addresses (RFC 4193) are left out, since no provider changes them.
-    package static func all(of interface: Interface) -> [GlobalPrefix] {
+    package static func globalPrefixes(of interface: Interface) -> [GlobalPrefix] {
         mergedByNetwork(
             interface.addresses.compactMap { prefix in
                 guard case .v6(let address) = prefix.address, address.high >> 61 == 1, prefix.length <= 64,

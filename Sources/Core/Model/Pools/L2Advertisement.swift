@@ -36,7 +36,7 @@ public struct L2Advertisement: Hashable, Sendable {
 
     /// Whether it lets a node with these labels and attributes announce.
     package func allowsNode(_ labels: [String: String]?, _ node: NodeAttributes) -> Bool {
-        nodeSelectors.selects(labels)
+        nodeSelectors.isEmptyOrAnyMatches(labels)
             && (interfaces.isEmpty || node.hasUnknownNetworks || !node.chosenInterfaces.isDisjoint(with: interfaces))
     }
 

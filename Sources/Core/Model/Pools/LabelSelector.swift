@@ -49,7 +49,7 @@ public struct LabelSelector: Hashable, Sendable {
 extension [LabelSelector] {
     /// Whether an object with these labels is selected: any of the selectors matches, or there are none. True if the
     /// labels are not known.
-    package func selects(_ labels: [String: String]?) -> Bool {
+    package func isEmptyOrAnyMatches(_ labels: [String: String]?) -> Bool {
         guard let labels, !isEmpty else { return true }
         return contains { $0.matches(labels) }
     }

@@ -16,7 +16,7 @@ package struct LeasedAddresses: Hashable, Sendable {
 extension Pools {
     /// The pools with the addresses that are leased, by the names of the pools. Those of a name that no leased pool has
     /// go to the first one: it may have been renamed. An address that another pool holds stays there.
-    package func addingLeasedAddresses(_ leased: [String: LeasedAddresses]) -> Pools {
+    package func addingDHCPAddresses(_ leased: [String: LeasedAddresses]) -> Pools {
         let leasing = pools.indices.filter { pools[$0].isLeased }
         guard let first = leasing.first else { return self }
         var places: [IPAddress: Int] = [:]
@@ -32,7 +32,7 @@ extension Pools {
         for (index, entries) in Dictionary(grouping: places, by: \.value) {
             let singles = entries.compactMap { AddressRange($0.key, $0.key) }
             let own = Set(singles.filter { others.overlapping($0).isEmpty }.map(\.first))
-            resolved[index].addLeasedAddresses(
+            resolved[index].addDHCPAddresses(
                 LeasedAddresses(current: own.subtracting(former), former: own.intersection(former)))
         }
         return Pools(pools: resolved, peers: peers, communities: communities)

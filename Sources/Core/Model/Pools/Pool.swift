@@ -108,7 +108,7 @@ public struct Pool: Hashable, Sendable {
     }
 
     /// Adds the addresses leased by DHCP: current ones to `ranges`, former ones to `deprecatedRanges`.
-    package mutating func addLeasedAddresses(_ leased: LeasedAddresses) {
+    package mutating func addDHCPAddresses(_ leased: LeasedAddresses) {
         func singles(_ addresses: Set<IPAddress>) -> [AddressRange] {
             addresses.sorted().compactMap { AddressRange($0, $0) }
         }

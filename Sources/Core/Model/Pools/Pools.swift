@@ -62,13 +62,13 @@ public struct Pools: Hashable, Sendable {
     }
 
     /// Whether `address` is a pool's, in a network that is or was there.
-    package func isPoolAddress(_ address: IPAddress) -> Bool {
+    package func containsAddressOrHostPart(_ address: IPAddress) -> Bool {
         pool(holding: address) != nil || pool(withHostPartOf: address) != nil
     }
 
     /// The entry that gives the host part of `address`, if Services may not, or no longer, have addresses in the
     /// network of `address`.
-    package func hostRangeIfDeprecated(for address: IPAddress) -> HostRange? {
+    package func hostRange(forOutdatedAddress address: IPAddress) -> HostRange? {
         if let pool = pool(holding: address), !pool.isDeprecatedAddress(address) { return nil }
         return pools.lazy.flatMap(\.hosts).first { $0.containsHostPart(of: address) }
     }

@@ -39,7 +39,7 @@ public struct ServiceAllocation: Hashable, Sendable {
 
     /// Whether `service` may have an address of the pool; nil while that is not known.
     package func allowsService(_ service: Service) -> Bool? {
-        guard serviceSelectors.selects(service.labels) else { return false }
+        guard serviceSelectors.isEmptyOrAnyMatches(service.labels) else { return false }
         let namespace = service.metadata.key.namespace
         if namespaces.contains(namespace) || namespaces.isEmpty && namespaceSelectors.isEmpty { return true }
         return namespaceSelectors.isEmpty ? false : selected.map { $0.contains(namespace) }

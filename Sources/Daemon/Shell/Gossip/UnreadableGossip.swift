@@ -20,7 +20,7 @@ struct UnreadableGossip {
 
     /// Records the hosts that have sent unreadable gossip since the last call. Returns those that are outside this
     /// group and new.
-    mutating func recordAndReturnNewSenders(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant)
+    mutating func recordAndReturnNewOutsiders(_ hosts: [IPAddress], isOfGroup: (IPAddress) -> Bool, at now: Instant)
         -> [IPAddress]
     {
         for index in others.indices where hosts.contains(others[index].host) { others[index].lastSeenAt = now }

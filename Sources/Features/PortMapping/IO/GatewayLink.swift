@@ -111,7 +111,7 @@ final class GatewayLink: Link {
             filter: Filter.answers(of: source.family).instructions)
         func question(who address: IPAddress, from station: Resolver.LocalInterface) -> [UInt8] {
             var writer = ByteWriter()
-            Frame.request(for: address, from: station)?.write(to: &writer)
+            Frame.requestOrProbe(for: address, from: station)?.write(to: &writer)
             return writer.bytes
         }
         let own = path.station.hardwareAddress
