@@ -18,7 +18,7 @@ public struct Announcer: Sendable {
         /// Announce a claimed address once, immediately: another host says that it has the address (RFC 5227 section
         /// 2.4).
         case defend(IPAddress, on: UInt32)
-        /// The Ethernet address of the interface with this index; nil when the interface is gone. Its claims remain,
+        /// The MAC address of the interface with this index; nil when the interface is gone. Its claims remain,
         /// and are announced anew with the new address.
         case interface(UInt32, MACAddress?)
         /// A whole Ethernet frame came in on the interface.

@@ -58,7 +58,7 @@ extension EthernetFrame {
     }
 
     /// The two frames that notify one host that `address` is at `hardwareAddress`: a request for the host's own
-    /// address, and a gratuitous reply. In the reply both Ethernet addresses are the owner's, or Linux would ignore it
+    /// address, and a gratuitous reply. In the reply both MAC addresses are the owner's, or Linux would ignore it
     /// within a second after another reply (its sysctl neigh/*/locktime).
     static func unicastARPRequestAndReply(
         of address: IPv4Address, at hardwareAddress: MACAddress, to host: IPv4Address, at destination: MACAddress

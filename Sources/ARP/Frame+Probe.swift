@@ -24,7 +24,7 @@ extension EthernetFrame {
 
 extension NeighborFrame {
     /// A probe for a duplicate address (RFC 4862 section 5.4.2): a solicitation from `::`, without the sender's
-    /// Ethernet address.
+    /// MAC address.
     static func probe(for address: IPv6Address, from hardwareAddress: MACAddress) -> NeighborFrame {
         let group = address.solicitedNodeGroup
         return NeighborFrame(

@@ -55,7 +55,7 @@ extension EthernetFrame {
 }
 
 extension NeighborFrame {
-    /// A solicitation to the group of `address`, with the sender's Ethernet address (RFC 4861 section 7.2.2).
+    /// A solicitation to the group of `address`, with the sender's MAC address (RFC 4861 section 7.2.2).
     fileprivate static func solicitation(
         for address: IPv6Address, from own: IPv6Address, at hardwareAddress: MACAddress
     ) -> NeighborFrame {

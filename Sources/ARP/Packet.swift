@@ -18,11 +18,11 @@ public struct Packet: Hashable, Sendable {
 
     /// ar$op, 2 bytes.
     public var operation: Operation
-    /// ar$sha, 6 bytes: the sender's Ethernet address.
+    /// ar$sha, 6 bytes: the sender's MAC address.
     public var senderHardwareAddress: MACAddress
     /// ar$spa, 4 bytes: the sender's IPv4 address; 0.0.0.0 in a probe (RFC 5227 section 1.1).
     public var senderProtocolAddress: IPv4Address
-    /// ar$tha, 6 bytes: the target's Ethernet address; without meaning in a request.
+    /// ar$tha, 6 bytes: the target's MAC address; without meaning in a request.
     public var targetHardwareAddress: MACAddress
     /// ar$tpa, 4 bytes: the target's IPv4 address.
     public var targetProtocolAddress: IPv4Address

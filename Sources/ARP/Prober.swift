@@ -34,7 +34,7 @@ public struct Prober: Sendable {
 
     /// The input of a prober.
     public enum Event: Hashable, Sendable {
-        /// The Ethernet addresses of all interfaces that frames can leave by, by index; replaces the previous ones.
+        /// The MAC addresses of all interfaces that frames can leave by, by index; replaces the previous ones.
         case interfaces([UInt32: MACAddress])
         /// Probe for an address. A probe that is under way does not start again.
         case probe(ScopedAddress)

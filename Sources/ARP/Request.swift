@@ -11,7 +11,7 @@ struct Request {
     let target: IPAddress
     /// The address that the sender gives as its own; 0.0.0.0 or `::` in a probe.
     let senderAddress: IPAddress
-    /// The Ethernet address that the sender gives as its own.
+    /// The MAC address that the sender gives as its own.
     let sender: MACAddress
     /// The source address of the Ethernet frame.
     let source: MACAddress

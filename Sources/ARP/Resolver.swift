@@ -21,7 +21,7 @@ public struct Resolver: Sendable {
 
     /// An interface of this node, as its network sees it.
     public struct LocalInterface: Hashable, Sendable {
-        /// Its Ethernet address.
+        /// Its MAC address.
         public var hardwareAddress: MACAddress
         /// Its addresses, with their prefix lengths.
         public var addresses: [Prefix]

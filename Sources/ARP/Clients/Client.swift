@@ -21,7 +21,7 @@ public struct Client: Hashable, Sendable {
 
     /// The address and the host.
     public var id: ID
-    /// The host's Ethernet address.
+    /// The host's MAC address.
     public var hardwareAddress: MACAddress
     /// When the host last sent a request for the address.
     public var heardAt: Instant

@@ -3,7 +3,7 @@ public import Wire
 /// A message about clients between nodes, and the format in which a daemon saves them for the next one.
 ///
 /// ```
-/// kind 10 | version 1 | clients, each: family 1 | address | host | Ethernet address 6 | belief 6 | heard 4 | told 4
+/// kind 10 | version 1 | clients, each: family 1 | address | host | MAC address 6 | belief 6 | heard 4 | told 4
 /// kind 11 | version 1
 /// ```
 /// The family is 4 or 6, and both IP addresses have 4 or 16 bytes accordingly. `heard` and `told` are the ages of

@@ -24,7 +24,7 @@ struct ClientTable {
         var sharedAt: Instant
     }
 
-    /// This node's Ethernet addresses.
+    /// This node's MAC addresses.
     var own: Set<MACAddress> = []
     /// The other nodes. They send requests only to check owners, and they process broadcast announcements.
     var nodes: Set<IPAddress> = []

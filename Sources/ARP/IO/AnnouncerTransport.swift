@@ -10,7 +10,7 @@ public final class AnnouncerTransport {
     public struct Interface {
         /// Its index.
         public var index: UInt32
-        /// Its Ethernet address.
+        /// Its MAC address.
         public var hardwareAddress: MACAddress
         /// Whether it is wireless. Many such chips pass on only unicast frames, unless the socket requests all frames.
         public var isWireless: Bool

@@ -36,7 +36,7 @@ public final class ProberTransport {
         cleaner = try loop.deferred { [unowned self] in closeUnusedPorts() }
     }
 
-    /// Sets the Ethernet addresses of the interfaces that frames can be sent on; replaces the previous ones.
+    /// Sets the MAC addresses of the interfaces that frames can be sent on; replaces the previous ones.
     public func update(interfaces fresh: [UInt32: MACAddress]) {
         interfaces = fresh
         runProber(on: .interfaces(fresh))

@@ -12,6 +12,6 @@ extension IPv6Address {
         IPv6Address(high: 0xFF02_0000_0000_0000, low: 0x1_FF00_0000 | low & 0xFF_FFFF)
     }
 
-    /// The Ethernet address of a group: 33:33 and the group's last 32 bits (RFC 2464 section 7).
+    /// The MAC address of a group: 33:33 and the group's last 32 bits (RFC 2464 section 7).
     var groupHardwareAddress: MACAddress { MACAddress(rawValue: 0x3333_0000_0000 | low & 0xFFFF_FFFF) }
 }

@@ -25,7 +25,7 @@ public struct NeighborAdvertisement: Hashable, Sendable {
     public var flags: Flags
     /// The address that the sender has; never a group's.
     public var target: IPv6Address
-    /// The Ethernet address that belongs to `target`, from an option.
+    /// The MAC address that belongs to `target`, from an option.
     public var targetHardwareAddress: MACAddress?
 
     /// An advertisement with these fields.

@@ -61,7 +61,7 @@ extension NeighborFrame {
         guard isConsistent else { throw .invalid(field: "destination", value: destinationAddress.low) }
     }
 
-    /// A solicitation from `::` must go to the solicited-node group, without an Ethernet address. An advertisement to a
+    /// A solicitation from `::` must go to the solicited-node group, without a MAC address. An advertisement to a
     /// group must not have the flag S.
     private var isConsistent: Bool {
         switch message {

@@ -2,14 +2,14 @@ internal import Wire
 
 /// The options of neighbour discovery (RFC 4861 section 4.6): a type, a length in units of 8 bytes, and the rest.
 enum NeighborOption: UInt8 {
-    /// The sender's Ethernet address.
+    /// The sender's MAC address.
     case source = 1
-    /// The target's Ethernet address.
+    /// The target's MAC address.
     case target = 2
 
     private static let unit = 8
 
-    /// The Ethernet address in the first option of this `type`; nil if there is none. Reads up to the end of the
+    /// The MAC address in the first option of this `type`; nil if there is none. Reads up to the end of the
     /// message.
     ///
     /// - Throws: `WireError` if an option has length 0 or is cut short.

@@ -7,7 +7,7 @@ public struct NeighborSolicitation: Hashable, Sendable {
 
     /// The address that is asked for; never a group's.
     public var target: IPv6Address
-    /// The sender's Ethernet address, from an option; nil in a probe for a duplicate address (RFC 4862 section 5.4.2).
+    /// The sender's MAC address, from an option; nil in a probe for a duplicate address (RFC 4862 section 5.4.2).
     public var sourceHardwareAddress: MACAddress?
 
     /// A solicitation with these fields.

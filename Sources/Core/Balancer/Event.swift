@@ -35,7 +35,7 @@ public enum Event: Hashable, Sendable {
     case asked(ARP.Resolver.Report)
     /// The end of a `NetworkDirective.connect`.
     case connected(SocketAddress, ConnectOutcome)
-    /// The vendor of an Ethernet address, if it is known. Comes before anything that this host sent.
+    /// The vendor of a MAC address, if it is known. Comes before anything that this host sent.
     case vendor(MACAddress, String)
     /// Results of `NetworkDirective.probe`, and claims that `NetworkDirective.watch` has shown.
     case probed([ARP.Prober.Report])

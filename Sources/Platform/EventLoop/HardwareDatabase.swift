@@ -3,7 +3,7 @@ internal import Glibc
 public import Wire
 
 /// The machine's hardware database (hwdb(7)), which is part of udev. It knows the vendors to which IEEE has assigned
-/// Ethernet addresses. A lookup may wait for the disk.
+/// MAC addresses. A lookup may wait for the disk.
 public final class HardwareDatabase {
     private let pointer: OpaquePointer
 
@@ -19,7 +19,7 @@ public final class HardwareDatabase {
         sd_hwdb_unref(pointer)
     }
 
-    /// The vendor of the interface with this Ethernet address, such as `Raspberry Pi Trading Ltd`. Nil if it is not
+    /// The vendor of the interface with this MAC address, such as `Raspberry Pi Trading Ltd`. Nil if it is not
     /// known, or if software chose the address (IEEE 802's locally administered ones).
     public func vendor(of address: MACAddress) -> String? {
         guard !address.isMulticast, !address.isLocal else { return nil }

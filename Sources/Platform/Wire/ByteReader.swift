@@ -57,7 +57,7 @@ public struct ByteReader: Sendable {
         return IPv6Address(high: try read(), low: try read())
     }
 
-    /// The next 6 bytes as an Ethernet address.
+    /// The next 6 bytes as a MAC address.
     public mutating func readMACAddress() throws(WireError) -> MACAddress {
         guard remaining >= 6 else { throw .truncated(needed: 6, available: remaining) }
         let high = try read(UInt16.self)

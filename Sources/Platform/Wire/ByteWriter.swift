@@ -41,7 +41,7 @@ public struct ByteWriter: Sendable {
         write(address.low)
     }
 
-    /// Appends the 6 bytes of an Ethernet address.
+    /// Appends the 6 bytes of a MAC address.
     public mutating func write(_ address: MACAddress) {
         write(UInt16(truncatingIfNeeded: address.rawValue >> 32))
         write(UInt32(truncatingIfNeeded: address.rawValue))

@@ -1,4 +1,4 @@
-/// An Ethernet address (EUI-48): the lower 48 bits of `rawValue`, first byte highest.
+/// A MAC address (EUI-48): the lower 48 bits of `rawValue`, first byte highest.
 public struct MACAddress: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The 48 bits of the address.
     public let rawValue: UInt64

@@ -4,12 +4,12 @@ public import Wire
 public struct Place: Hashable, Sendable {
     /// The interface's index.
     public var interfaceIndex: UInt32
-    /// Its Ethernet address.
+    /// Its MAC address.
     public var hardwareAddress: MACAddress
     /// The node's own addresses there.
     public var addresses: Set<IPv4Address>
     /// Whether questions may be put in the node's name too. Not once a server has heard one in a client's own, or has
-    /// shown that it goes by the Ethernet address alone.
+    /// shown that it goes by the MAC address alone.
     var lendsName = true
 
     /// A place.
@@ -151,7 +151,7 @@ public struct Client: Sendable {
             frame.sourcePort == Frame.serverPort, frame.message.operation == .reply,
             let key = leases.first(where: { $0.value.concerns(frame.message, at: place) })?.key
         else { return }
-        // A server that goes by the Ethernet address alone gives one address to all who ask in the node's name.
+        // A server that goes by the MAC address alone gives one address to all who ask in the node's name.
         place.addresses.formUnion(leases.filter { $0.key != key }.values.compactMap(\.given))
         let isInNodesName = frame.message.clientHardwareAddress == place.hardwareAddress
         if !isInNodesName || place.addresses.contains(frame.message.yourAddress) {

@@ -4,7 +4,7 @@ public import Wire
 public struct Identity: Hashable, Sendable {
     /// The client identifier: type 255, an IAID of 4 bytes, and a DUID (RFC 4361 section 6.1).
     public var clientIdentifier: [UInt8]
-    /// The Ethernet address by which servers list the client. No interface has it.
+    /// The MAC address by which servers list the client. No interface has it.
     public var hardwareAddress: MACAddress
     /// The name by which they list it; empty for none.
     public var hostName: String
@@ -31,7 +31,7 @@ public struct Identity: Hashable, Sendable {
 }
 
 extension MACAddress {
-    /// An Ethernet address that no vendor has assigned: locally administered, and not multicast (IEEE 802, section
+    /// A MAC address that no vendor has assigned: locally administered, and not multicast (IEEE 802, section
     /// 8.2).
     static func local(_ bits: UInt64) -> MACAddress {
         MACAddress(rawValue: bits & 0xFCFF_FFFF_FFFF | 0x02 << 40)

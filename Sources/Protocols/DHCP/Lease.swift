@@ -11,7 +11,7 @@ struct Lease: Hashable, Sendable {
         var address: IPv4Address
         /// The server's identifier.
         var server: IPv4Address
-        /// The Ethernet address that its answers come from.
+        /// The MAC address that its answers come from.
         var macAddress: MACAddress
     }
 
@@ -54,7 +54,7 @@ struct Lease: Hashable, Sendable {
     /// How long a lease without an end counts.
     private static let longest = Duration.seconds(86_400)
     /// How many questions in a row are put in the client's own name. As many follow in the node's, where it lends that:
-    /// some switches and access points drop a request that names another Ethernet address than the frame's.
+    /// some switches and access points drop a request that names another MAC address than the frame's.
     private static let turn = 2
 
     let identity: Identity
@@ -71,7 +71,7 @@ struct Lease: Hashable, Sendable {
     /// From when on any server may refuse the address.
     private var rebindsAt: Instant?
     private var transactionID: UInt32 = 0
-    /// The Ethernet address that the questions name.
+    /// The MAC address that the questions name.
     private var hardwareAddress: MACAddress
     /// How often the present question was put.
     private var attempts = 0
@@ -217,7 +217,7 @@ struct Lease: Hashable, Sendable {
             options: options)
     }
 
-    /// The frame of a message to all servers. It comes from the node's own Ethernet address: WiFi carries no other.
+    /// The frame of a message to all servers. It comes from the node's own MAC address: WiFi carries no other.
     private func frame(of message: Message, from place: Place) -> Frame {
         Frame(
             destination: .broadcast, source: place.hardwareAddress, sourceAddress: .unspecified,
@@ -244,7 +244,7 @@ struct Lease: Hashable, Sendable {
             address: message.yourAddress, server: message.serverIdentifier ?? frame.sourceAddress,
             macAddress: frame.source
         )
-        // A server that goes by the Ethernet address alone gives the node's own address to a question in the node's
+        // A server that goes by the MAC address alone gives the node's own address to a question in the node's
         // name.
         let isTaken = place.addresses.contains(grant.address)
         let isUsable = grant.address != .unspecified && !isTaken

@@ -6,7 +6,7 @@ public struct Offer: Hashable, Comparable, Sendable {
     public var interfaceIndex: UInt32
     /// The server's own identifier; without one, the address that the offer came from.
     public var server: IPv4Address
-    /// The Ethernet address that it came from: the server's, or that of a relay or router in between.
+    /// The MAC address that it came from: the server's, or that of a relay or router in between.
     public var station: MACAddress
     /// The address that the client would get.
     public var address: IPv4Address

@@ -3,7 +3,7 @@ public import Wire
 /// Finds out which addresses the DHCP servers of some networks would hand out. A few made-up clients ask for an address
 /// (DHCPDISCOVER, RFC 2131 section 4.4.1), and take none. Servers forget their offers within minutes.
 ///
-/// Several clients ask on each interface, each with its own Ethernet address, so that the offers show something of the
+/// Several clients ask on each interface, each with its own MAC address, so that the offers show something of the
 /// range. A client does not wait for the answer to the one before it, since a server may take its time with each: it
 /// first checks whether an address is in use.
 public struct Survey: Sendable {
@@ -28,7 +28,7 @@ public struct Survey: Sendable {
 
     /// What happens to a survey.
     public enum Event: Hashable, Sendable {
-        /// Ask on these interfaces, by index, each with its Ethernet address. Once for each survey.
+        /// Ask on these interfaces, by index, each with its MAC address. Once for each survey.
         case start([UInt32: MACAddress])
         /// The frame of the last `Directive.send` on this interface could not be sent.
         case unsent(on: UInt32)
@@ -157,7 +157,7 @@ public struct Survey: Sendable {
 }
 
 extension Frame {
-    /// The question of a client to all servers. It is sent from the Ethernet address of the interface, `station`,
+    /// The question of a client to all servers. It is sent from the MAC address of the interface, `station`,
     /// because WiFi carries no other.
     fileprivate static func discover(
         _ client: MACAddress, _ transactionID: UInt32, from station: MACAddress

@@ -109,7 +109,7 @@ extension Frame {
             ("nothing moves", [], []),
             ("the bond below the interface has changed", [.announceAll], []),
             ("the link was away, and nobody took over", [.interface(2, nil), .interface(2, mac(0x0C))], []),
-            ("another Ethernet address", [.interface(2, mac(0x0D))], [1, 2]),
+            ("another MAC address", [.interface(2, mac(0x0D))], [1, 2]),
             ("another node has it in between", [.release(Self.ours, on: 2), .take(Self.ours, on: 2)], [1, 2]),
             ("another one had it too", [.clients([phone(2, believing: mac(0x0B), heardAt: milliseconds(9_000))])], [2]),
             ("old news", [.clients([phone(2, believing: mac(0x0B), heardAt: milliseconds(4_000))])], []),

@@ -25,7 +25,7 @@ import Wire
         #expect(driver.announcer.droppedCount == 0)
     }
 
-    /// Neighbour unreachability detection. With the Ethernet address, which costs nothing: the asker may have another.
+    /// Neighbour unreachability detection. With the MAC address, which costs nothing: the asker may have another.
     @Test func aUnicastSolicitationGetsAUnicastReply() {
         var driver = Self.owner
         #expect(

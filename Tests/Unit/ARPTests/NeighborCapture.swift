@@ -21,7 +21,7 @@ enum NeighborCapture {
         02000a4d000c 02000a4d000b 86dd 6000000000203aff fe8000000000000000000afffe4d000b
         fd00004d00000000000000000000000c 870068bf 00000000 fd00004d00000000000000000000000c 0101 02000a4d000b
         """)
-    /// The answer to that, which does not tell the Ethernet address.
+    /// The answer to that, which does not tell the MAC address.
     static let bareAdvertisement = bytes(
         """
         02000a4d000b 02000a4d000c 86dd 6000000000183aff fd00004d00000000000000000000000c

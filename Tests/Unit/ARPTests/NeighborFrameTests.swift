@@ -82,7 +82,7 @@ import Wire
         }
     }
 
-    /// The header's version and all that the checksum covers; flow label, Ethernet addresses and length are not in it.
+    /// The header's version and all that the checksum covers; flow label, MAC addresses and length are not in it.
     @Test func oneWrongBitIsRefused() {
         for frame in Self.all {
             for offset in frame.indices where offset >= 20 {

@@ -198,7 +198,7 @@ private struct Host: Clocked {
         #expect(frame.sourceAddress == IPv6Address("fe80::aff:fe4d:b"))
     }
 
-    /// With the option that tells the Ethernet address, or without.
+    /// With the option that tells the MAC address, or without.
     @Test(arguments: [NeighborCapture.advertisement, NeighborCapture.bareAdvertisement])
     func anAdvertisementToThisNodeIsAReply(frame: [UInt8]) {
         var host = Host(Self.ownAddresses)

@@ -193,7 +193,7 @@ private struct Talk: Clocked {
         #expect(talk.takeGranted() == [Talk.first])
     }
 
-    /// Some switches drop a request that names another Ethernet address than the frame's.
+    /// Some switches drop a request that names another MAC address than the frame's.
     @Test func withoutAnAnswerItAsksInTheNodesName() throws {
         var talk = Talk()
         talk.handle(.lease(Talk.identity, of: nil))
@@ -208,7 +208,7 @@ private struct Talk: Clocked {
         }
     }
 
-    /// odhcpd, OpenWrt's server, goes by the Ethernet address where it does not know the client: it offers the node's
+    /// odhcpd, OpenWrt's server, goes by the MAC address where it does not know the client: it offers the node's
     /// own address, and ends the node's lease.
     @Test func aQuestionInTheNodesNameLeavesItsLease() throws {
         var talk = Talk()
@@ -246,7 +246,7 @@ private struct Talk: Clocked {
                 == true)
     }
 
-    /// Nothing on the way drops what names another Ethernet address, so nobody needs the node's.
+    /// Nothing on the way drops what names another MAC address, so nobody needs the node's.
     @Test func aServerThatAnswersIsNotAskedInTheNodesName() throws {
         var talk = try Talk.bound()
         talk.handle(.lease(Identity(digest: [UInt8](repeating: 7, count: 32), hostName: "web"), of: nil))
@@ -254,7 +254,7 @@ private struct Talk: Clocked {
         #expect(!talk.sent.map(\.message.clientHardwareAddress).contains(own))
     }
 
-    /// It goes by the Ethernet address, and has no lease of the node itself.
+    /// It goes by the MAC address, and has no lease of the node itself.
     @Test func noTwoClientsGetOneAddress() throws {
         var talk = Talk()
         let second = Identity(digest: [UInt8](repeating: 7, count: 32), hostName: "web")

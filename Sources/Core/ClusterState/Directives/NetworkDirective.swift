@@ -27,7 +27,7 @@ public enum NetworkDirective: Hashable, Sendable {
     case watch(on: [UInt32])
     /// Announce a claim once, now: another host claims the address.
     case defend(ScopedAddress)
-    /// Announce all claims again: clients may have learnt another node's Ethernet address.
+    /// Announce all claims again: clients may have learnt another node's MAC address.
     case announceAll
     /// Reply to the requests that wait in the sockets: the new owner will not see them.
     case answerWaiting

@@ -160,10 +160,10 @@ package struct LocalNetworks: Hashable, Sendable {
     /// The networks that pools may follow, those of the first interface first.
     package var globalPrefixes: [GlobalPrefix] { usableInterfaces.flatMap(\.globalPrefixes) }
 
-    /// The Ethernet addresses of all interfaces.
+    /// The MAC addresses of all interfaces.
     package var hardwareAddresses: [MACAddress] { usableInterfaces.compactMap(\.hardwareAddress) }
 
-    /// The Ethernet address of the interface `index`, while it is usable.
+    /// The MAC address of the interface `index`, while it is usable.
     package func hardwareAddress(of index: UInt32) -> MACAddress? {
         usableInterfaces.first { $0.index == index }?.hardwareAddress
     }

@@ -3,7 +3,7 @@ import Wire
 /// What a node publishes while a Service asks for a share. Its words in the `NodeAttributes`:
 ///
 /// - `share`, or `share/placement`, `share/ipvs` or `share/wifi` for a node with that problem
-/// - `+dc:a6:32:00:00:01@192.168.2.11/24` for its Ethernet address in a network of the pools
+/// - `+dc:a6:32:00:00:01@192.168.2.11/24` for its MAC address in a network of the pools
 package struct ShareOffer: Hashable, Sendable {
     /// The most networks that are published: the gossip has little room.
     package static let macAddressLimit = 4
@@ -30,7 +30,7 @@ package struct ShareOffer: Hashable, Sendable {
         (self.problem, self.macAddresses) = (problem, macAddresses)
     }
 
-    /// The node's Ethernet address in the narrowest network that holds `address`.
+    /// The node's MAC address in the narrowest network that holds `address`.
     package func macAddress(inSubnetOf address: IPAddress) -> MACAddress? {
         macAddresses.filter { $0.key.contains(address) }.max { $0.key.length < $1.key.length }?.value
     }

@@ -147,7 +147,7 @@ public struct Overview: Hashable, Sendable {
     public struct Conflict: Hashable, Sendable, Codable {
         /// The address.
         public var address: String
-        /// The host's Ethernet address.
+        /// The host's MAC address.
         public var station: String
 
         /// A value with these fields.

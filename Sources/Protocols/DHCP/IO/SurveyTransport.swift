@@ -44,7 +44,7 @@ public final class SurveyTransport {
         cleaner = try loop.deferred { [unowned self] in ports = [:] }
     }
 
-    /// Asks on these interfaces, by index, each with its Ethernet address.
+    /// Asks on these interfaces, by index, each with its MAC address.
     public func start(on interfaces: [UInt32: MACAddress]) {
         handle(.start(interfaces))
     }

@@ -3,7 +3,7 @@ import Wire
 
 /// What `lbd status --all` prints for people: plain text of at most 100 columns, where the names allow.
 package enum StatusTable {
-    /// The whole text. `describing` describes the device that has an Ethernet address.
+    /// The whole text. `describing` describes the device that has a MAC address.
     package static func text(of status: NodeStatus, describing: (MACAddress) -> String = { $0.description }) -> String {
         let parts = [
             head(status), StatusSummary.incidents(status, limit: .max, width: 100), problems(status),

@@ -1,7 +1,7 @@
 import EventLoop
 import Wire
 
-/// Describes a device for the user: its Ethernet address, and its vendor if this machine knows that.
+/// Describes a device for the user: its MAC address, and its vendor if this machine knows that.
 package final class Vendors {
     private lazy var database = HardwareDatabase()
 

@@ -18,7 +18,7 @@ enum AnswersCheck {
         var node: String
         /// The answers, ascending by address.
         var answers: [Answer]
-        /// The other nodes' names, by the Ethernet addresses that they answer from.
+        /// The other nodes' names, by the MAC addresses that they answer from.
         var nodes: [MACAddress: String] = [:]
         /// The addresses that were not asked for, since they are in no network of this node.
         var unasked: [String] = []

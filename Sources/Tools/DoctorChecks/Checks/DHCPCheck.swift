@@ -4,7 +4,7 @@ import Wire
 
 /// Whether DHCP servers would hand out addresses of the pools.
 enum DHCPCheck {
-    /// Describes the device that has an Ethernet address.
+    /// Describes the device that has a MAC address.
     typealias Naming = (MACAddress) -> String
 
     /// A pool whose addresses come from a DHCP server.
