@@ -21,11 +21,9 @@ extension GossipProtocol {
     }
 
     private mutating func finish(_ purpose: Exchanges.Purpose, with state: PushPull?, in turn: inout Turn) {
-        var isJoin = false
-        if case .join = purpose { isJoin = true }
         if let state {
-            merge(state, isJoin: isJoin, in: &turn)
-            if isJoin { introduceItself(in: &turn) }
+            merge(state, isJoin: purpose.isJoin, in: &turn)
+            if purpose.isJoin { introduceItself(in: &turn) }
         }
         switch purpose {
         case .join(let address):
@@ -69,9 +67,7 @@ extension GossipProtocol {
 
     private mutating func begin(_ purpose: Exchanges.Purpose, with address: SocketAddress, in turn: inout Turn) {
         streamID += 1
-        var isJoin = false
-        if case .join = purpose { isJoin = true }
         exchanges.begin(purpose, id: streamID, until: turn.now.advanced(by: timing.streamTimeout * 2))
-        turn.emit(.exchange(ownState(isJoin: isJoin), with: address, id: streamID))
+        turn.emit(.exchange(ownState(isJoin: purpose.isJoin), with: address, id: streamID))
     }
 }

@@ -5,34 +5,29 @@ internal import Wire
 extension GossipProtocol {
     // MARK: Validation
 
+    /// Returns `condition`, and counts the message as dropped if it is false.
+    mutating func passes(_ condition: Bool) -> Bool {
+        if !condition { droppedCount += 1 }
+        return condition
+    }
+
     mutating func isValidName(_ name: String) -> Bool {
-        guard !name.isEmpty, name.utf8.count <= Capacity.nameBytes else {
-            droppedCount += 1
-            return false
-        }
-        return true
+        passes(!name.isEmpty && name.utf8.count <= Capacity.nameBytes)
     }
 
     /// Whether the member could still refute this: above the largest incarnations there is no room.
     private mutating func isValid(incarnation: UInt32) -> Bool {
-        guard incarnation < Capacity.incarnation else {
-            droppedCount += 1
-            return false
-        }
-        return true
+        passes(incarnation < Capacity.incarnation)
     }
 
     private mutating func isValid(_ alive: Alive) -> Bool {
         guard isValidName(alive.node), isValid(incarnation: alive.incarnation) else { return false }
-        guard alive.address.isPlausible else {
-            droppedCount += 1
-            return false
-        }
-        guard alive.metadata.count <= Limit.metadataBytes, alive.versions.areConsistent else {
-            droppedCount += 1
-            return false
-        }
-        return true
+        return passes(
+            alive.address.isPlausible && alive.metadata.count <= Limit.metadataBytes && alive.versions.areConsistent)
+    }
+
+    private mutating func isValid(_ claim: some Claim) -> Bool {
+        isValidName(claim.node) && isValidName(claim.from) && isValid(incarnation: claim.incarnation)
     }
 
     /// Whether `address` can be that of another node.
@@ -90,10 +85,7 @@ extension GossipProtocol {
         guard alive.node != list.own.name else { return handleAliveAboutSelf(alive, in: &turn) }
         guard let old = list[alive.node] else { return welcome(alive, in: &turn) }
         let hasMoved = alive.address != old.member.address
-        guard !hasMoved || !old.member.isListening else {
-            droppedCount += 1
-            return
-        }
+        guard passes(!hasMoved || !old.member.isListening) else { return }
         // A host that died may come back with another address. What is said about it must be newer than its death,
         // since a state exchange may still tell an older address.
         let hasLeftThere = hasMoved && old.member.status == .left
@@ -124,14 +116,7 @@ extension GossipProtocol {
 
     private mutating func welcome(_ alive: Alive, in turn: inout Turn) {
         // The first incarnation is 1.
-        guard alive.incarnation > 0 else {
-            droppedCount += 1
-            return
-        }
-        guard list.count < Capacity.members else {
-            droppedCount += 1
-            return
-        }
+        guard passes(alive.incarnation > 0 && list.count < Capacity.members) else { return }
         let member = Member(alive)
         list.insert(MemberList.Entry(member: member, changedAt: turn.now), using: &turn.rng)
         accept(alive)
@@ -161,9 +146,7 @@ extension GossipProtocol {
     // MARK: Suspect
 
     mutating func receive(_ suspect: Suspect, in turn: inout Turn) {
-        guard isValidName(suspect.node), isValidName(suspect.from), isValid(incarnation: suspect.incarnation) else {
-            return
-        }
+        guard isValid(suspect) else { return }
         guard suspect.node != list.own.name else {
             return handleAccusation(by: suspect.from, incarnation: suspect.incarnation, in: &turn)
         }
@@ -190,7 +173,7 @@ extension GossipProtocol {
     // MARK: Dead
 
     mutating func receive(_ dead: Dead, in turn: inout Turn) {
-        guard isValidName(dead.node), isValidName(dead.from), isValid(incarnation: dead.incarnation) else { return }
+        guard isValid(dead) else { return }
         guard dead.node != list.own.name else {
             // Members that take this node for dead have sent it no news for a while.
             if dead.incarnation >= list.own.incarnation { catchUp(at: turn.now) }

@@ -9,11 +9,7 @@ extension GossipProtocol {
 
     /// Whether the ping is for this node: it has this node's name, or none.
     mutating func isMeant(_ ping: Ping) -> Bool {
-        guard ping.node.isEmpty || ping.node == list.own.name else {
-            droppedCount += 1
-            return false
-        }
-        return true
+        passes(ping.node.isEmpty || ping.node == list.own.name)
     }
 
     mutating func replyToPing(_ ping: Ping, from source: SocketAddress, in turn: inout Turn) {
@@ -24,14 +20,7 @@ extension GossipProtocol {
     /// Pings a member on behalf of another one.
     mutating func relay(_ ping: IndirectPing, from source: SocketAddress, in turn: inout Turn) {
         guard isValidName(ping.node), let requester = returnAddress(ping.source, from: source) else { return }
-        guard ping.target.isPlausible else {
-            droppedCount += 1
-            return
-        }
-        guard !relays.isFull else {
-            droppedCount += 1
-            return
-        }
+        guard passes(ping.target.isPlausible && !relays.isFull) else { return }
         sequence &+= 1
         relays.add(
             Relays.Relay(
@@ -42,11 +31,7 @@ extension GossipProtocol {
 
     private mutating func returnAddress(_ told: SocketAddress?, from source: SocketAddress) -> SocketAddress? {
         let address = told ?? source
-        guard address.isPlausible else {
-            droppedCount += 1
-            return nil
-        }
-        return address
+        return passes(address.isPlausible) ? address : nil
     }
 
     /// Tells the members that asked for a ping that it got no answer in time.
@@ -69,11 +54,8 @@ extension GossipProtocol {
     }
 
     mutating func handleNack(_ sequence: UInt32) {
-        guard let probe, probe.isIndirect, probe.sequence == sequence else {
-            droppedCount += 1
-            return
-        }
-        self.probe?.nack()
+        guard passes(probe?.isIndirect == true && probe?.sequence == sequence) else { return }
+        probe?.nack()
     }
 
     mutating func streamAnswered(_ isAnswered: Bool, id: Int, in turn: inout Turn) {
@@ -143,7 +125,7 @@ extension GossipProtocol {
         let member = next.member
         let stretch = next.roundTrip.stretch(timing)
         // The longer of the two allowances, not their product: no other member is probed meanwhile.
-        let duration = max(scaledByAwareness(timing.probeInterval), timing.probeInterval * stretch)
+        let duration = max(awareness.scaled(timing.probeInterval), timing.probeInterval * stretch)
         probe = Probe(
             of: member, sequence: sequence, timeout: timing.probeTimeout * stretch, duration: duration, at: turn.now)
         remind(member, in: &turn)

@@ -135,11 +135,7 @@ public struct GossipProtocol: Sendable {
     // MARK: Requests of the application
 
     private mutating func change(metadata: [UInt8]) {
-        guard metadata.count <= Limit.metadataBytes else {
-            droppedCount += 1
-            return
-        }
-        guard metadata != list.own.metadata else { return }
+        guard passes(metadata.count <= Limit.metadataBytes), metadata != list.own.metadata else { return }
         list.own.metadata = metadata
         renew()
     }
@@ -148,10 +144,7 @@ public struct GossipProtocol: Sendable {
     /// leaves the old address first.
     private mutating func change(address: SocketAddress) {
         guard address != list.own.address else { return }
-        guard address.isPlausible else {
-            droppedCount += 1
-            return
-        }
+        guard passes(address.isPlausible) else { return }
         formerAddresses.removeAll { $0 == address || $0 == list.own.address }
         formerAddresses = formerAddresses.suffix(Capacity.formerAddresses - 1) + [list.own.address]
         if hasStarted, !isLeaving { queue.insert(.dead(farewell), about: .move) }
@@ -180,26 +173,15 @@ public struct GossipProtocol: Sendable {
         awareness.apply(delta, maximum: timing.awarenessMaximum)
     }
 
-    /// `duration`, extended by how poorly this node does.
-    func scaledByAwareness(_ duration: Duration) -> Duration { awareness.scaled(duration) }
-
     // MARK: Broadcasts
 
     private mutating func broadcast(_ bytes: [UInt8]) {
-        guard bytes.count <= Capacity.broadcastBytes else {
-            droppedCount += 1
-            return
-        }
-        guard !isLeaving, heard.insert(bytes) else { return }
+        guard passes(bytes.count <= Capacity.broadcastBytes), !isLeaving, heard.insert(bytes) else { return }
         if !queue.insert(bytes) { droppedCount += 1 }
     }
 
     private mutating func handleUserBroadcast(_ bytes: [UInt8], in turn: inout Turn) {
-        guard bytes.count <= Capacity.broadcastBytes else {
-            droppedCount += 1
-            return
-        }
-        guard heard.insert(bytes) else { return }
+        guard passes(bytes.count <= Capacity.broadcastBytes), heard.insert(bytes) else { return }
         turn.report(.told(bytes))
         if !queue.insert(bytes) { droppedCount += 1 }
     }

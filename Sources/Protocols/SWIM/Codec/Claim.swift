@@ -1,13 +1,19 @@
 /// What one member says about another: the fields that a `Suspect` and a `Dead` have in common.
-struct Claim {
-    var incarnation: UInt32 = 0
-    var node = ""
-    var from = ""
+protocol Claim {
+    var incarnation: UInt32 { get set }
+    var node: String { get set }
+    var from: String { get set }
+
+    init(incarnation: UInt32, node: String, from: String)
 }
 
+extension Suspect: Claim {}
+extension Dead: Claim {}
+
 extension Claim {
+    /// Reads the structure that follows the type.
     init(from reader: inout MessagePackReader) throws(SWIMError) {
-        self.init()
+        self.init(incarnation: 0, node: "", from: "")
         for _ in 0..<(try reader.readFieldCount()) {
             switch try reader.readKey() {
             case "Incarnation": incarnation = try reader.readInteger("Incarnation")
@@ -19,6 +25,7 @@ extension Claim {
         guard !node.isEmpty else { throw .invalid(field: "Node") }
     }
 
+    /// Writes the structure that follows the type.
     func write(to writer: inout MessagePackWriter) {
         writer.write(fieldCount: 3)
         writer.write("From", from)

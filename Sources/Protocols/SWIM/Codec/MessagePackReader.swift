@@ -54,7 +54,7 @@ struct MessagePackReader {
     }
 
     /// An integer of any width that fits `T`.
-    mutating func readInteger<T: FixedWidthInteger>(_ field: String, as _: T.Type = T.self) throws(SWIMError) -> T {
+    mutating func readInteger<T: FixedWidthInteger>(_ field: String) throws(SWIMError) -> T {
         let head = try readHead()
         switch head.kind {
         case .integer(let value):

@@ -23,12 +23,5 @@ extension SocketAddress {
     }
 
     /// The 4 or 16 bytes of the address.
-    var addressBytes: [UInt8] {
-        var writer = ByteWriter(capacity: 16)
-        switch address {
-        case .v4(let address): writer.write(address)
-        case .v6(let address): writer.write(address)
-        }
-        return writer.bytes
-    }
+    var addressBytes: [UInt8] { address.bytes }
 }

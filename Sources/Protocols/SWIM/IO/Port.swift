@@ -35,7 +35,7 @@ final class Port {
     private var timer: Timer?
     private var incoming = [UInt8](repeating: 0, count: TransportLimit.datagramBytes)
 
-    /// The port at `address`, not opened yet. `onDatagram` and `onConnection` get what comes. `onTrouble` gets the
+    /// The port at `address`, not opened yet. `onDatagram` and `onConnection` get what comes. `onError` gets the
     /// reason why the port cannot be opened, and nil once it can.
     init(
         _ loop: Loop, at address: SocketAddress, onDatagram: @escaping (ArraySlice<UInt8>, SocketAddress) -> Void,
@@ -101,7 +101,7 @@ final class Port {
                 guard let reception = try sockets.datagrams.receive(into: &incoming) else { return }
                 onDatagram(incoming[..<reception.count], reception.source)
             } catch {
-                // The error is about a datagram that was sent. Its receiver's silence tells as much.
+                // The error is about a datagram that was sent earlier. The missing reply reveals that failure too.
                 continue
             }
         }

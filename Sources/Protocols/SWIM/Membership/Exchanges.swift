@@ -10,6 +10,8 @@ struct Exchanges {
         case repair
         /// To reunite with a dead member that has shown signs of life.
         case reunion(String)
+
+        var isJoin: Bool { if case .join = self { true } else { false } }
     }
 
     private var byID: [Int: (purpose: Purpose, deadline: Instant)] = [:]

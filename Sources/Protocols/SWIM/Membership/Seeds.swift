@@ -64,12 +64,9 @@ struct Seeds {
         guard var seed = byAddress[address] else { return }
         seed.isUnderWay = false
         seed.endedAt = now
-        if hasAnswered {
-            seed.backoff.reset()
-            seed.due = now.advanced(by: rng.jittered(Self.longestWait, by: 0.2))
-        } else {
-            seed.due = now.advanced(by: rng.jittered(seed.backoff.next(), by: 0.2))
-        }
+        if hasAnswered { seed.backoff.reset() }
+        let wait = hasAnswered ? Self.longestWait : seed.backoff.next()
+        seed.due = now.advanced(by: rng.jittered(wait, by: 0.2))
         byAddress[address] = seed
     }
 }
