@@ -159,7 +159,13 @@ extension BFD {
             _ bytes: ArraySlice<UInt8>, _ hopLimit: UInt8, at now: Instant, using rng: inout PRNG,
             _ directives: inout [Directive]
         ) {
-            guard mode != .stopped, let packet = accepted(bytes, hopLimit, at: now) else { return }
+            guard mode != .stopped else { return }
+            guard hopLimit >= settings.minimumHopLimit, let packet = try? ControlPacket(bytes), isMeant(packet),
+                isAuthentic(packet, bytes, at: now)
+            else {
+                droppedCount += 1
+                return
+            }
             remote.update(packet)
             remote.provenUntil = detectionTime.map { now.advanced(by: $0 * 2) }
             if packet.isFinal { isPolling = false }
@@ -170,30 +176,10 @@ extension BFD {
             reschedule(at: now, using: &rng)
         }
 
-        /// The packet, if it is for this session and from its peer; else nil (section 6.8.6).
-        private mutating func accepted(
-            _ bytes: ArraySlice<UInt8>, _ hopLimit: UInt8, at now: Instant
-        ) -> ControlPacket? {
-            guard let packet = try? ControlPacket(bytes) else {
-                droppedCount += 1
-                return nil
-            }
-            guard hopLimit >= settings.minimumHopLimit else {
-                droppedCount += 1
-                return nil
-            }
-            let isNew = packet.yourDiscriminator == 0
-            guard
-                isNew ? packet.state == .down || packet.state == .adminDown : packet.yourDiscriminator == discriminator
-            else {
-                droppedCount += 1
-                return nil
-            }
-            guard isAuthentic(packet, bytes, at: now) else {
-                droppedCount += 1
-                return nil
-            }
-            return packet
+        /// Whether the packet is for this session. A peer that does not know its number must be down (section 6.8.6).
+        private func isMeant(_ packet: ControlPacket) -> Bool {
+            guard packet.yourDiscriminator == 0 else { return packet.yourDiscriminator == discriminator }
+            return packet.state == .down || packet.state == .adminDown
         }
 
         private mutating func isAuthentic(_ packet: ControlPacket, _ bytes: ArraySlice<UInt8>, at now: Instant) -> Bool

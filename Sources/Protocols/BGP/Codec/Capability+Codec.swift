@@ -19,10 +19,11 @@ extension Capability {
     /// Reads the capability with this code; `unknown` if the value cannot be read.
     init(code: UInt8, value: ArraySlice<UInt8>) {
         var reader = ByteReader(value)
-        let known = try? Self.known(code, &reader)
-        self =
-            known.flatMap { $0 }.flatMap { reader.remaining == 0 ? $0 : nil }
-            ?? .unknown(code: code, value: Array(value))
+        if let known = try? Self.known(code, &reader), reader.remaining == 0 {
+            self = known
+        } else {
+            self = .unknown(code: code, value: Array(value))
+        }
     }
 
     private static func known(_ code: UInt8, _ reader: inout ByteReader) throws(WireError) -> Capability? {

@@ -20,7 +20,7 @@ extension Open {
 
     /// Reads the parameters. Only capabilities are supported.
     private static func capabilities(_ reader: inout ByteReader) throws(BGPError) -> [Capability] {
-        guard var length = (try? reader.read(UInt8.self)).map(Int.init) else { throw .malformedOpen }
+        guard var length = reader.readLength() else { throw .malformedOpen }
         var probe = reader
         let isExtended = length == extendedLengthMark && (try? probe.read(UInt8.self)) == extendedLengthMark
         if isExtended {
@@ -32,7 +32,7 @@ extension Open {
         var capabilities: [Capability] = []
         while reader.remaining > 0 {
             guard let type = try? reader.read(UInt8.self),
-                let length = isExtended ? (try? reader.read(UInt16.self)).map(Int.init) : reader.readLength(),
+                let length = reader.readLength(isExtended: isExtended),
                 let value = try? reader.read(length)
             else { throw .malformedOpen }
             guard type == capabilitiesParameter else { throw .unsupportedParameter(type) }
@@ -78,6 +78,8 @@ extension Open {
 }
 
 extension ByteReader {
-    /// A length in one byte.
-    fileprivate mutating func readLength() -> Int? { (try? read(UInt8.self)).map(Int.init) }
+    /// A length in one byte, or in two if it `isExtended`.
+    mutating func readLength(isExtended: Bool = false) -> Int? {
+        try? isExtended ? Int(read(UInt16.self)) : Int(read(UInt8.self))
+    }
 }

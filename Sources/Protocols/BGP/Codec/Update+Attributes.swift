@@ -9,7 +9,8 @@ extension Update {
         while reader.remaining > 0 {
             let start = bytes.endIndex - reader.remaining
             guard let flags = try? reader.read(UInt8.self), let type = try? reader.read(UInt8.self),
-                let length = Self.length(flags, &reader), let value = try? reader.read(length)
+                let length = reader.readLength(isExtended: flags & AttributeType.Flag.extendedLength != 0),
+                let value = try? reader.read(length)
             else { return }
             let whole = bytes[start..<(bytes.endIndex - reader.remaining)]
             let numbers = Self.numbers(value)
@@ -31,11 +32,6 @@ extension Update {
             case .as4Path, nil: break
             }
         }
-    }
-
-    private static func length(_ flags: UInt8, _ reader: inout ByteReader) -> Int? {
-        if flags & AttributeType.Flag.extendedLength != 0 { return (try? reader.read(UInt16.self)).map(Int.init) }
-        return (try? reader.read(UInt8.self)).map(Int.init)
     }
 
     /// The numbers of four octets in `value`.

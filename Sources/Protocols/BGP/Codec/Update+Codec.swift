@@ -63,8 +63,10 @@ private struct AttributeWriter {
         writer.write(value)
     }
 
-    private mutating func write(_ type: AttributeType, _ number: UInt32) {
-        write(type, (0..<4).map { UInt8(truncatingIfNeeded: number >> (24 - 8 * $0)) })
+    private mutating func write(_ type: AttributeType, numbers: [UInt32]) {
+        var value = ByteWriter()
+        for number in numbers { value.write(number) }
+        write(type, value.bytes)
     }
 
     mutating func write(_ reach: Update.Reach) {
@@ -97,26 +99,17 @@ private struct AttributeWriter {
     mutating func write(_ attributes: PathAttributes) {
         if let origin = attributes.origin { write(.origin, [origin.rawValue]) }
         if let path = attributes.asPath { write(.asPath, path.bytes(hasFourOctets: codec.hasFourOctetASNs)) }
-        if let nextHop = attributes.nextHop { write(.nextHop, nextHop.rawValue) }
-        if let number = attributes.multiExitDiscriminator { write(.multiExitDiscriminator, number) }
-        if let number = attributes.localPreference { write(.localPreference, number) }
-        if !attributes.communities.isEmpty {
-            var value = ByteWriter()
-            for community in attributes.communities { value.write(community.rawValue) }
-            write(.communities, value.bytes)
-        }
+        if let nextHop = attributes.nextHop { write(.nextHop, numbers: [nextHop.rawValue]) }
+        if let number = attributes.multiExitDiscriminator { write(.multiExitDiscriminator, numbers: [number]) }
+        if let number = attributes.localPreference { write(.localPreference, numbers: [number]) }
+        if !attributes.communities.isEmpty { write(.communities, numbers: attributes.communities.map(\.rawValue)) }
         // AS numbers that do not fit in two octets are sent in AS4_PATH as well (RFC 6793 section 4.2.2).
         if !codec.hasFourOctetASNs, let path = attributes.asPath, path.hasLongASN {
             write(.as4Path, path.bytes(hasFourOctets: true))
         }
         if !attributes.largeCommunities.isEmpty {
-            var value = ByteWriter()
-            for community in attributes.largeCommunities {
-                value.write(community.globalAdministrator)
-                value.write(community.first)
-                value.write(community.second)
-            }
-            write(.largeCommunities, value.bytes)
+            let numbers = attributes.largeCommunities.flatMap { [$0.globalAdministrator, $0.first, $0.second] }
+            write(.largeCommunities, numbers: numbers)
         }
     }
 }

@@ -22,13 +22,12 @@ public final class BFDPort {
         var source: IOSource?
 
         init(_ port: UInt16) throws(Errno) {
-            let any4 = IPAddress.v4(IPv4Address(rawValue: 0))
             do throws(Errno) {
                 socket = try UDPSocket(at: SocketAddress(.v6(IPv6Address(high: 0, low: 0)), port: port))
             } catch {
                 // The host has no IPv6.
                 guard error.code == EAFNOSUPPORT || error.code == EADDRNOTAVAIL else { throw error }
-                socket = try UDPSocket(at: SocketAddress(any4, port: port))
+                socket = try UDPSocket(at: SocketAddress(.v4(.unspecified), port: port))
             }
             try socket.tellHopLimits()
         }

@@ -91,8 +91,7 @@ public final class BFDTransport {
     }
 
     private func makeSender() -> Sender? {
-        let any: IPAddress =
-            peer.address.family == .ipv4 ? .v4(IPv4Address(rawValue: 0)) : .v6(IPv6Address(high: 0, low: 0))
+        let any = IPAddress(peer.address.family, rawValue: 0)
         for _ in 0..<Self.portTries {
             let number = UInt16.random(in: Self.sourcePorts, using: &rng)
             if let sender = try? Sender(at: SocketAddress(source ?? any, port: number)) { return sender }

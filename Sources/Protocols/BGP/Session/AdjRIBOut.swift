@@ -82,20 +82,10 @@ struct AdjRIBOut {
         }
         refreshed = []
         var bytes: [UInt8] = []
-        let work = Work(sort(packer))
-        for prefixes in work.withdrawals {
+        for (path, prefixes) in Self.grouped(sort(packer)) {
             var rest = prefixes[...]
             while !rest.isEmpty, bytes.count < limitBytes {
-                let (message, count) = packer.withdrawal(of: rest)
-                bytes += message
-                for prefix in rest.prefix(count) { done(prefix, nil) }
-                rest = rest.dropFirst(count)
-            }
-        }
-        for (path, prefixes) in work.announcements {
-            var rest = prefixes[...]
-            while !rest.isEmpty, bytes.count < limitBytes {
-                let (message, count) = packer.announcement(of: rest, path)
+                let (message, count) = path.map { packer.announcement(of: rest, $0) } ?? packer.withdrawal(of: rest)
                 bytes += message
                 for prefix in rest.prefix(count) { done(prefix, path) }
                 rest = rest.dropFirst(count)
@@ -130,33 +120,27 @@ struct AdjRIBOut {
         return steps
     }
 
-    /// The changes to send, grouped by message.
-    private struct Work {
-        /// By family.
-        var withdrawals: [[Prefix]] = []
-        /// By family and path, in the order of the first prefix of each.
-        var announcements: [(path: Path, prefixes: [Prefix])] = []
-
-        private struct Key: Hashable {
+    /// Groups the changes that can share a message: first the withdrawals by family, then the announcements by family
+    /// and path, in the order of the first prefix of each.
+    private static func grouped(_ steps: [(prefix: Prefix, path: Path?)]) -> [(path: Path?, prefixes: [Prefix])] {
+        struct Key: Hashable {
             var family: AddressFamily
             var path: Path
         }
-
-        init(_ steps: [(prefix: Prefix, path: Path?)]) {
-            let gone = steps.filter { $0.path == nil }.map(\.prefix)
-            for family in [AddressFamily.ipv4, .ipv6] {
-                withdrawals.append(gone.filter { $0.address.family == family })
-            }
-            var places: [Key: Int] = [:]
-            for case (let prefix, let path?) in steps {
-                let key = Key(family: prefix.address.family, path: path)
-                if let place = places[key] {
-                    announcements[place].prefixes.append(prefix)
-                } else {
-                    places[key] = announcements.count
-                    announcements.append((path, [prefix]))
-                }
+        let gone = steps.filter { $0.path == nil }.map(\.prefix)
+        var groups: [(path: Path?, prefixes: [Prefix])] = [AddressFamily.ipv4, .ipv6].map { family in
+            (nil, gone.filter { $0.address.family == family })
+        }
+        var places: [Key: Int] = [:]
+        for case (let prefix, let path?) in steps {
+            let key = Key(family: prefix.address.family, path: path)
+            if let place = places[key] {
+                groups[place].prefixes.append(prefix)
+            } else {
+                places[key] = groups.count
+                groups.append((path, [prefix]))
             }
         }
+        return groups
     }
 }

@@ -2,13 +2,11 @@ internal import Wire
 
 /// One connection to the peer. A session has two for a moment if both sides connect at once.
 struct Connection {
-    enum Phase: Int, Comparable {
+    enum Phase: Comparable {
         case connecting
         case openSent
         case openConfirm
         case established
-
-        static func < (left: Phase, right: Phase) -> Bool { left.rawValue < right.rawValue }
     }
 
     let id: Int
@@ -27,9 +25,6 @@ struct Connection {
     var keepaliveAt: Instant?
     /// When the waiting bytes must have been sent; nil if none wait.
     var sendDeadline: Instant?
-
-    /// The time between KEEPALIVEs; nil for none.
-    var keepaliveInterval: Duration? { negotiation?.keepaliveInterval }
 
     var state: State {
         switch phase {

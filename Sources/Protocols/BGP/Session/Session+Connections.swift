@@ -64,7 +64,7 @@ extension Session {
     }
 
     private mutating func scheduleKeepalive(_ index: Int, in turn: inout Turn) {
-        guard let interval = connections[index].keepaliveInterval else { return }
+        guard let interval = connections[index].negotiation?.keepaliveInterval else { return }
         connections[index].keepaliveAt = turn.now.advanced(by: turn.rng.shortened(interval, to: 0.75...1))
     }
 
