@@ -38,6 +38,15 @@ public struct Frame: Hashable, Sendable {
 }
 
 extension Frame {
+    /// The frame of a client's message to all servers. `station` is the MAC address of the interface, whatever client
+    /// the message names: WiFi carries no other.
+    static func broadcast(_ message: Message, from station: MACAddress) -> Frame {
+        Frame(
+            destination: .broadcast, source: station, sourceAddress: .unspecified,
+            destinationAddress: .limitedBroadcast, sourcePort: clientPort, destinationPort: serverPort, message: message
+        )
+    }
+
     /// Reads a frame. Bytes after the datagram are padding. UDP's checksum is ignored: if the server is on the same
     /// machine, a packet socket sees its packets before the checksum is filled in.
     ///
@@ -68,8 +77,8 @@ extension Frame {
 
     /// IPv4's header with its options, at the front of what `reader` has.
     private static func header(in reader: ByteReader) throws(WireError) -> ArraySlice<UInt8> {
-        var reader = reader
-        let first: UInt8 = try ByteReader.peek(reader)
+        var (reader, lookahead) = (reader, reader)
+        let first: UInt8 = try lookahead.read()
         let length = Int(first & 0x0F) * 4
         guard first >> 4 == 4, length >= headerLength else { throw .invalid(field: "version", value: UInt64(first)) }
         let header = try reader.read(length)
@@ -126,13 +135,5 @@ extension Frame {
         let sum = internetChecksum(of: (pseudo.bytes + datagram(checksum: 0))[...])
         // 0 would mean that there is no checksum.
         return datagram(checksum: sum == 0 ? 0xFFFF : sum)
-    }
-}
-
-extension ByteReader {
-    /// The next byte, which stays unread.
-    fileprivate static func peek(_ reader: ByteReader) throws(WireError) -> UInt8 {
-        var reader = reader
-        return try reader.read()
     }
 }

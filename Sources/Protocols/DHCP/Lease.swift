@@ -156,7 +156,7 @@ struct Lease: Hashable, Sendable {
             let isInNodesName = place.lendsName && attempts / Self.turn % 2 == 1
             hardwareAddress = isInNodesName ? place.hardwareAddress : identity.hardwareAddress
         }
-        directives.append(.send(frame(of: question(at: now), from: place), on: place.interfaceIndex))
+        directives.append(.send(.broadcast(question(at: now), from: place.hardwareAddress), on: place.interfaceIndex))
         attempts += 1
         nextAt = now.advanced(by: pause(at: now, using: &rng))
         if case .selecting = state, attempts >= Self.attemptLimit, !isSilent {
@@ -215,14 +215,6 @@ struct Lease: Hashable, Sendable {
             operation: .request, transactionID: transactionID, isBroadcast: true,
             clientHardwareAddress: hardwareAddress,
             options: options)
-    }
-
-    /// The frame of a message to all servers. It comes from the node's own MAC address: WiFi carries no other.
-    private func frame(of message: Message, from place: Place) -> Frame {
-        Frame(
-            destination: .broadcast, source: place.hardwareAddress, sourceAddress: .unspecified,
-            destinationAddress: .limitedBroadcast, sourcePort: Frame.clientPort, destinationPort: Frame.serverPort,
-            message: message)
     }
 
     // MARK: Answers
@@ -311,12 +303,12 @@ struct Lease: Hashable, Sendable {
         return !addresses.isEmpty && !addresses.contains(offer.address)
     }
 
-    /// Handles an offer of an address that the node has already, without a change of its name there: by the question,
-    /// some servers have ended the lease (odhcpd).
+    /// Requests an offered address that the node has already, without changing its name at the server. Some servers
+    /// (odhcpd) end the node's lease when they get the DHCPDISCOVER.
     private func confirmation(of grant: Grant, for offer: Message, from place: Place) -> Frame {
         var message = message(.request, requested: grant.address, server: grant.server, isNamed: false)
         message.clientHardwareAddress = offer.clientHardwareAddress
-        return frame(of: message, from: place)
+        return .broadcast(message, from: place.hardwareAddress)
     }
 
     private mutating func accept(
@@ -357,7 +349,9 @@ struct Lease: Hashable, Sendable {
             nextAt = now.advanced(by: Self.declinePause)
             quietUntil = nextAt
         }
-        return grant.map { frame(of: message(.decline, requested: $0.address, server: $0.server), from: place) }
+        guard let grant else { return nil }
+        return .broadcast(
+            message(.decline, requested: grant.address, server: grant.server), from: place.hardwareAddress)
     }
 
     /// The client needs the address no more (DHCPRELEASE); nil if no server is known to have given it. If another node

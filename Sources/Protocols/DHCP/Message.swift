@@ -150,7 +150,5 @@ extension IPv4Address {
     }
 
     /// The value of an option with this address.
-    var option: [UInt8] {
-        stride(from: 24, through: 0, by: -8).map { UInt8(truncatingIfNeeded: rawValue >> UInt32($0)) }
-    }
+    var option: [UInt8] { IPAddress.v4(self).bytes }
 }

@@ -55,6 +55,23 @@ public struct Survey: Sendable {
         var transactionID: UInt32
         var hardwareAddress: MACAddress
         var hasOffer = false
+
+        /// Its DHCPDISCOVER.
+        var discover: Message {
+            var identifier = ByteWriter(capacity: 7)
+            // Hardware type Ethernet, and the address.
+            identifier.write(UInt8(1))
+            identifier.write(hardwareAddress)
+            let wanted: [Option.Code] = [.subnetMask, .router]
+            return Message(
+                operation: .request, transactionID: transactionID, isBroadcast: true,
+                clientHardwareAddress: hardwareAddress,
+                options: [
+                    Option(.messageType, [Message.Kind.discover.rawValue]),
+                    Option(.clientIdentifier, identifier.bytes),
+                    Option(.parameterRequestList, wanted.map(\.rawValue)),
+                ])
+        }
     }
 
     private let noOfferTimeout: Duration
@@ -132,8 +149,7 @@ public struct Survey: Sendable {
                 interfaceIndex: index, transactionID: rng.next32(), hardwareAddress: .local(rng.next()))
             clients.append(client)
             sentCounts[index, default: 0] += 1
-            directives.append(
-                .send(.discover(client.hardwareAddress, client.transactionID, from: station), on: index))
+            directives.append(.send(.broadcast(client.discover, from: station), on: index))
         }
     }
 
@@ -153,31 +169,6 @@ public struct Survey: Sendable {
                 interfaceIndex: index, server: frame.message.serverIdentifier ?? frame.sourceAddress,
                 station: frame.source, address: frame.message.yourAddress))
         offeredAt[index] = now
-    }
-}
-
-extension Frame {
-    /// The question of a client to all servers. It is sent from the MAC address of the interface, `station`,
-    /// because WiFi carries no other.
-    fileprivate static func discover(
-        _ client: MACAddress, _ transactionID: UInt32, from station: MACAddress
-    ) -> Frame {
-        var identifier = ByteWriter(capacity: 7)
-        // Hardware type Ethernet, and the address.
-        identifier.write(UInt8(1))
-        identifier.write(client)
-        let wanted: [Option.Code] = [.subnetMask, .router]
-        return Frame(
-            destination: .broadcast, source: station, sourceAddress: .unspecified,
-            destinationAddress: .limitedBroadcast,
-            sourcePort: Frame.clientPort, destinationPort: Frame.serverPort,
-            message: Message(
-                operation: .request, transactionID: transactionID, isBroadcast: true, clientHardwareAddress: client,
-                options: [
-                    Option(.messageType, [Message.Kind.discover.rawValue]),
-                    Option(.clientIdentifier, identifier.bytes),
-                    Option(.parameterRequestList, wanted.map(\.rawValue)),
-                ]))
     }
 }
 
