@@ -152,9 +152,9 @@ public struct FailureDetector: Sendable {
 
     /// Sends one heartbeat by multicast, and by unicast where needed. A receiver drops a duplicate.
     private mutating func broadcastHeartbeat(at now: Instant, pauseMilliseconds: UInt16 = 0) -> [Directive] {
-        let heartbeat = makeHeartbeatDirective(to: .network, pauseMilliseconds: pauseMilliseconds)
-        guard case .send(let packet, to: _) = heartbeat else { return [heartbeat] }
-        return [heartbeat] + membersWithoutMulticast(at: now).map { Directive.send(packet, to: .unreached($0)) }
+        let packet = makeHeartbeat(pauseMilliseconds: pauseMilliseconds)
+        return [.send(packet, to: .network)]
+            + membersWithoutMulticast(at: now).map { .send(packet, to: .unreached($0)) }
     }
 
     /// The members that do not receive this node's multicast, ascending.
@@ -162,17 +162,17 @@ public struct FailureDetector: Sendable {
         unicastFallback.nodesNeedingUnicast(at: now).filter { members[$0] != nil }
     }
 
-    private mutating func makeHeartbeatDirective(to audience: Audience, pauseMilliseconds: UInt16 = 0) -> Directive {
+    private mutating func makeHeartbeat(pauseMilliseconds: UInt16 = 0) -> Packet {
         let interval = UInt16(clamping: timing.interval.nanoseconds / 1_000_000)
         let payload = HeartbeatPayload(
             claimCount: claimCount, digest: digest, intervalMilliseconds: interval,
             pauseMilliseconds: pauseMilliseconds, isSteady: isSteady && claimCount == 0)
-        return makeSendDirective(.beat(payload), to: audience)
+        return makePacket(.beat(payload))
     }
 
-    private mutating func makeSendDirective(_ body: Packet.Body, to audience: Audience) -> Directive {
+    private mutating func makePacket(_ body: Packet.Body) -> Packet {
         sentCount += 1
-        return .send(Packet(sender: name, instance: instance, counter: sentCount, body: body), to: audience)
+        return Packet(sender: name, instance: instance, counter: sentCount, body: body)
     }
 
     // MARK: Other nodes
@@ -217,14 +217,12 @@ public struct FailureDetector: Sendable {
         case .beat: break
         case .inquiry(let number, name):
             if claimCount > 0 || isSteady { unicastFallback.recordIncomingProbe(number, from: packet.sender, at: now) }
-            directives.append(makeHeartbeatDirective(to: .member(packet.sender)))
+            directives.append(.send(makeHeartbeat(), to: .member(packet.sender)))
         case .inquiry(let number, let node):
             let silence = peers[node].map { $0.lastSeenAt.duration(to: now).nanoseconds / 1_000_000 }
             let milliseconds = silence.map { UInt32(clamping: $0) } ?? .max
-            directives.append(
-                makeSendDirective(
-                    .finding(number: number, node: node, silenceMilliseconds: milliseconds), to: .member(packet.sender))
-            )
+            let reply = makePacket(.finding(number: number, node: node, silenceMilliseconds: milliseconds))
+            directives.append(.send(reply, to: .member(packet.sender)))
         case .finding(let number, let node, let silence):
             confirmOrClearSuspicion(number, node, silenceMilliseconds: silence, at: now)
         }
@@ -314,7 +312,7 @@ public struct FailureDetector: Sendable {
         if let due = peers[node]?.reprobeAt, due <= now {
             peers[node]?.reprobeAt = now.advanced(by: Self.reprobeInterval)
             probeNumber &+= 1
-            directives.append(makeSendDirective(.inquiry(number: probeNumber, node: node), to: .member(node)))
+            directives.append(.send(makePacket(.inquiry(number: probeNumber, node: node)), to: .member(node)))
         }
         guard let peer = peers[node], let due = peer.heartbeatDeadline(timing, isOwner: isKnownAddressOwner(node)),
             due <= now
@@ -324,7 +322,7 @@ public struct FailureDetector: Sendable {
         if let direct = round.directProbesAt.last, direct <= now {
             round.directProbesAt.removeLast()
             peers[node]?.probeRound = round
-            directives.append(makeSendDirective(.inquiry(number: round.number, node: node), to: .member(node)))
+            directives.append(.send(makePacket(.inquiry(number: round.number, node: node)), to: .member(node)))
         }
         guard round.deadline <= now else { return }
         // Without an indirect prober, this node may be the one that is cut off. It must have reported that before it
@@ -365,7 +363,7 @@ public struct FailureDetector: Sendable {
             hasIndirectProbers: !probers.isEmpty, deadline: now.advanced(by: timeout),
             directProbesAt: repeats.map { now.advanced(by: timeout * $0 / timing.directCount) })
         for other in [node] + probers {
-            directives.append(makeSendDirective(.inquiry(number: probeNumber, node: node), to: .member(other)))
+            directives.append(.send(makePacket(.inquiry(number: probeNumber, node: node)), to: .member(other)))
         }
     }
 

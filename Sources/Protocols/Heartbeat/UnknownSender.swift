@@ -3,26 +3,19 @@ internal import Wire
 /// The last packet of a daemon that the gossip does not call alive, or did not until lately.
 struct UnknownSender: Hashable {
     let instance: UInt64
-    private(set) var counter: UInt64
+    let counter: UInt64
     /// When it was last reported as reachable.
     var reportedAt: Instant?
     /// Whether it was reported to announce addresses.
     var isReportedAnnouncing = false
-
-    init(instance: UInt64, counter: UInt64) {
-        self.instance = instance
-        self.counter = counter
-    }
 
     /// Whether `packet` is not newer than the last one of the same daemon: it was recorded and sent again.
     func isReplay(_ packet: Packet) -> Bool { packet.instance == instance && packet.counter <= counter }
 
     /// The record after `packet`; a new one if another daemon uses the name.
     func updated(with packet: Packet) -> UnknownSender {
-        var new = self
-        if packet.instance != instance { new = UnknownSender(instance: packet.instance, counter: 0) }
-        new.counter = packet.counter
-        new.reportedAt = reportedAt
-        return new
+        UnknownSender(
+            instance: packet.instance, counter: packet.counter, reportedAt: reportedAt,
+            isReportedAnnouncing: isReportedAnnouncing && packet.instance == instance)
     }
 }
