@@ -45,7 +45,7 @@ struct Ledger: Sendable {
     mutating func adopt(_ new: Lease?, renewed: Set<Forward> = []) {
         guard new != lease || new == nil && !stored.isEmpty else { return }
         let fresh = Dictionary(Entry.decode(new?.addresses).map { ($0.forward, $0) }) { $1 }
-        // By deleting the Lease, people have the closing forwards forgotten.
+        // Closing forwards are not restored, so that deleting the Lease makes lbd forget them.
         let lost = entries.filter { entry in
             entry.mayExist && entry.isClosing != true && fresh[entry.forward]?.mayExist != true
                 && (renewed.contains(entry.forward) || unwritten[entry.forward] != nil

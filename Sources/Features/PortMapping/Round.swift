@@ -9,7 +9,6 @@ struct Round: Equatable, Sendable {
     static let renewalPeriod = Duration.seconds(60)
 
     struct Result: Sendable {
-        var address: IPAddress
         var wanted: [Entry] = []
         var removed: [Forward] = []
         var unremoved: [Entry] = []
@@ -33,7 +32,7 @@ struct Round: Equatable, Sendable {
     /// Takes as long as `link` waits for replies.
     func run(over link: any Link) -> Result {
         var router = Router(link: link, for: self)
-        var result = Result(address: address)
+        var result = Result()
         let existing = previous.filter(\.mayExist)
         for var entry in existing where !wanted.contains(entry.forward) {
             if router.remove(entry, among: existing) {

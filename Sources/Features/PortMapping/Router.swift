@@ -14,7 +14,7 @@ struct Router {
         (self.link, self.round) = (link, round)
     }
 
-    /// Tries each protocol in turn. One may be switched off by refusing everything, and UPnP names causes best.
+    /// Tries each protocol in turn: one that is switched off may refuse everything, and UPnP gives the best reasons.
     mutating func add(_ entry: Entry) throws(Refusal) -> (Entry.Method, Grant) {
         var refusal = Refusal.silent
         let rank = { (method: Entry.Method) in method == entry.method ? 0 : entry.scope.methods.contains(method) ? 1 : 2
@@ -76,24 +76,21 @@ struct Router {
     }
 
     private mutating func client(_ method: Entry.Method) throws(Refusal) -> any Client {
-        if let known = clients[method] { return try known.get() }
-        do throws(Refusal) {
-            let client: any Client
-            switch method {
-            case .pcp: client = try PCP(link)
-            case .natPMP: client = try NATPMP(link)
-            case .upnp where link.source.family == .ipv6: client = try IGDFirewall(link)
-            case .upnp:
-                var connection = try IGDConnection(link)
-                connection.permanent = Set(round.recorded.filter(\.value.isPermanent).keys)
-                connection.unconfirmed = Set(round.previous.filter { $0.method != .upnp }.map(\.forward))
-                client = connection
-            }
-            clients[method] = .success(client)
-            return client
-        } catch {
-            clients[method] = .failure(error)
-            throw error
+        let result = clients[method] ?? Result { () throws(Refusal) in try makeClient(method) }
+        clients[method] = result
+        return try result.get()
+    }
+
+    private func makeClient(_ method: Entry.Method) throws(Refusal) -> any Client {
+        switch method {
+        case .pcp: return try PCP(link)
+        case .natPMP: return try NATPMP(link)
+        case .upnp where link.source.family == .ipv6: return try IGDFirewall(link)
+        case .upnp:
+            var connection = try IGDConnection(link)
+            connection.permanent = Set(round.recorded.filter(\.value.isPermanent).keys)
+            connection.unconfirmed = Set(round.previous.filter { $0.method != .upnp }.map(\.forward))
+            return connection
         }
     }
 }

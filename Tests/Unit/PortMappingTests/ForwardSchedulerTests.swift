@@ -40,7 +40,7 @@ import Wire
         store(intent)
         handle()
         defer { store(open) }
-        return handle(.finished(.init(address: four, wanted: [open])))
+        return handle(.finished(.init(wanted: [open])))
     }
 
     /// Runs the round that is due with a silent router, and has its result stored.
@@ -62,7 +62,7 @@ import Wire
     @Test func aRequestWaitsForItsRecordAndThenForAListOfTheServices() {
         lists = false
         #expect(round()?.recorded == [:])
-        #expect(handle(.finished(.init(address: four, wanted: [intent]))).contains(.store(Entry.encode([intent]))))
+        #expect(handle(.finished(.init(wanted: [intent]))).contains(.store(Entry.encode([intent]))))
         situation.listedAt = time(0)
         #expect(round(at: 1) == nil)
         store(intent)
@@ -81,10 +81,10 @@ import Wire
         store(intent)
         situation.sources?[0].exclusiveSince = nil
         #expect(round()?.recorded == [:])
-        handle(.finished(.init(address: four, wanted: [intent])))
+        handle(.finished(.init(wanted: [intent])))
         situation.sources?[0].exclusiveSince = time(10)
         #expect(round(at: 39)?.recorded == [:])
-        #expect(handle(.finished(.init(address: four, wanted: [intent])), at: 39) == [.wake(at: time(40))])
+        #expect(handle(.finished(.init(wanted: [intent])), at: 39) == [.wake(at: time(40))])
         #expect(round(at: 40)?.recorded == [forward(): intent.scope])
     }
 
@@ -94,7 +94,7 @@ import Wire
         store(switched)
         for (seconds, methods) in [(0, switched.asked), (660, switched.asked), (720, open.asked)] {
             handle(at: seconds)
-            handle(.finished(.init(address: four, wanted: [switched])), at: seconds)
+            handle(.finished(.init(wanted: [switched])), at: seconds)
             #expect(instance.ledger.entries.map(\.asked) == [methods])
         }
     }
@@ -108,7 +108,7 @@ import Wire
         #expect(grant() == [told, .store(text), .save(SavedForwards(open: [open])), .wake(at: time(1))])
         lists = false
         #expect(Entry.decode(text) == [open] && round(at: 59) == nil && round(at: 60)?.previous == [open])
-        #expect(handle(.finished(.init(address: four, wanted: [open])), at: 60) == [.wake(at: time(120))])
+        #expect(handle(.finished(.init(wanted: [open])), at: 60) == [.wake(at: time(120))])
     }
 
     @Test func announcementsOfTheRouterAreRateLimited() {
@@ -121,7 +121,7 @@ import Wire
         situation.announced = []
         #expect(round(at: 50) == nil && round(at: 109) == nil)
         #expect(round(at: 110) == Round(node: "a", address: four, isAnnounced: false, wanted: [], previous: [open]))
-        handle(.finished(.init(address: four, removed: [forward()])), at: 110)
+        handle(.finished(.init(removed: [forward()])), at: 110)
         #expect(instance.ledger.entries == [.blank(forward(), node: "a")] && states == ["pending"])
     }
 
@@ -131,7 +131,7 @@ import Wire
         situation.sources = []
         #expect(round() == nil)
         let removal = Round(node: "a", address: four, wanted: [], previous: [open])
-        #expect(handle(.finished(.init(address: four, wanted: [open]))).contains(.run(removal)))
+        #expect(handle(.finished(.init(wanted: [open]))).contains(.run(removal)))
     }
 
     @Test func silenceAfterAFailoverIsNoRefusal() throws {
@@ -145,7 +145,7 @@ import Wire
         handle()
         (situation.sources, situation.announced) = ([], [])
         store()
-        handle(.finished(.init(address: four, wanted: [open], requested: [forward()])))
+        handle(.finished(.init(wanted: [open], requested: [forward()])))
         #expect(states == ["closing"])
     }
 
@@ -195,7 +195,7 @@ import Wire
         #expect(states == ["closing"])
         try fail(at: 0)
         #expect(states == ["closing"] && round(at: 5)?.wanted == [])
-        #expect(handle(.finished(.init(address: four, removed: [forward()])), at: 5).contains(.store("[]")))
+        #expect(handle(.finished(.init(removed: [forward()])), at: 5).contains(.store("[]")))
         #expect(states == ["off"])
     }
 
@@ -203,7 +203,7 @@ import Wire
         instance = ForwardScheduler(node: "a", saved: SavedForwards(open: [others]))
         (situation.sources, situation.isOutdated, isOnline) = (nil, isOutdated, false)
         #expect(round() == nil && round(at: 15)?.recorded == (isOutdated ? [:] : [forward(): others.scope]))
-        #expect(handle(.finished(.init(address: four, wanted: [open])), at: 15) == [.wake(at: time(75))])
+        #expect(handle(.finished(.init(wanted: [open])), at: 15) == [.wake(at: time(75))])
     }
 
     @Test func anUnwrittenResultYieldsToTheNextOwners() {

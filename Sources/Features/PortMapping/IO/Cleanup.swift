@@ -22,7 +22,7 @@ extension PortMapper {
             // A silent router takes seconds for each address, and the package's removal waits.
             let methods = Set(previous.flatMap(\.scope.methods))
             let isHopeless = failures[methods, default: 0] >= 2
-            let result = isHopeless ? Round.Result(address: address, unremoved: previous) : round.run(over: link)
+            let result = isHopeless ? Round.Result(unremoved: previous) : round.run(over: link)
             if !result.isComplete { failures[methods, default: 0] += 1 }
             for forward in result.removed { tell(forward.removalText) }
             for entry in result.unremoved {

@@ -7,6 +7,7 @@ import System
 import Wire
 
 /// The feature that has the router forward ports from the Internet: the timer and the worker of a `ForwardScheduler`.
+/// When it stops, the forwards stay until the next owner renews them or they expire.
 package final class PortMapper: Feature {
     /// The parts of the view that can change which node asks for which forward.
     static let parts: Set<ViewPart> = [
@@ -20,7 +21,7 @@ package final class PortMapper: Feature {
     private unowned let host: any FeatureHost
     private let isAllowed: Bool
     private var instance: ForwardScheduler
-    /// Whether the Lease has any. Without them, a node with the setting off has no timer.
+    /// Whether the Lease has entries. Without any, a node with the setting off has no timer.
     private var hasEntries = false
     private let worker: Worker
     private var timer: Timer?
@@ -57,9 +58,6 @@ package final class PortMapper: Feature {
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
         Situation.statusPart(host.view, instance.ledger, isAllowed: isAllowed)
     }
-
-    /// Leaves the forwards to the next owner, or to expire.
-    package func stop(isRestart: Bool) {}
 
     private func wake(at instant: Instant) {
         guard instant <= wakeAt ?? instant else { return }

@@ -77,7 +77,7 @@ struct PCP: Client {
         return try link.exchange(request.bytes + options) { try? Self.decode($0, for: forward) }
     }
 
-    /// Only who knows it can renew or remove the forward: each node, but no other host.
+    /// Renewing or removing the forward requires it. Every node can derive it, but no other host.
     private static func nonce(_ forward: Forward) -> [UInt8] {
         Array(SHA256.digest(Array("lbd PCP \(forward.uid)".utf8)).prefix(12))
     }
