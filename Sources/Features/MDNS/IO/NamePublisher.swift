@@ -7,6 +7,7 @@ import System
 import Wire
 
 /// The feature that gives Services names in `.local`: it has the sockets and timers of `Names`.
+/// It sends no goodbye when it stops: the names stay valid, and the other nodes answer for them.
 package final class NamePublisher: Feature {
     private static let stateKey = "names"
 
@@ -44,9 +45,6 @@ package final class NamePublisher: Feature {
             if !notes.isEmpty { status.notes = (status.notes ?? []) + notes }
         }
     }
-
-    /// Sends no goodbye: the names stay valid, and the other nodes answer for them.
-    package func stop(isRestart: Bool) {}
 
     /// Has one socket for each family in which an interface has an address.
     private func listen() {
