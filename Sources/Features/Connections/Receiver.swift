@@ -9,6 +9,8 @@ import Wire
 /// Before an optional move changes anything, the pods' nodes confirm that they track the connections.
 /// A necessary move does not wait for a slow round, so all nodes drop unknown segments until the last round has ended.
 struct Receiver {
+    typealias Directive = HandoverController.Directive
+
     /// The pauses before the later rounds. Most clients switch at once, and all are notified within 0.2 s.
     private static let pauses: [Duration] = [.milliseconds(30), .milliseconds(220)]
     private static let retryPeriod = Duration.milliseconds(50)
@@ -96,7 +98,7 @@ struct Receiver {
     }
 
     /// Handles a reply.
-    mutating func receive(_ reply: Message, at now: Instant, _ directives: inout [HandoverController.Directive]) {
+    mutating func receive(_ reply: Message, at now: Instant, _ directives: inout [Directive]) {
         guard reply.number == call?.message.number, reply.sender == call?.node, let (round, step) = current else {
             return
         }
@@ -128,9 +130,7 @@ struct Receiver {
     }
 
     /// Handles the end of a `Directive.examine` or `install`.
-    mutating func finish(
-        _ installation: Installation, at now: Instant, _ directives: inout [HandoverController.Directive]
-    ) {
+    mutating func finish(_ installation: Installation, at now: Instant, _ directives: inout [Directive]) {
         guard let (round, step) = current, call == nil else { return }
         if round.mayCancel, installation.moved.isEmpty, installation.strandedCount > 0 || installation.problem != nil {
             let reason =
@@ -146,7 +146,7 @@ struct Receiver {
     }
 
     /// Begins a round, and sends or repeats a request, if that is due.
-    mutating func act(at now: Instant, _ directives: inout [HandoverController.Directive]) {
+    mutating func act(at now: Instant, _ directives: inout [Directive]) {
         if let call, call.dueAt <= now, call.attemptCount == Self.attemptLimit { giveUp(call, at: now, &directives) }
         if current == nil { beginRound(at: now) }
         guard let call, call.dueAt <= now else { return }
@@ -156,7 +156,7 @@ struct Receiver {
     }
 
     /// Sends `hold` to the participants, if that is due. Returns whether it was.
-    mutating func renewHold(at now: Instant, _ directives: inout [HandoverController.Directive]) -> Bool {
+    mutating func renewHold(at now: Instant, _ directives: inout [Directive]) -> Bool {
         if let holdAt, now < holdAt { return false }
         let rounds = (waiting + (current.map { [$0.round] } ?? [])).filter { !$0.mayCancel && !$0.isOverdue(at: now) }
         holdAt = rounds.isEmpty ? nil : now.advanced(by: Self.holdPeriod)
@@ -182,15 +182,14 @@ struct Receiver {
     }
 
     private mutating func check(
-        _ listing: Listing, _ checks: ArraySlice<Installation.Check>, at now: Instant,
-        _ directives: inout [HandoverController.Directive]
+        _ listing: Listing, _ checks: ArraySlice<Installation.Check>, at now: Instant, _ directives: inout [Directive]
     ) {
         guard let next = checks.first else { return install(listing, &directives) }
         current?.step = .checking(listing, checks.dropFirst())
         startRequest(to: next.node, .check(next.entries), at: now)
     }
 
-    private mutating func install(_ listing: Listing, _ directives: inout [HandoverController.Directive]) {
+    private mutating func install(_ listing: Listing, _ directives: inout [Directive]) {
         guard var round = current?.round else { return }
         let addresses = Set(round.request.addresses)
         let new = listing.connections.filter {
@@ -202,15 +201,14 @@ struct Receiver {
     }
 
     private mutating func startNextRequestOrEndRound(
-        _ requests: [(node: String, body: Message.Body)], at now: Instant,
-        _ directives: inout [HandoverController.Directive]
+        _ requests: [(node: String, body: Message.Body)], at now: Instant, _ directives: inout [Directive]
     ) {
         guard let next = requests.first else { return endRound(hasFailed: false, at: now, &directives) }
         current?.step = .telling(Array(requests.dropFirst()))
         startRequest(to: next.node, next.body, at: now)
     }
 
-    private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [HandoverController.Directive]) {
+    private mutating func giveUp(_ call: Call, at now: Instant, _ directives: inout [Directive]) {
         guard let (round, step) = current else { return }
         if case .telling(let rest) = step {
             // Half of a handover would break the connections, so a node gets the grace time, unless the owner must go.
@@ -225,8 +223,7 @@ struct Receiver {
         endRound(hasFailed: true, at: now, &directives)
     }
 
-    private mutating func endRound(hasFailed: Bool, at now: Instant, _ directives: inout [HandoverController.Directive])
-    {
+    private mutating func endRound(hasFailed: Bool, at now: Instant, _ directives: inout [Directive]) {
         guard var round = current?.round else { return }
         (current, call) = (nil, nil)
         if round.index == 0, !hasFailed {
@@ -253,7 +250,7 @@ struct Receiver {
                     + "\"\(round.request.donor)\"\(rest)", .connectionsMoved))
     }
 
-    private mutating func postpone(_ reason: String, _ directives: inout [HandoverController.Directive]) {
+    private mutating func postpone(_ reason: String, _ directives: inout [Directive]) {
         guard let request = current?.round.request else { return }
         (current, call) = (nil, nil)
         release(request.donor, &directives)
@@ -267,7 +264,7 @@ struct Receiver {
     }
 
     /// Tells the previous owner that it may exit, unless another round needs it.
-    private func release(_ donor: String, _ directives: inout [HandoverController.Directive]) {
+    private func release(_ donor: String, _ directives: inout [Directive]) {
         guard !waiting.contains(where: { $0.request.donor == donor }) else { return }
         directives.append(.send(Message(sender: nodeName, number: number, .end), to: donor))
     }

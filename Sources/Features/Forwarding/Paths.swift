@@ -7,6 +7,8 @@ import Wire
 /// defect only if one of them does better. The defect lasts until its own connection succeeds, or its lost route
 /// is back.
 struct Paths {
+    typealias Directive = DataPathChecker.Directive
+
     private struct Check {
         var suspectedAt: Instant
         /// This node's failed attempts.
@@ -61,10 +63,8 @@ struct Paths {
     }
 
     /// Evaluates the last attempts and begins the next.
-    mutating func evaluateAndProbe(_ reading: Reading, _ targets: Targets, at now: Instant) -> [DataPathChecker
-        .Directive]
-    {
-        var directives: [DataPathChecker.Directive] = []
+    mutating func evaluateAndProbe(_ reading: Reading, _ targets: Targets, at now: Instant) -> [Directive] {
+        var directives: [Directive] = []
         for (path, attempt) in attempts.sorted(by: { $0.key < $1.key }) {
             let isReached = attempt.ends.contains { reading.outcomes[$0, default: .failed] != .failed }
             let body: Message.Body = isReached ? .reached : attempt.hasRoute ? .silent : .unrouted
@@ -96,9 +96,7 @@ struct Paths {
     }
 
     /// Returns the questions to other nodes.
-    private mutating func recordFailureAndAskPeers(on path: Targets.Path, _ targets: Targets) -> [DataPathChecker
-        .Directive]
-    {
+    private mutating func recordFailureAndAskPeers(on path: Targets.Path, _ targets: Targets) -> [Directive] {
         guard var check = checks[path], !check.isConfirmed else { return [] }
         check.failures += 1
         if check.replies.contains(.reached) || (check.replies.contains(.silent) && lost.contains(path)) {
@@ -116,10 +114,10 @@ struct Paths {
 
     /// A reply from either the route's gateway or a pod will do: a firewall may guard the one, and a NetworkPolicy the
     /// other. The pod refuses that port, so its program notices nothing.
-    private mutating func beginAttempts(_ reading: Reading, _ targets: Targets) -> [DataPathChecker.Directive] {
+    private mutating func beginAttempts(_ reading: Reading, _ targets: Targets) -> [Directive] {
         attempts = [:]
         defer { askers = [:] }
-        return Set(checks.keys).union(askers.keys).sorted().flatMap { path -> [DataPathChecker.Directive] in
+        return Set(checks.keys).union(askers.keys).sorted().flatMap { path -> [Directive] in
             guard let pod = targets.samples[path] else { return [] }
             let route = reading.routes[path]
             let ends = [route?.gateway, pod].compactMap { $0.map { SocketAddress($0, port: targets.gossipPort) } }

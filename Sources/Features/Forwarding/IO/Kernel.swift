@@ -63,8 +63,8 @@ enum Kernel {
         reading.answered.formUnion(answered)
     }
 
-    /// For IPv4 the setting of the interface decides on which a packet comes in. For IPv6 the one for all does, unless
-    /// the interface has `force_forwarding`.
+    /// For IPv4, the setting of the incoming interface decides. For IPv6, the setting `all` does, unless the interface
+    /// has `force_forwarding`.
     private static func switchedOff(_ family: AddressFamily, on interfaces: [UInt32]) -> Reading.Switch? {
         let names = interfaces.lazy.compactMap(name(of:))
         guard family == .ipv4 else {
