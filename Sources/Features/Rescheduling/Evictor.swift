@@ -124,7 +124,7 @@ struct Evictor {
         case (.taint, .failed(status: 409, _)):
             readyAt = now.advanced(by: Self.watchDelay)
         case (.taint(let node, _), .failed(let status, let problem)):
-            return fail("cannot change its taints: \(problem)", status, on: node.metadata.key.name, at: now)
+            return fail("cannot change its taints: \(problem)", status, on: node.name, at: now)
         case (.pods(let node), .pods(let pods)):
             return review(pods, on: node, suspects, situation)
         case (.images, .images(let images)): survey.images = images
@@ -208,7 +208,7 @@ struct Evictor {
     // MARK: Reports
 
     private mutating func report(_ node: Node, isTainted: Bool) -> [Directive] {
-        let name = node.metadata.key.name
+        let name = node.name
         problems[name] = nil
         counts[isTainted ? "taint" : "untaint", default: 0] += 1
         let text =

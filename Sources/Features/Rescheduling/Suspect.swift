@@ -9,7 +9,7 @@ struct Suspect {
         case replying
         /// Its kernel does not reply.
         case silent
-        /// Nor does it, but its kubelet reaches the API server.
+        /// Its kernel does not reply, but its kubelet reaches the API server.
         case renewing
         /// Neither has been heard for long enough.
         case lost

@@ -58,7 +58,7 @@ struct AppPod: Decodable, Sendable {
     }
 }
 
-/// The same of an apps/v1 ReplicaSet or Deployment.
+/// The part of an apps/v1 ReplicaSet or Deployment that decides whether its pods may be evicted.
 struct Workload: Decodable, Sendable {
     struct Spec: Decodable, Sendable {
         var strategy: Strategy?
