@@ -100,9 +100,7 @@ import Varlink
     /// A long name widens no other row.
     @Test func aLongNameHasALineOfItsOwn() {
         let name = "monitoring/" + String(repeating: "prometheus-", count: 8) + "web"
-        var table = TextTable(columns: [
-            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "READY", isRightAligned: true),
-        ])
+        var table = TextTable(titles: ["SERVICE", "ADDRESS", "READY"], rightAligned: ["READY"])
         table.rows = [("default/web", "192.168.2.128"), (name, "192.168.2.129")].map { name, address in
             TextTable.Row(cells: [[name], [address], ["2"]])
         }

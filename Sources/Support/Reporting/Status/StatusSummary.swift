@@ -67,7 +67,7 @@ package enum StatusSummary {
                 rows[index][column] = rows[index][column].prefix(limit - 1) + "…"
             }
         }
-        var table = TextTable(columns: titles.map { .init(title: $0) }, width: width)
+        var table = TextTable(titles: titles, width: width)
         table.rows = zip(rows, shown).map { row, service in
             // The incident has the cause of an outage.
             let isExplained: Bool = service.outage?.isDown == true && status.incidents != nil

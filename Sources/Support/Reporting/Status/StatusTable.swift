@@ -39,7 +39,7 @@ package enum StatusTable {
 
     static func hostAddresses(_ status: NodeStatus) -> [String] {
         guard let hosts = status.hostAddresses else { return [] }
-        var table = TextTable(columns: ["HOST ADDRESS", "OWNER", "CHECK"].map { .init(title: $0) })
+        var table = TextTable(titles: ["HOST ADDRESS", "OWNER", "CHECK"])
         for host in hosts {
             let cells = [
                 [host.address.address], [place(of: host.address)], host.checks.map { "\($0.node): \($0.result)" },
@@ -60,10 +60,7 @@ package enum StatusTable {
 
     private static func services(_ status: NodeStatus) -> [String] {
         if let lines = lackOfServices(status) { return lines }
-        var table = TextTable(columns: [
-            .init(title: "SERVICE"), .init(title: "ADDRESS"), .init(title: "OWNER"),
-            .init(title: "ENDPOINTS", isRightAligned: true),
-        ])
+        var table = TextTable(titles: ["SERVICE", "ADDRESS", "OWNER", "ENDPOINTS"], rightAligned: ["ENDPOINTS"])
         for service in status.services {
             let addresses = service.addresses
             let cells = [
@@ -77,7 +74,7 @@ package enum StatusTable {
 
     private static func routes(_ status: NodeStatus) -> [String] {
         guard let routes = status.routes else { return [] }
-        var table = TextTable(columns: ["ROUTE", "APP", "BACKEND"].map { .init(title: $0) })
+        var table = TextTable(titles: ["ROUTE", "APP", "BACKEND"])
         let names = status.appNames
         for route in routes {
             let cells = [[route.title], Words.distinct(names[route.title] ?? []), route.backends]
@@ -88,8 +85,7 @@ package enum StatusTable {
 
     private static func bypasses(_ status: NodeStatus) -> [String] {
         guard let bypasses = status.bypasses else { return [] }
-        let titles = ["SERVICE", "FAILED NODE", "CAUSE", "BYPASS"]
-        var table = TextTable(columns: titles.map { .init(title: $0) } + [.init(title: "AGE", isRightAligned: true)])
+        var table = TextTable(titles: ["SERVICE", "FAILED NODE", "CAUSE", "BYPASS", "AGE"], rightAligned: ["AGE"])
         for entry in bypasses {
             let cells = [entry.service, entry.node, entry.cause, entry.state, age(entry.seconds)]
             table.rows.append(.init(cells: cells.map { [$0] }, remark: entry.reason))
@@ -103,8 +99,7 @@ package enum StatusTable {
 
     static func forwards(_ status: NodeStatus) -> [String] {
         guard let forwards = status.forwards else { return [] }
-        let titles = ["SERVICE", "ROUTER PORT", "STATE", "PUBLIC ADDRESS", "TARGET", "VIA"]
-        var table = TextTable(columns: titles.map { .init(title: $0) })
+        var table = TextTable(titles: ["SERVICE", "ROUTER PORT", "STATE", "PUBLIC ADDRESS", "TARGET", "VIA"])
         for entry in forwards {
             let cells = [entry.service, entry.port, entry.state, entry.externalAddress, entry.target, entry.via]
             table.rows.append(.init(cells: cells.map { [$0 ?? "-"] }, remark: entry.reason))
@@ -113,9 +108,7 @@ package enum StatusTable {
     }
 
     private static func shares(_ status: NodeStatus) -> [String] {
-        var table = TextTable(columns: [
-            .init(title: "SHARED ADDRESS"), .init(title: "NODE"), .init(title: "CLIENTS", isRightAligned: true),
-        ])
+        var table = TextTable(titles: ["SHARED ADDRESS", "NODE", "CLIENTS"], rightAligned: ["CLIENTS"])
         var listed: Set<String> = []
         for address in status.services.lazy.flatMap(\.addresses) {
             guard let carriers = address.carriers, listed.insert(address.address).inserted else { continue }
@@ -126,7 +119,7 @@ package enum StatusTable {
     }
 
     private static func names(_ status: NodeStatus) -> [String] {
-        var table = TextTable(columns: [.init(title: "NAME"), .init(title: "SERVICE")])
+        var table = TextTable(titles: ["NAME", "SERVICE"])
         for service in status.services {
             let key = "\(service.namespace)/\(service.name)"
             table.rows += (service.names ?? []).map { .init(cells: [[$0], [key]]) }
@@ -137,7 +130,7 @@ package enum StatusTable {
 
     static func others(_ status: NodeStatus) -> [String] {
         guard let others = status.others else { return [] }
-        var table = TextTable(columns: [.init(title: "NOT SERVED BY LBD"), .init(title: "ADDRESS")])
+        var table = TextTable(titles: ["NOT SERVED BY LBD", "ADDRESS"])
         for service in others {
             let cells = [
                 ["\(service.namespace)/\(service.name)"],
@@ -162,10 +155,8 @@ package enum StatusTable {
 
     private static func pools(_ status: NodeStatus, _ describing: (MACAddress) -> String) -> [String] {
         guard !status.pools.isEmpty else { return [] }
-        var table = TextTable(columns: [
-            .init(title: "POOL"), .init(title: "PROTOCOL"), .init(title: "USED", isRightAligned: true),
-            .init(title: "FREE", isRightAligned: true), .init(title: "ADDRESSES"),
-        ])
+        var table = TextTable(
+            titles: ["POOL", "PROTOCOL", "USED", "FREE", "ADDRESSES"], rightAligned: ["USED", "FREE"])
         for pool in status.pools {
             let conflicts = pool.conflicts.map { conflict in
                 let station = MACAddress(conflict.station).map(describing) ?? conflict.station
@@ -192,7 +183,7 @@ package enum StatusTable {
         // Not every cluster has kube-proxy.
         let hasKubeProxy = status.members.contains { $0.kubeProxy != nil }
         let titles = ["NODE", "STATE", "GOSSIP"] + (hasKubeProxy ? ["KUBE-PROXY"] : []) + ["ADDRESSES"]
-        var table = TextTable(columns: titles.map { .init(title: $0) })
+        var table = TextTable(titles: titles)
         for name in names.sorted() {
             let (member, peer) = (status.members.first { $0.name == name }, status.gossip.first { $0.name == name })
             let state =
@@ -215,10 +206,8 @@ package enum StatusTable {
 
     private static func peers(_ status: NodeStatus) -> [String] {
         guard !status.peers.isEmpty else { return [] }
-        var table = TextTable(columns: [
-            .init(title: "ROUTER"), .init(title: "AS", isRightAligned: true), .init(title: "BGP"), .init(title: "BFD"),
-            .init(title: "AGE", isRightAligned: true), .init(title: "ROUTES", isRightAligned: true),
-        ])
+        var table = TextTable(
+            titles: ["ROUTER", "AS", "BGP", "BFD", "AGE", "ROUTES"], rightAligned: ["AS", "AGE", "ROUTES"])
         for peer in status.peers {
             // Without capabilities there is no session, and the last error says why.
             let remark = peer.capabilities.isEmpty ? peer.lastError : peer.capabilities.joined(separator: ", ")
@@ -236,8 +225,7 @@ package enum StatusTable {
         // An error that is still a problem is in the list above.
         let shown = status.problems + (status.trafficWarnings ?? [])
         guard let error = status.lastError, !shown.contains(error.message) else { return [] }
-        let text = "Last error, \(age(error.secondsAgo)) ago: \(error.message)"
-        return TextTable.wrapped(text)
+        return TextTable.wrapped("Last error, \(age(error.secondsAgo)) ago: \(error.message)")
     }
 
     /// A time span in its largest unit, rounded down.

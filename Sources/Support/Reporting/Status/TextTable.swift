@@ -3,14 +3,6 @@ import Wire
 /// A table of text for a terminal: columns as wide as their widest cell, two spaces between them. If that is too wide,
 /// the longest cells have lines of their own, and their rows go on below. Every text is made `printable` here.
 package struct TextTable {
-    /// A column.
-    struct Column {
-        /// Its heading.
-        var title: String
-        /// Whether its cells are aligned to the right, as numbers are.
-        var isRightAligned = false
-    }
-
     /// A row.
     struct Row {
         /// A cell for each column, with its lines.
@@ -24,8 +16,10 @@ package struct TextTable {
         }
     }
 
-    /// The columns, left to right.
-    var columns: [Column]
+    /// The columns' headings, left to right.
+    var titles: [String]
+    /// The headings of the columns that are aligned to the right, as numbers are.
+    var rightAligned: Set<String> = []
     /// The rows, top to bottom.
     var rows: [Row] = []
     /// The widest table, in characters, where its cells allow.
@@ -35,14 +29,14 @@ package struct TextTable {
 
     /// The columns' widths.
     private var widths: [Int] {
-        let counts = columns.indices.map { column in
-            Set(rows.flatMap { $0.cells[column].map(\.count) } + [columns[column].title.count]).sorted()
+        let counts = titles.indices.map { column in
+            Set(rows.flatMap { $0.cells[column].map(\.count) } + [titles[column].count]).sorted()
         }
         var widths = counts.map { $0.last ?? 0 }
         // The widest column shrinks to its next longest cell, until the table fits.
         while widths.reduce(0, +) + Self.gap * (widths.count - 1) > width,
             let widest = widths.indices.max(by: { widths[$0] < widths[$1] }),
-            let next = counts[widest].last(where: { $0 < widths[widest] && $0 >= columns[widest].title.count })
+            let next = counts[widest].last(where: { $0 < widths[widest] && $0 >= titles[widest].count })
         {
             widths[widest] = next
         }
@@ -52,7 +46,7 @@ package struct TextTable {
     /// The table's lines, without spaces at their ends.
     var lines: [String] {
         let widths = widths
-        return line(columns.map(\.title), widths)
+        return line(titles, widths)
             + rows.flatMap { row in
                 let height = row.cells.map(\.count).max() ?? 0
                 let lines = (0..<height).flatMap { index in
@@ -68,7 +62,7 @@ package struct TextTable {
             let start = widths[..<index].reduce(0) { $0 + $1 + Self.gap }
             // After a cell that is too long, the row goes on below.
             if lines[lines.count - 1].count > max(start - Self.gap, 0) { lines.append("") }
-            let gap = columns[index].isRightAligned ? max(widths[index] - cell.count, 0) : 0
+            let gap = rightAligned.contains(titles[index]) ? max(widths[index] - cell.count, 0) : 0
             lines[lines.count - 1] += String(repeating: " ", count: start + gap - lines[lines.count - 1].count) + cell
         }
         return lines
