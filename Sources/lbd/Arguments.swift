@@ -92,22 +92,19 @@ enum Arguments: Hashable {
         defer { vector.forEach { free($0) } }
         var given: [String: String] = [:]
         lbd_getopt_reset()
-        options: while true {
+        while true {
             let start = max(1, Int(lbd_getopt_index()))
             let code = next(&vector, count: words.count)
-            switch code {
-            case -1: break options
-            case Int32(UInt8(ascii: ":")):
+            guard code != -1 else { break }
+            if code == Int32(UInt8(ascii: ":")) {
                 let option = options.first { $0.code == lbd_getopt_option() }
-                throw UsageError(
-                    message: "the option --\(option?.name ?? "") needs a \(option?.argument ?? "value")")
-            default:
-                guard let option = options.first(where: { $0.code == code }) else {
-                    // getopt skips operands, and moves only words that it has passed.
-                    throw unknown(option: words.dropFirst(start).first { $0.hasPrefix("-") && $0 != "-" } ?? "")
-                }
-                given[option.name] = option.argument == nil ? "" : String(cString: lbd_getopt_argument())
+                throw UsageError(message: "the option --\(option?.name ?? "") needs a \(option?.argument ?? "value")")
             }
+            guard let option = options.first(where: { $0.code == code }) else {
+                // getopt skips operands, and moves only words that it has passed.
+                throw unknown(option: words.dropFirst(start).first { $0.hasPrefix("-") && $0 != "-" } ?? "")
+            }
+            given[option.name] = option.argument == nil ? "" : String(cString: lbd_getopt_argument())
         }
         // getopt has moved the operands to the end.
         let operands = vector[min(Int(lbd_getopt_index()), words.count)..<words.count].compactMap { pointer in

@@ -31,8 +31,7 @@ enum Main {
             }
             return ExitStatus.done
         } catch {
-            Console.error("lbd: \(error.message); see lbd --help")
-            return ExitStatus.wrongUsage
+            return Console.fail("\(error.message); see lbd --help", status: ExitStatus.wrongUsage)
         }
     }
 

@@ -25,15 +25,18 @@ enum Check {
         }
         warn(path ?? Configuration.defaultPath, configuration.objections(resolving: File.resolved))
         guard configuration.kubernetes.isEnabled || !pools.isEmpty else { return ExitStatus.done }
-        var isRight = pools.isEmpty ? PoolsReport.run(mirror: configuration.pools) : PoolsReport.run(pools)
+        let isRight = pools.isEmpty ? PoolsReport.run(mirror: configuration.pools) : PoolsReport.run(pools)
+        let kubeconfig = configuration.kubernetes.kubeconfig
         // The kubeconfig holds secrets for the daemon: a user who may not read it can still check the other files.
-        if configuration.kubernetes.isEnabled, access(configuration.kubernetes.kubeconfig, R_OK) == 0 {
-            isRight =
-                report { () throws(ConfigurationError) in
-                    let credentials = try Kubeconfig.load(configuration.kubernetes.kubeconfig)
-                    warn(configuration.kubernetes.kubeconfig, credentials.objections(resolving: File.resolved))
-                    return "\(configuration.kubernetes.kubeconfig): ok: server \(credentials.server)"
-                } && isRight
+        if configuration.kubernetes.isEnabled, access(kubeconfig, R_OK) == 0 {
+            do {
+                let credentials = try Kubeconfig.load(kubeconfig)
+                warn(kubeconfig, credentials.objections(resolving: File.resolved))
+                Console.print("\(kubeconfig): ok: server \(credentials.server)")
+            } catch {
+                Console.error(error)
+                return ExitStatus.failed
+            }
         }
         return isRight ? ExitStatus.done : ExitStatus.failed
     }
@@ -42,15 +45,5 @@ enum Check {
     /// changed.
     private static func warn(_ file: String, _ warnings: [String]) {
         for warning in warnings { Console.error("\(file): warning: \(warning)") }
-    }
-
-    private static func report(_ check: () throws(ConfigurationError) -> String) -> Bool {
-        do {
-            Console.print(try check())
-            return true
-        } catch {
-            Console.error(error)
-            return false
-        }
     }
 }

@@ -8,8 +8,7 @@ enum CleanupCommand {
     /// Returns the exit status.
     static func run(configuration path: String?) -> Int32 {
         guard geteuid() == 0 else {
-            Console.error("lbd: only root can clean up: run `sudo lbd cleanup`")
-            return ExitStatus.failed
+            return Console.fail("only root can clean up: run `sudo lbd cleanup`")
         }
         let configuration: Configuration
         do {
@@ -25,10 +24,8 @@ enum CleanupCommand {
         do {
             return try Cleanup.removeTablesAddressesAndForwards(configuration) ? ExitStatus.done : ExitStatus.failed
         } catch {
-            var text = "\(error)"
-            if case .alreadyRunning = error { text = "the daemon is running: stop it with `sudo systemctl stop lbd`" }
-            Console.error("lbd: \(text)")
-            return ExitStatus.failed
+            guard case .alreadyRunning = error else { return Console.fail("\(error)") }
+            return Console.fail("the daemon is running: stop it with `sudo systemctl stop lbd`")
         }
     }
 }

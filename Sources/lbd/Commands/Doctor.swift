@@ -18,8 +18,7 @@ enum Doctor {
             }
             return diagnosis.isWrong ? ExitStatus.failed : ExitStatus.done
         } catch {
-            Console.error("lbd: \(error)")
-            return ExitStatus.failed
+            return Console.fail("\(error)")
         }
     }
 }

@@ -36,8 +36,9 @@ struct Enroll: Hashable {
     func run() -> Int32 {
         let url = server.flatMap { ServerURL($0) }
         if let server, url == nil {
-            Console.error("lbd: --server must be https://HOST:PORT, not \(quoted(server)); see lbd --help")
-            return ExitStatus.wrongUsage
+            return Console.fail(
+                "--server must be https://HOST:PORT, not \(quoted(server)); see lbd --help",
+                status: ExitStatus.wrongUsage)
         }
         let places =
             kubeconfig.map { [$0] } ?? AdminKubeconfig.places { name in getenv(name).map { String(cString: $0) } }
@@ -80,8 +81,7 @@ struct Enroll: Hashable {
             }
             let text = try enrollment.kubeconfig(server: url, for: settings).text
             guard Console.print(document: text) else {
-                Console.error("lbd: cannot write the kubeconfig to standard output")
-                return ExitStatus.failed
+                return Console.fail("cannot write the kubeconfig to standard output")
             }
             try enrollment.printNextMigrationStep(programs, settings)
             return ExitStatus.done
@@ -118,9 +118,7 @@ struct Enroll: Hashable {
     private func printObjects(for settings: Configuration.Kubernetes) throws(EnrollmentError) -> Int32 {
         let text = try Enrollment.text(
             for: settings, usesDHCP: usesDHCP, joins: joins, reschedules: reschedules == true)
-        guard !Console.print(document: text) else { return ExitStatus.done }
-        Console.error("lbd: cannot write to standard output")
-        return ExitStatus.failed
+        return Console.print(document: text) ? ExitStatus.done : Console.fail("cannot write to standard output")
     }
 
     /// Two errors have several lines. A line break in what they quote does not make another.

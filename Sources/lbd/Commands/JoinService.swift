@@ -21,8 +21,9 @@ enum JoinService {
     static func run() -> Int32 {
         var status = stat()
         guard fstat(STDOUT_FILENO, &status) == 0, status.st_mode & S_IFMT == S_IFSOCK else {
-            Console.error("lbd: only lbd-join@.service runs join, with a connection to lbd-join.socket as output")
-            return ExitStatus.wrongUsage
+            return Console.fail(
+                "only lbd-join@.service runs join, with a connection to lbd-join.socket as output",
+                status: ExitStatus.wrongUsage)
         }
         do throws(JoiningError) {
             if let reason = try join() { Console.print(reason) }
@@ -38,11 +39,8 @@ enum JoinService {
         let path: String
         do { path = try Configuration.load(nil).kubernetes.kubeconfig } catch { throw .file(line(error)) }
         let present = try read(path)
-        let fetched: Result<String, JoiningError>
-        do throws(JoiningError) {
-            fetched = .success(try KubeletKubeconfig.first(of: KubeletKubeconfig.places, fetch: fetch))
-        } catch {
-            fetched = .failure(error)
+        let fetched = Result { () throws(JoiningError) in
+            try KubeletKubeconfig.first(of: KubeletKubeconfig.places, fetch: fetch)
         }
         switch Joining.step(at: path, present: present, fetched: fetched, isAccepted: { isAccepted(path) }) {
         case .rest: return nil
@@ -95,7 +93,7 @@ enum JoinService {
         (try? exchange(credentials))?.reasonToWait() != nil
     }
 
-    /// Whether the cluster accepts the kubeconfig at `path`. Who is known may at least ask for the version.
+    /// Whether the cluster accepts the kubeconfig at `path`. Any authenticated user may ask for the version.
     private static func isAccepted(_ path: String) -> Bool {
         guard let credentials = try? Kubeconfig.load(path), let reply = try? fetch(credentials, "/version") else {
             return false

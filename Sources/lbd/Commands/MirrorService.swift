@@ -16,8 +16,9 @@ enum MirrorService {
     static func run() -> Int32 {
         var status = stat()
         guard fstat(STDIN_FILENO, &status) == 0, status.st_mode & S_IFMT == S_IFSOCK else {
-            Console.error("lbd: only lbd-mirror@.service runs mirror, with a connection to lbd-mirror.socket as input")
-            return ExitStatus.wrongUsage
+            return Console.fail(
+                "only lbd-mirror@.service runs mirror, with a connection to lbd-mirror.socket as input",
+                status: ExitStatus.wrongUsage)
         }
         do {
             let path = try Configuration.load(nil).pools

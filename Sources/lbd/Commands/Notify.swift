@@ -8,12 +8,10 @@ enum Notify {
     /// Returns the exit status.
     static func run(_ configuration: Configuration) -> Int32 {
         guard let settings = configuration.notifications else {
-            Console.error("lbd: notifications are off: set notifications.urlFile in lbd.yaml (see man lbd.yaml)")
-            return ExitStatus.failed
+            return Console.fail("notifications are off: set notifications.urlFile in lbd.yaml (see man lbd.yaml)")
         }
         if let failure = TestNotification.sendAndReturnError(settings, from: configuration.node) {
-            Console.error("lbd: cannot send the test message: \(failure)")
-            return ExitStatus.failed
+            return Console.fail("cannot send the test message: \(failure)")
         }
         Console.print("The server has accepted the test message.")
         for objection in configuration.objections(resolving: File.resolved) where objection.hasPrefix("notifications") {

@@ -21,8 +21,7 @@ enum Status {
             Console.print(document: isJSON ? Console.json(status) : text())
             return ExitStatus.done
         } catch {
-            Console.error("lbd: \(error.message)")
-            return ExitStatus.unavailable
+            return Console.fail(error.message, status: ExitStatus.unavailable)
         }
     }
 }
