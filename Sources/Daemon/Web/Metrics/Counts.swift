@@ -10,7 +10,7 @@ package struct Counts {
 
     /// When the daemon started, in seconds since 1970 began (UTC).
     var startedAt = WallClock.now
-    /// Changes of objects that the API server told.
+    /// Changes of objects that the API server reported.
     private(set) var updates: UInt64 = 0
     /// Writes that the API server refused or did not answer.
     private(set) var failedWrites: UInt64 = 0
@@ -49,7 +49,7 @@ package struct Counts {
     package mutating func finish(_ id: UInt64, _ outcome: Outcome, at now: Instant) {
         if let start = begun.removeValue(forKey: id) { writes.observe(start.duration(to: now)) }
         switch outcome {
-        // Somebody else was quicker, which is part of the work.
+        // Another client changed the object first, which is normal.
         case .done, .conflict, .notFound: break
         case .forbidden, .rejected, .busy, .unanswered: failedWrites += 1
         }

@@ -38,7 +38,7 @@ extension Figures {
     }
 
     private func addPools(to metrics: inout MetricsText) {
-        // The number of free IPv6 addresses may be the largest there is.
+        // Summed as Doubles: the number of free IPv6 addresses may be `Int.max`.
         func add(_ part: String, _ help: String, _ parts: (PoolStatus) -> [Int]) {
             metrics.add(
                 "metallb_allocator_\(part)_total", .untyped, help,
@@ -79,14 +79,11 @@ extension Figures {
         for service in status.services {
             for address in service.addresses where address.announcedSeconds != nil {
                 let isRouted = address.advertisers.contains(status.node)
-                announced.append(
-                    (
-                        [
-                            ("service", "\(service.namespace)/\(service.name)"),
-                            ("protocol", isRouted ? "bgp" : "layer2"),
-                            ("node", status.node), ("ip", address.address),
-                        ], 1
-                    ))
+                let labels: [MetricsText.Label] = [
+                    ("service", "\(service.namespace)/\(service.name)"), ("protocol", isRouted ? "bgp" : "layer2"),
+                    ("node", status.node), ("ip", address.address),
+                ]
+                announced.append((labels, 1))
             }
         }
         metrics.add(

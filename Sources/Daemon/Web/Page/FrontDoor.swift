@@ -15,10 +15,8 @@ struct FrontDoor {
         let apps: [NodeStatus.App] = status.apps ?? []
         let isEveryAppUp: Bool = apps.allSatisfy { $0.state == .up }
         if problemCount == 0 { return isEveryAppUp ? "All is well" : "No problem found" }
-        return isEveryAppUp && !apps.isEmpty && !isStale ? "All apps are up" : "The cluster needs attention"
+        return isEveryAppUp && !apps.isEmpty && !status.isStale ? "All apps are up" : "The cluster needs attention"
     }
-
-    private var isStale: Bool { status.cluster != false && status.servicesCurrent == false }
 
     /// The parts of the page.
     var sections: Markup {
@@ -29,7 +27,7 @@ struct FrontDoor {
             ? "<a href=\"#problems\">\(Words.count(problemCount, "problem")) for the admin</a>"
             : "<a href=\"#admin\">Cluster details</a>"
         let doubt: Markup =
-            isStale ? "<p>This node cannot reach Kubernetes, so the list may be out of date.</p>" : .none
+            status.isStale ? "<p>This node cannot reach Kubernetes, so the list may be out of date.</p>" : .none
         return """
             <header id="summary" class="\(style)"><h1><span aria-hidden="true">\(sign)</span> \(headline)</h1>\
             \(link)\(doubt)</header>\(status.cluster == false ? .none : apps)

@@ -1,7 +1,7 @@
 import System
 import Wire
 
-/// A piece of HTML. A text that is interpolated is shown as it is written, whatever it holds.
+/// A piece of HTML. Interpolated text is escaped.
 struct Markup: Hashable, ExpressibleByStringInterpolation {
     /// The HTML itself.
     let html: String
@@ -21,10 +21,9 @@ struct Markup: Hashable, ExpressibleByStringInterpolation {
 
     init(stringInterpolation: StringInterpolation) { html = stringInterpolation.html }
     init(stringLiteral: String) { html = stringLiteral }
-    private init(html: String) { self.html = html }
 
-    /// What is HTML already, such as a file of ours.
-    static func raw(_ html: String) -> Markup { Markup(html: html) }
+    /// The contents of one of lbd's own files, which are not escaped.
+    init(resource: [UInt8]) { html = String(decoding: resource, as: UTF8.self) }
 
     /// Nothing.
     static let none: Markup = ""

@@ -39,7 +39,7 @@ struct NodeCards {
         var served: [String: [(address: String, owner: String)]] = [:]
         func add(_ address: Overview.Address, _ owner: String) {
             for carrier in address.carriers ?? [] {
-                let clients = "\(carrier.clients) client\(carrier.clients == 1 ? "" : "s")"
+                let clients = Words.count(carrier.clients, "client")
                 served[carrier.node, default: []].append((address.address, "\(owner), \(clients)"))
             }
             for node in address.owner.map({ [$0] }) ?? address.advertisers where address.carriers == nil {

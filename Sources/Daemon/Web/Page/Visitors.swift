@@ -33,7 +33,7 @@ struct Visitors {
                     + "metrics.listen in lbd.yaml."
             )
         }
-        // A page elsewhere could have its own name lead here, and read along (DNS rebinding).
+        // Another site could point its own name at this node and read the response (DNS rebinding).
         guard isMeant(request) else {
             let name = names.min() ?? "localhost"
             return .refused(

@@ -10,8 +10,8 @@ import Wire
 /// loop. What was made for one client serves all for a second, so that many clients cost no more than one.
 package final class WebServer {
     private static let freshTime = Duration.seconds(1)
-    /// The part of a core that making an answer may take: one in so many. With thousands of Services that takes longer,
-    /// and the answer is then kept for longer too.
+    /// An answer is kept at least this many times as long as it took to make, which limits the CPU load with thousands
+    /// of Services.
     private static let share: Int64 = 5
     /// How often a port that is taken is tried again. MetalLB's speakers use the same.
     private static let retryPeriod = Duration.seconds(30)
@@ -20,7 +20,7 @@ package final class WebServer {
     private struct Contents: Sendable {
         var type: String
         var body: [UInt8]
-        /// It only tells one state from the next.
+        /// The ETag: a hash of the body.
         var tag: String
 
         init(_ type: String, _ text: String) {
@@ -157,7 +157,7 @@ package final class WebServer {
         for then in waiting.removeValue(forKey: verdict) ?? [] { then(fresh) }
     }
 
-    /// What makes an answer. It holds all that it needs, as it is now.
+    /// A closure that builds an answer from a copy of the present state.
     private func contents(for verdict: Visitors.Verdict) -> @Sendable () -> Contents {
         let figures = figures()
         switch verdict {
