@@ -132,10 +132,7 @@ final class ClusterConnection {
 
     /// Sends a write; without a connection it ends as unanswered.
     func sendAPIWrite(_ number: UInt64, _ write: Write) {
-        guard let connection else {
-            onOutcome(number, .unanswered(reason: "there is no kubeconfig"))
-            return
-        }
+        guard let connection else { return onOutcome(number, .unanswered(reason: "there is no kubeconfig")) }
         connection.write(number, write)
     }
 

@@ -125,9 +125,9 @@ package final class Daemon: FeatureHost {
                 monitor.web?.ownAddress = balancer.ownAddress
                 supervision.notifySystemdReady()
             }
-            if configuration.kubernetes.isEnabled { try startKubernetesComponents() }
-            if configuration.kubernetes.isEnabled, configuration.bypasses {
-                features.append(try Bypasser(host: self, inherited: tables))
+            if configuration.kubernetes.isEnabled {
+                try startKubernetesComponents()
+                if configuration.bypasses { features.append(try Bypasser(host: self, inherited: tables)) }
             }
             try startAppReporterAndNotifier()
             // Otherwise an inherited table would stay although the bypass is switched off now.
@@ -192,7 +192,7 @@ package final class Daemon: FeatureHost {
     /// A closure that builds the metrics, also from a copy.
     private var metricsBuilder: @Sendable () -> Figures {
         let (account, balancer, counts) = (fullStatusBuilder, balancer, monitor.counts)
-        let (tallies, conflicts) = (network?.tallies ?? [:], network?.conflicts ?? 0)
+        let (tallies, conflicts) = (network?.announcer.tallies ?? [:], network?.announcer.conflictCount ?? 0)
         let (bgpUpdates, missedCount) = (bgpSessions?.updates ?? [:], gossip?.missedHeartbeats ?? 0)
         let dropped = [
             "arp": network?.announcer.droppedCount, "bfd": bgpSessions?.droppedCount, "gossip": gossip?.droppedCount,
@@ -217,7 +217,7 @@ package final class Daemon: FeatureHost {
             metrics, node: configuration.node, loop: loop, worker: monitor.worker, report: report,
             networks: { [unowned self] in
                 (own: network?.networks ?? [], pods: balancer.podNetworks, mdns: view.networks)
-            }, served: { [unowned self] in network?.tallies.keys.map { $0 } ?? [] },
+            }, served: { [unowned self] in network?.announcer.tallies.keys.map { $0 } ?? [] },
             figures: { [unowned self] in metricsBuilder }, history: { [history = monitor.history] in history.entries })
         monitor.web?.ownAddress = balancer.ownAddress
     }
@@ -279,12 +279,11 @@ package final class Daemon: FeatureHost {
     /// next start.
     private func reloadSettings(_ path: String?) {
         ServiceManager.reloading(monotonicMicroseconds: loop.monotonicMicroseconds)
-        let load: @Sendable () -> Result<Configuration, ConfigurationError> = {
-            do throws(ConfigurationError) { return .success(try Configuration.load(path)) } catch {
-                return .failure(error)
-            }
+        monitor.worker.run {
+            Result { () throws(ConfigurationError) in try Configuration.load(path) }
+        } completion: { [unowned self] settings in
+            applySettingsAndRereadFiles(settings)
         }
-        monitor.worker.run(load) { [unowned self] in applySettingsAndRereadFiles($0) }
     }
 
     private func applySettingsAndRereadFiles(_ settings: Result<Configuration, ConfigurationError>) {

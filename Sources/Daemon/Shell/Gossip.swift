@@ -30,8 +30,7 @@ final class Gossip {
     private let families: [AddressFamily]
     private let node: String
     private let hasCluster: Bool
-    private let nameSecret: () -> ObjectKey
-    private var secretName: ObjectKey { nameSecret() }
+    private let secretName: () -> ObjectKey
     private let loop: Loop
     private let report: Reporter
     private let save: ([UInt8]) -> Void
@@ -102,7 +101,7 @@ final class Gossip {
         settings = configuration.gossip
         node = configuration.node
         hasCluster = configuration.kubernetes.isEnabled
-        nameSecret = secretName
+        self.secretName = secretName
         self.loop = loop
         self.report = report
         self.save = save
@@ -164,7 +163,7 @@ final class Gossip {
             updateAddressAndJoinIfReady()
         case .upserted(.secret(let secret)):
             guard let bytes = secret.secretKey, !bytes.isEmpty, bytes.count <= SecretRotation.maximumLength else {
-                let problem = "the Secret \(secretName) has no key \"secretkey\": keeping the previous gossip secret"
+                let problem = "the Secret \(secretName()) has no key \"secretkey\": keeping the previous gossip secret"
                 return report.problem(.gossipSecret, problem)
             }
             guard settings.isEncrypted else { return }
@@ -411,12 +410,12 @@ final class Gossip {
         if !mayGossip, report.problems[.gossipSecret] == nil {
             let problem =
                 hasCluster
-                ? "no gossip: the Secret \(secretName) has not been read yet; the leader creates it if it is missing"
+                ? "no gossip: the Secret \(secretName()) has not been read yet; the leader creates it if it is missing"
                 : "no gossip: without a cluster the secret has to come from a file; set gossip.secretFile in lbd.yaml"
             report.problem(.gossipSecret, problem)
         }
         if address == nil {
-            let kind = families.count == 1 && families[0] == .ipv4 ? "IPv4 address" : "address"
+            let kind = families == [.ipv4] ? "IPv4 address" : "address"
             report.problem(
                 .gossipPort,
                 "no gossip: this host has no \(kind) that the other nodes can use; check `bind` in lbd.yaml")

@@ -14,9 +14,8 @@ struct KubeconfigAcceptance: Hashable {
         // A kind that the server lacks has no watch that could break.
         guard !change.kind.isRoute else { return }
         switch change {
-        case .synced(let kind): watchedKinds.insert(kind)
-        // The server has authenticated the account, and only denies this kind.
-        case .forbidden(let kind, _): watchedKinds.insert(kind)
+        // With `forbidden`, the server has authenticated the account, and only denies this kind.
+        case .synced(let kind), .forbidden(let kind, _): watchedKinds.insert(kind)
         case .interrupted(let kind, _): watchedKinds.remove(kind)
         case .upserted, .deleted: break
         }

@@ -107,14 +107,13 @@ final class LocalNetwork {
             })
         senders.uplinks = Set(links.filter(\.isUsable).map(\.interface.index))
         placement.update(interfaces: fresh)
-        let upInterfaces = fresh.compactMap { interface in
-            interface.isUp
-                ? interface.macAddress.map {
-                    (interface.index, Resolver.LocalInterface($0, addresses: interface.addresses))
-                } : nil
+        var upInterfaces: [UInt32: Resolver.LocalInterface] = [:]
+        for interface in fresh where interface.isUp {
+            guard let address = interface.macAddress else { continue }
+            upInterfaces[interface.index] = Resolver.LocalInterface(address, addresses: interface.addresses)
         }
-        resolver.update(interfaces: Dictionary(upInterfaces) { $1 })
-        prober.update(interfaces: Dictionary(upInterfaces) { $1 }.mapValues(\.hardwareAddress))
+        resolver.update(interfaces: upInterfaces)
+        prober.update(interfaces: upInterfaces.mapValues(\.hardwareAddress))
         deliver(.links(links.withoutDeadRoutes))
         onLinks(links)
     }
@@ -227,12 +226,6 @@ final class LocalNetwork {
 
     /// The addresses of this host's interfaces, with their networks.
     var networks: [Prefix] { (interfaces ?? []).flatMap(\.addresses) }
-
-    /// The frame counters of each address that this node announces.
-    var tallies: [IPAddress: Tally] { announcer.tallies }
-
-    /// Frames of other hosts that gave an address of this node's as their own.
-    var conflicts: UInt64 { announcer.conflictCount }
 
     /// The placed addresses; nil if none are to be placed.
     var placementStatus: NodeStatus.Placement? {

@@ -70,8 +70,8 @@ final class PeerPasswords {
     /// `peering` with its password; nil while that is not known.
     func addingPassword(to peering: Peering) -> Peering? {
         guard let secret = peering.peer.passwordSecret else { return peering }
-        var complete = peering
         guard let password = known[secret] else { return nil }
+        var complete = peering
         complete.peer.password = password
         return complete
     }

@@ -38,18 +38,9 @@ struct SavedGossipState: Hashable {
             hasSpeakers: hasSpeakers ? true : nil, outsiders: others.isEmpty ? nil : others)
         return (try? encoder.encode(file)).map { Array($0) } ?? []
     }
+}
 
-    init(
-        secrets: [[UInt8]] = [], peers: [String: SocketAddress] = [:], address: IPAddress? = nil,
-        hasSpeakers: Bool = false, outsiders: [IPAddress: String] = [:]
-    ) {
-        self.secrets = secrets
-        self.peers = peers
-        self.address = address
-        self.hasSpeakers = hasSpeakers
-        self.outsiders = outsiders
-    }
-
+extension SavedGossipState {
     /// Reads the contents of the file; nil if `bytes` are something else. Invalid entries are left out.
     init?(_ bytes: [UInt8]) {
         guard let file = try? JSONDecoder().decode(File.self, from: Data(bytes)) else { return nil }

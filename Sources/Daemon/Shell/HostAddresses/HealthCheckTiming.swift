@@ -54,8 +54,8 @@ struct HealthCheckTiming {
         } else {
             failures += 1
             guard failures >= Self.failureLimit else { return (Self.repeatPause, nil) }
+            hasTimedOut = isLate
         }
-        if result.verdict != .passes { hasTimedOut = isLate }
         guard result != lastReported else { return (pause, nil) }
         lastReported = result
         return (pause, result)

@@ -102,11 +102,12 @@ final class HostCheck {
 
     private func sendHTTPRequest(to server: String, for path: String) {
         do {
-            let client =
-                try client
-                ?? HealthClient(loop: loop, server: server, path: path) { [unowned self] in finishHTTPCheck(with: $0) }
-            self.client = client
-            client.ask()
+            if client == nil {
+                client = try HealthClient(loop: loop, server: server, path: path) { [unowned self] answer in
+                    if askedAt != nil { finishCheckAndScheduleNext(result(of: answer)) }
+                }
+            }
+            client?.ask()
         } catch { finishCheckAndScheduleNext(CheckResult(.fails, reason: "\(error)")) }
     }
 
@@ -120,17 +121,14 @@ final class HostCheck {
         }
     }
 
-    private func finishHTTPCheck(with answer: HealthClient.Answer) {
-        guard askedAt != nil else { return }
+    private func result(of answer: HealthClient.Answer) -> CheckResult {
         switch (target, answer) {
-        case (_, .failure(let reason)): finishCheckAndScheduleNext(CheckResult(.fails, reason: reason))
+        case (_, .failure(let reason)): CheckResult(.fails, reason: reason)
         // A server that refuses anonymous requests, as k3s's does, is alive too.
         case (.kubernetes, .status(200)), (.kubernetes, .status(401)), (.kubernetes, .status(403)):
-            finishCheckAndScheduleNext(
-                problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes))
-        case (.http, .status(200..<400)): finishCheckAndScheduleNext(CheckResult(.passes))
-        case (_, .status(let status)):
-            finishCheckAndScheduleNext(CheckResult(.starting, reason: "it returns HTTP status \(status)"))
+            problemCheck?.problem.map { CheckResult(.starting, reason: $0) } ?? CheckResult(.passes)
+        case (.http, .status(200..<400)): CheckResult(.passes)
+        case (_, .status(let status)): CheckResult(.starting, reason: "it returns HTTP status \(status)")
         }
     }
 
