@@ -84,7 +84,9 @@ package struct AddressController: Sendable {
     }
 
     /// All Services are listed again, so another controller that wrote their status may be gone.
-    package mutating func retryStatusDisputesSoon(at now: Instant) { allocator.retryStatusDisputesSoon(at: now) }
+    package mutating func retryStatusDisputesSoon(at now: Instant) {
+        allocator.assignments.disputes.scheduleEarlyRetry(at: now)
+    }
 
     /// Handles the result of a write. `cluster` gets the version of a Service that the write has made.
     package mutating func dispatchWriteOrListResult(
@@ -126,9 +128,9 @@ package struct AddressController: Sendable {
     /// The node that holds it, as far as that is known.
     package var leader: String? { allocator.leadership.holder }
 
-    /// Enters the leader election.
+    /// Enters the leader election. Call this once all lists are complete, so that the Lease's state is known.
     package mutating func startLeaderElection(in turn: inout Turn) {
-        allocator.leadership.scheduleFirstAcquireAttempt(in: &turn)
+        allocator.leadership.scheduleAcquireAttempt(in: &turn)
     }
 
     /// Acquires or renews the leader's Lease, if that is due.

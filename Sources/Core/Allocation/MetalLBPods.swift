@@ -22,10 +22,10 @@ struct MetalLBPods {
     /// The controller that runs: the first by name.
     var controller: ObjectKey? { controllers.min() }
 
-    /// The first node by name whose speaker runs and is not in the gossip group, according to `isHeard`. That speaker
-    /// and lbd could both announce an address.
-    func firstSpeakerOutsideGossip(isInGossip isHeard: (String) -> Bool) -> String? {
-        speakers.values.filter { !isHeard($0) }.min()
+    /// The first node by name whose speaker runs and is not in the gossip group. That speaker and lbd could both
+    /// announce an address.
+    func firstSpeakerOutsideGossip(isInGossip: (String) -> Bool) -> String? {
+        speakers.values.filter { !isInGossip($0) }.min()
     }
 
     /// How long MetalLB's election order is kept after the last speaker, which may still announce for a while.
@@ -71,8 +71,7 @@ struct MetalLBPods {
 
     /// The server refuses to list Pods, which counts as having none.
     mutating func assumeNoPodsAfterForbidden() {
-        isKnown = true
-        isCurrent = true
+        markSynced()
         controllers = []
         speakers = [:]
     }

@@ -132,7 +132,7 @@ enum AllocationFailure: Error, Hashable, CustomStringConvertible {
         }
     }
 
-    /// The `cure` as `lbd doctor` prints it after the `cause`, for the Service `key`.
+    /// The `remedy` as `lbd doctor` prints it after the `cause`, for the Service `key`.
     func doctorAdvice(for key: ObjectKey) -> Advice {
         let sentence = remedy.prefix(1).uppercased() + remedy.dropFirst()
         return switch self {

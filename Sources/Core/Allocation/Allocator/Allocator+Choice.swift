@@ -184,6 +184,17 @@ extension Allocator {
         throw .awaitingProbe([address])
     }
 
+    /// Whether the Service `key` may have `address`. Throws if the obstacle is transient, so that the Service waits.
+    func isAssignable(_ address: IPAddress, for request: Request, of key: ObjectKey) throws(AllocationFailure) -> Bool {
+        do throws(AllocationFailure) {
+            try throwUnlessAssignable(address, for: request, of: key)
+            return true
+        } catch {
+            if error.isTransient { throw error }
+            return false
+        }
+    }
+
     /// The addresses that the Service `key` had before and may have again, for the families of `request` that are not
     /// in `kept`, the addresses that it has. All are of one pool.
     func reusablePreviousAddresses(
@@ -196,12 +207,7 @@ extension Allocator {
                 pool.isAutoAssigned || request.pool != nil,
                 others.allSatisfy({ $0.family != address.family && pool.contains($0) })
             else { continue }
-            do throws(AllocationFailure) {
-                try throwUnlessAssignable(address, for: request, of: key)
-                found.append(address)
-            } catch {
-                if error.isTransient { throw error }
-            }
+            if try isAssignable(address, for: request, of: key) { found.append(address) }
         }
         return found
     }

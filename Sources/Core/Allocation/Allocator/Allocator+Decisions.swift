@@ -242,26 +242,20 @@ extension Allocator {
     private mutating func chooseDualStackAddresses(
         for request: Request, preferring kept: [IPAddress], of key: ObjectKey
     ) throws(AllocationFailure) -> [IPAddress] {
-        let beside = tryChooseAddresses(for: request, keeping: kept, of: key)
+        let beside = Result { () throws(AllocationFailure) in
+            try chooseAddresses(for: request, keeping: kept, of: key)
+        }
         switch beside {
         case .success(let addresses) where addresses.count == request.families.count: return addresses
         case .failure(let error) where error.isTransient: throw error
         case .success, .failure: break
         }
-        let anew = tryChooseAddresses(for: request, keeping: [], of: key)
+        let anew = Result { () throws(AllocationFailure) in try chooseAddresses(for: request, keeping: [], of: key) }
         switch anew {
         case .success(let addresses) where addresses.count == request.families.count: return addresses
         case .failure(let error) where error.isTransient: throw error
         case .success, .failure: return try beside.get()
         }
-    }
-
-    private mutating func tryChooseAddresses(
-        for request: Request, keeping kept: [IPAddress], of key: ObjectKey
-    ) -> Result<[IPAddress], AllocationFailure> {
-        do throws(AllocationFailure) {
-            return .success(try chooseAddresses(for: request, keeping: kept, of: key))
-        } catch { return .failure(error) }
     }
 
     private mutating func keepOrReplaceAddresses(

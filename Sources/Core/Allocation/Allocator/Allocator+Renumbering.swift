@@ -19,12 +19,7 @@ extension Allocator {
             for successor in [pools.renumberedAddress(for: old)].compactMap({ $0 }) + theirs
             where successor.family == old.family && request.allows(successor, in: pools) {
                 guard let pool = pools.pool(holding: successor), kept.allSatisfy(pool.contains) else { continue }
-                do throws(AllocationFailure) {
-                    try throwUnlessAssignable(successor, for: request, of: key)
-                    return successor
-                } catch {
-                    if error.isTransient { throw error }
-                }
+                if try isAssignable(successor, for: request, of: key) { return successor }
             }
         }
         return nil

@@ -26,12 +26,7 @@ extension Allocator {
         }
         for address in book.sharableAddresses(for: key, sharing: request.sharing).sorted(by: { rank($0) < rank($1) })
         where fits(address, kept + found) {
-            do throws(AllocationFailure) {
-                try throwUnlessAssignable(address, for: request, of: key)
-                found.append(address)
-            } catch {
-                if error.isTransient { throw error }
-            }
+            if try isAssignable(address, for: request, of: key) { found.append(address) }
         }
         guard request.addresses.isEmpty else { return found }
         let awaited = assignments.awaitingSharers.values.filter { $0.sharing.isCompatible(with: request.sharing) }

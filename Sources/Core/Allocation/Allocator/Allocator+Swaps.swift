@@ -164,14 +164,10 @@ extension Allocator {
         return moves.compactMap { move in
             // A DHCP address belongs to the holder of its lease, so it cannot be swapped.
             guard let move = copy.chooseAndReserveSwapTarget(of: move),
-                servicesBlocking(move, where: isDHCPPoolIPv4Address).isEmpty
+                servicesBlocking(move, where: { pools.dhcpPool(of: $0) != nil }).isEmpty
             else { return nil }
             return move
         }
-    }
-
-    private func isDHCPPoolIPv4Address(_ address: IPAddress) -> Bool {
-        address.family == .ipv4 && pools.pool(holding: address)?.isLeased == true
     }
 
     /// Reserves the target of `move`, as if probes found no other host; nil if there is none.

@@ -226,10 +226,6 @@ struct Allocator {
         probedInterfaces = Set(touched.map(\.interfaceIndex))
     }
 
-    /// Called when all Services are known again after an interruption. Another controller that writes their status may
-    /// have stopped meanwhile.
-    mutating func retryStatusDisputesSoon(at now: Instant) { assignments.disputes.scheduleEarlyRetry(at: now) }
-
     /// Sets the networks that the nodes are in, nil if none is known, and the addresses that no Service gets. Returns
     /// whether the latter have changed.
     mutating func setSubnetsAndReservedAddresses(

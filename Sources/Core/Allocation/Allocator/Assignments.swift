@@ -147,7 +147,7 @@ struct Assignments {
     /// Drops the leader's state at the end of its term, except for the unresolved writes.
     mutating func clearLeaderState() {
         queue.removeAll()
-        waiting.removeAll()
+        waiting = WaitingList()
         swaps = Swaps()
         awaitingProbe = []
         awaitingSharers = [:]
@@ -188,10 +188,7 @@ struct Assignments {
     /// Schedules the next list of the Services, if a pending write still needs one.
     mutating func rescheduleListForPendingWrites(notBefore earliest: Instant) {
         listDue = nil
-        for key in pending.keys {
-            guard let phase = pending[key]?.phase else { continue }
-            setPendingWritePhase(for: key, to: phase)
-        }
+        for (key, write) in pending { setPendingWritePhase(for: key, to: write.phase) }
         listDue = listDue.map { max($0, earliest) }
     }
 

@@ -48,7 +48,7 @@ package struct ConflictDetection: Sendable {
     var networks: [LocalNetworks.Network] = [] {
         didSet { if networks != oldValue { needsProbeSelection = true } }
     }
-    /// Whether to call `collectDueProbes` at once.
+    /// Whether to call `selectDueProbesAndMarkInFlight` at once.
     var needsProbeSelection = true
     private(set) var dueAt: Instant?
 
@@ -72,16 +72,6 @@ package struct ConflictDetection: Sendable {
 
     /// The host that replies for so many addresses that it can hardly have them all; nil if there is none.
     private(set) var proxyARPHost: MACAddress?
-
-    private mutating func detectProxyARP(by mac: MACAddress) {
-        var count = 0
-        for case .used(by: mac) in results.values.lazy.map(\.finding) {
-            count += 1
-            guard count == Self.proxyLimit else { continue }
-            proxyARPHost = mac
-            return
-        }
-    }
 
     /// All addresses that other hosts have, ascending.
     var usedByOtherHosts: [(address: IPAddress, macAddress: MACAddress)] {
@@ -133,13 +123,17 @@ package struct ConflictDetection: Sendable {
     {
         requested.remove(address)
         let old = results.updateValue((finding, now), forKey: address)?.finding
-        if case .used(by: let mac) = finding, old != finding, proxyARPHost == nil { detectProxyARP(by: mac) }
+        if case .used(by: let mac) = finding, old != finding, proxyARPHost == nil,
+            results.values.count(where: { $0.finding == finding }) >= Self.proxyLimit
+        {
+            proxyARPHost = mac
+        }
         if finding == .free { proxyARPHost = nil }
         if finding == .unknown || finding == .ours { dueAt = .earlier(dueAt, now.advanced(by: Self.retryPause)) }
         return old != finding
     }
 
-    /// Whether `collectDueProbes` has something to do.
+    /// Whether `selectDueProbesAndMarkInFlight` has something to do.
     func isProbeSelectionDue(at now: Instant) -> Bool { needsProbeSelection || dueAt.map { $0 <= now } ?? false }
 
     /// The probes to begin now: for the addresses that Services ask for, and for those in `ahead`, in their order.

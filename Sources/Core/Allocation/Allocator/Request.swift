@@ -198,10 +198,6 @@ extension Service {
 
     /// What the Service requests, given these pools, or why that is not valid.
     func parsedRequest(in pools: Pools) -> ParsedRequest {
-        do throws(RequestError) {
-            return .success(try Request(self, in: pools))
-        } catch {
-            return .failure(error)
-        }
+        Result { () throws(RequestError) in try Request(self, in: pools) }
     }
 }

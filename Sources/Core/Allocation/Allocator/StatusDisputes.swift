@@ -62,7 +62,7 @@ struct StatusDisputes {
     /// dispute. If the Service's request has changed meanwhile, the status is replaced.
     mutating func decideReplaceOrLeave(for key: ObjectKey, requesting request: ParsedRequest, at now: Instant) -> Advice
     {
-        guard var dispute = disputes[key], dispute.parsedRequest == request else {
+        guard let dispute = disputes[key], dispute.parsedRequest == request else {
             remove(key)
             return .replace
         }
@@ -74,11 +74,9 @@ struct StatusDisputes {
                 remove(key)
                 return .replace
             }
-            let isNews = !dispute.isReported
-            dispute.isReported = true
-            disputes[key] = dispute
+            disputes[key]?.isReported = true
             leaveToOtherController(key, at: now)
-            return .leave(isNews: isNews)
+            return .leave(isNews: !dispute.isReported)
         }
     }
 

@@ -116,8 +116,6 @@ struct WaitingList {
     mutating func markGroupForRetry(_ group: Group) {
         if queues[group] != nil { groupsToRetry.insert(group) }
     }
-
-    mutating func removeAll() { self = WaitingList() }
 }
 
 extension WaitingList {

@@ -50,9 +50,11 @@ extension AddressController {
         // A pool whose range is replaced by "dhcp" asks the server for the addresses in use.
         return pool.isLeased ? annotated ?? pool.name : config.firstDHCPPool == nil ? annotated : nil
     }
+}
 
+extension Pools {
     /// The pool of `address`, if that is leased.
     func dhcpPool(of address: IPAddress) -> Pool? {
-        address.family == .ipv4 ? pools.pool(holding: address).flatMap { $0.isLeased ? $0 : nil } : nil
+        address.family == .ipv4 ? pool(holding: address).flatMap { $0.isLeased ? $0 : nil } : nil
     }
 }

@@ -96,7 +96,7 @@ extension AddressController {
     ) {
         var keys: Set<ObjectKey> = []
         for (address, holder) in saved.leases.holders.sorted(by: { $0.key < $1.key }) where announced[address] != nil {
-            guard let pool = dhcpPool(of: address), let key = saved.remembered[address]?.first else { continue }
+            guard let pool = pools.dhcpPool(of: address), let key = saved.remembered[address]?.first else { continue }
             keys.insert(key)
             allocator.dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder, pool: pool.name, preferring: address)
         }
@@ -109,16 +109,15 @@ extension AddressController {
     ) {
         let addresses = cluster.preventsLeaderElection ? Array(announced.keys) : allocator.dhcpLeases.disputes.addresses
         var keys: Set<ObjectKey> = []
-        for address in addresses.sorted() where dhcpPool(of: address) != nil {
+        for address in addresses.sorted() where pools.dhcpPool(of: address) != nil {
             for key in announced[address]?.services ?? [] {
                 keys.insert(key)
                 guard let service = cluster.services[key] else { continue }
                 let former = self.addressesAssigned(to: service).former
                 if !former.contains(address) { allocator.queueDHCPLeaseRequestIfNew(of: address, for: service) }
                 for old in former {
-                    if let pool = dhcpPool(of: old) {
-                        allocator.dhcpLeases.recordReplacedAddress(old, of: pool.name, at: turn.now)
-                    }
+                    guard let pool = pools.dhcpPool(of: old) else { continue }
+                    allocator.dhcpLeases.recordReplacedAddress(old, of: pool.name, at: turn.now)
                 }
             }
         }
@@ -150,7 +149,7 @@ extension AddressController {
         of address: IPAddress, usedBy host: MACAddress, _ state: ObservedState, at now: Instant
     ) -> LeaseVerdict {
         let services = assignees(of: address).compactMap { state.cluster.services[$0] }
-        guard state.lifecycle.isCurrent, !services.isEmpty, dhcpPool(of: address) != nil else { return .ours }
+        guard state.lifecycle.isCurrent, !services.isEmpty, pools.dhcpPool(of: address) != nil else { return .ours }
         let isReplaced = services.contains { addressesAssigned(to: $0).former.contains(address) }
         guard allocator.dhcpLeases.isRefusedOrReplaced(address) || isReplaced else {
             allocator.dhcpLeases.openDisputeAndQueueVerification(of: address, claimedBy: host, at: now)
@@ -165,7 +164,7 @@ extension AddressController {
     package mutating func yieldLeasedAddress(
         _ address: IPAddress, to host: MACAddress, _ state: ObservedState, in turn: inout Turn
     ) {
-        guard let pool = dhcpPool(of: address) else { return }
+        guard let pool = pools.dhcpPool(of: address) else { return }
         // Should the server offer the address again, it is probed first.
         _ = allocator.recordProbeResult(.used(by: host), for: address, at: turn.now)
         allocator.dhcpLeases.yieldToOtherHost(address, of: pool.name, at: turn.now)
@@ -192,7 +191,7 @@ extension AddressController {
         let address = dispute.address
         guard !allocator.dhcpLeases.isRefusedOrReplaced(address) else { return nil }
         guard isWithdrawn else { return dispute.macAddress.map(LeaseRequest.defend) }
-        guard dispute.isConfirmed, allocator.isLeader, let pool = dhcpPool(of: address) else { return nil }
+        guard dispute.isConfirmed, allocator.isLeader, let pool = pools.dhcpPool(of: address) else { return nil }
         guard state.settings.withdraws else {
             let text = "the DHCP server confirms the lease of \(address): it is announced again"
             turn.log(.notice, .contested, text, address: address)

@@ -33,10 +33,9 @@ extension Allocator {
         for address in holdings.current where !mutations.contains(.abandonsLeases) {
             queueDHCPLeaseRequestIfNew(of: address, for: service)
         }
-        for address in holdings.former where address.family == .ipv4 {
-            if let pool = pools.pool(holding: address), pool.isLeased {
-                dhcpLeases.recordReplacedAddress(address, of: pool.name, at: turn.now)
-            }
+        for address in holdings.former {
+            guard let pool = pools.dhcpPool(of: address) else { continue }
+            dhcpLeases.recordReplacedAddress(address, of: pool.name, at: turn.now)
         }
         // An expired address leaves the status even if no other one can be assigned yet. A write of the successor
         // replaces this one.
@@ -49,7 +48,7 @@ extension Allocator {
 
     /// Keeps the lease of `address`, which `service` has, if the address is from a DHCP pool.
     mutating func queueDHCPLeaseRequestIfNew(of address: IPAddress, for service: Service) {
-        guard address.family == .ipv4, let pool = pools.pool(holding: address), pool.isLeased else { return }
+        guard let pool = pools.dhcpPool(of: address) else { return }
         let key = service.metadata.key
         let holder = dhcpLeases.holder(of: address) ?? service.text(ofAnnotation: Service.leaseAnnotation)
         dhcpLeases.queueLeaseRequestIfNew(for: key, as: holder ?? key.description, pool: pool.name, preferring: address)

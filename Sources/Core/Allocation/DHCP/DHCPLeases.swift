@@ -84,12 +84,9 @@ struct DHCPLeases {
         let isLong = holder == Self.namespacedHolderName(for: key)
         var identity = clientIdentity(of: holder, hostName: isLong ? "\(key.name)-\(key.namespace)" : key.name)
         identity.checksName = holder == key.description
-        var entry = Entry(identity: identity, pool: pool, services: [key])
-        entry.address = address
-        entries[holder] = entry
+        entries[holder] = Entry(identity: identity, pool: pool, address: address, services: [key])
         holders[identity.hardwareAddress] = holder
-        var preferred: IPv4Address?
-        if case .v4(let address)? = address { preferred = address }
+        let preferred: IPv4Address? = if case .v4(let address)? = address { address } else { nil }
         requests.append(.lease(identity, of: preferred))
     }
 
@@ -153,9 +150,8 @@ struct DHCPLeases {
             disputes.scheduleARPProbe(for: address, now: turn.now)
             return []
         case .unanswered(let identity):
-            guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
-            entry.isUnanswered = true
-            entries[holder] = entry
+            guard let holder = holders[identity.hardwareAddress], let entry = entries[holder] else { return [] }
+            entries[holder]?.isUnanswered = true
             return entry.address == nil ? entry.services : []
         case .granted(let identity, let granted, until: let until, isInOwnName: let isInOwnName):
             guard let holder = holders[identity.hardwareAddress], var entry = entries[holder] else { return [] }
@@ -272,9 +268,8 @@ struct DHCPLeases {
 
     /// Leaves the leases of all but these Services to other nodes.
     mutating func stopRenewing(allBut keys: Set<ObjectKey>, in turn: inout Turn) {
-        for (holder, entry) in entries.filter({ $0.value.services.isDisjoint(with: keys) }).sorted(by: {
-            $0.key < $1.key
-        }) {
+        let others = entries.filter { $0.value.services.isDisjoint(with: keys) }
+        for (holder, entry) in others.sorted(by: { $0.key < $1.key }) {
             entries[holder] = nil
             holders[entry.identity.hardwareAddress] = nil
             hasStoppedRenewing = true

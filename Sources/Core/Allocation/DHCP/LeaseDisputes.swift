@@ -56,9 +56,7 @@ struct LeaseDisputes {
     mutating func removeDispute(over address: IPAddress) { disputes[address] = nil }
 
     /// Returns, once each and ascending, the addresses that the router has confirmed or not replied about in time.
-    mutating func drainResolvedDisputes(at now: Instant) -> [(
-        address: IPAddress, macAddress: MACAddress?, isConfirmed: Bool
-    )] {
+    mutating func drainResolvedDisputes(at now: Instant) -> [AddressController.EndedDispute] {
         guard !disputes.isEmpty else { return [] }
         let settled = disputes.filter { $0.value.openUntil.map { $0 <= now } ?? false }.sorted { $0.key < $1.key }
         for (address, _) in settled { disputes[address]?.openUntil = nil }

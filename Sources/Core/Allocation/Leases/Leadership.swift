@@ -115,11 +115,8 @@ struct Leadership {
         scheduleAcquireAttempt(in: &turn)
     }
 
-    /// Starts the election. Called when all lists are complete for the first time, so the Lease's state is known.
-    mutating func scheduleFirstAcquireAttempt(in turn: inout Turn) { scheduleAcquireAttempt(in: &turn) }
-
     /// Schedules the next attempt to acquire the Lease.
-    private mutating func scheduleAcquireAttempt(in turn: inout Turn) {
+    mutating func scheduleAcquireAttempt(in turn: inout Turn) {
         let soon = turn.rng.jittered(.milliseconds(100), by: 1)
         switch lease?.holderIdentity {
         case nil, "", identity: nextAttempt = turn.now.advanced(by: soon)
@@ -232,8 +229,7 @@ struct Leadership {
     // MARK: Write results
 
     mutating func handleWriteResult(_ sent: Outbox.InFlightWrite, _ outcome: Outcome, in turn: inout Turn) {
-        let attempt = self.attempt
-        self.attempt = nil
+        let attempt = self.attempt.take()
         switch outcome {
         case .done(let metadata):
             applyWriteToCachedLease(sent.write, metadata, at: turn.now)

@@ -99,9 +99,9 @@ struct ActivePools {
     /// Stores a configuration that was read. Returns whether to call `activateOrRefusePending` now. Custom resources
     /// wait while MetalLB serves them without lbd, unless they were taken over before.
     mutating func storeConfigReturningIsPending(
-        _ pools: Pools, from source: PoolsSource, problems mistakes: [PoolsProblem] = [], isMetalLBServing: Bool = false
+        _ pools: Pools, from source: PoolsSource, problems: [PoolsProblem] = [], isMetalLBServing: Bool = false
     ) -> Bool {
-        let new = PoolsConfig(pools: pools, source: source, problems: mistakes)
+        let new = PoolsConfig(pools: pools, source: source, problems: problems)
         switch source {
         case .file: guard configMap == nil, !hasResources else { return false }
         case .configMap(let metadata, _):
@@ -135,11 +135,8 @@ struct ActivePools {
 
     /// Call this when MetalLB no longer serves its custom resources without lbd. Returns whether they are pending now.
     mutating func stopDeferringToMetalLB(at now: Instant) -> Bool {
-        guard let deferred = deferredResources else { return false }
-        let until = deferredUntil
-        self.deferredResources = nil
-        deferredUntil = nil
-        guard let until else {
+        guard let deferred = deferredResources.take() else { return false }
+        guard let until = deferredUntil.take() else {
             return storeConfigReturningIsPending(deferred.pools, from: deferred.source, problems: deferred.problems)
         }
         guard now < until else { return false }

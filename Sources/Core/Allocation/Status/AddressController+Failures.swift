@@ -124,20 +124,18 @@ extension AddressController {
         switch reason {
         case let failure?:
             let advice = failure.doctorAdvice(for: key)
-            let outage: Overview.Outage =
-                switch failure {
-                // Only the leader knows whether its requests go unanswered, or another controller clears the status.
-                case .unleased(let pool, on: _, isUnanswered: false) where !isNew:
-                    .init(
-                        .noLease,
-                        cause: "no DHCP server has given it an address for the pool \"\(pool)\", or another "
-                            + "controller clears its status", advice: "lbd doctor on the leader says which. \(advice)")
-                case .unleased(_, on: _, let isUnanswered):
-                    .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
-                case _ where failure.isTransient: .init(.noAddress, state, cause: cause, advice: advice)
-                default: .init(.noAddress, cause: cause, advice: advice)
-                }
-            return outage
+            return switch failure {
+            // Only the leader knows whether its requests go unanswered, or another controller clears the status.
+            case .unleased(let pool, on: _, isUnanswered: false) where !isNew:
+                .init(
+                    .noLease,
+                    cause: "no DHCP server has given it an address for the pool \"\(pool)\", or another "
+                        + "controller clears its status", advice: "lbd doctor on the leader says which. \(advice)")
+            case .unleased(_, on: _, let isUnanswered):
+                .init(.noLease, isUnanswered ? .down : .pending, cause: cause, advice: advice)
+            case _ where failure.isTransient: .init(.noAddress, state, cause: cause, advice: advice)
+            default: .init(.noAddress, cause: cause, advice: advice)
+            }
         case nil where allocator.isYielding:
             let advice = Advice("See MetalLB's Events:", key.kubectlServiceCommand("describe"))
             return .init(.noAddress, state, cause: problem, advice: advice)

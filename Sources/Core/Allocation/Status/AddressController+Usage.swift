@@ -23,10 +23,8 @@ extension AddressController {
 
     /// What is wrong with the pools and the assignments, the worst first.
     package func poolAndAssignmentProblems(_ state: ObservedState, _ nodes: ClusterMembership) -> [String] {
-        var problems = [config.problem.map { "new pools refused: \($0)" }, config.configProblems.summary].compactMap {
-            $0
-        }
-        problems += config.unadvertised.problems
+        let refusal = config.problem.map { "new pools refused: \($0)" }
+        var problems = [refusal, config.configProblems.summary].compactMap { $0 } + config.unadvertised.problems
         if isMetalLBAnnouncingOutsideGossip(state, nodes), let node = metalLBNodeOutsideGossip(state, nodes) {
             problems.append(
                 "MetalLB's speaker on node \"\(node)\" announces its IPAddressPools and is not in lbd's "
@@ -62,9 +60,9 @@ extension AddressController {
             let used = book.usedCounts[index].total
             let capacity = book.capacities[index]
             let conflicts = allocator.conflictDetection.usedByOtherHosts.filter { pool.contains($0.address) }
-            let reservedCount = book.reservedAddresses.entries(in: pool).count {
-                book.assignees(of: $0.address).isEmpty
-            }
+            let reserved = book.reservedAddresses.entries(in: pool)
+            let reservedCount = reserved.count { book.assignees(of: $0.address).isEmpty }
+            let reasons = reserved.map { Overview.Reserved(address: $0.description, reason: $1.description) }
             return Overview.Pool(
                 name: pool.name, protocol: pool.announcementProtocol.rawValue, autoAssign: pool.isAutoAssigned,
                 addresses: (pool.isLeased ? ["dhcp"] : []) + pool.ranges.map(\.description)
@@ -72,14 +70,7 @@ extension AddressController {
                 free: Int(clamping: capacity - min(capacity, UInt128(used + conflicts.count + reservedCount))),
                 conflicts: conflicts.map { address, host in
                     Overview.Conflict(address: address.description, station: host.description)
-                }, reserved: reservedAddressOverviews(in: pool))
+                }, reserved: reasons.isEmpty ? nil : reasons)
         }
-    }
-
-    private func reservedAddressOverviews(in pool: Pool) -> [Overview.Reserved]? {
-        let reserved = allocator.book.reservedAddresses.entries(in: pool).map { address, reason in
-            Overview.Reserved(address: address.description, reason: reason.description)
-        }
-        return reserved.isEmpty ? nil : reserved
     }
 }
