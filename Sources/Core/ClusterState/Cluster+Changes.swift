@@ -2,8 +2,8 @@ import KubeWatch
 import Wire
 
 extension Cluster {
-    /// Applies a change from a watch, and marks what it affects. Services have `update` and `removeService` instead,
-    /// since the other parts need their old versions.
+    /// Applies a change from a watch, and marks what it affects. Services go through `storeServiceUnlessOlder` and
+    /// `removeService` instead, since the other parts need their old versions.
     package mutating func cacheWatchChange(_ change: Change, in turn: inout Turn) {
         switch change {
         case .upserted(let object): storeAndMarkAffected(object, in: &turn)

@@ -17,7 +17,7 @@ package struct Pacer: Sendable {
     /// How many items this turn may handle.
     package func itemBudget(at now: Instant) -> Int { pausedUntil <= now ? limit : 0 }
 
-    /// Ends a turn. If it `yields`, further items wait for the timer.
+    /// Ends a batch. If it `yields`, further items wait for the timer.
     package mutating func endBatch(pausing yields: Bool, at now: Instant) {
         dueAt = yields ? now.advanced(by: .milliseconds(1)) : nil
         if yields, pausedUntil <= now { pausedUntil = now.advanced(by: Self.pause) }

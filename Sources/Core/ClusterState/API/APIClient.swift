@@ -101,7 +101,7 @@ package struct APIClient: Sendable {
         case (.controllerLease, _), (.nodeLease, _):
             leaseConflicts.countAndRelistAtLimit(outcome, through: &outbox, in: &turn)
         case (.event, .event(let event)): events.requeueOnceIfServerBusy(event, outcome, in: &turn)
-        case (.secret, _): gossipSecret.endWriteAndScheduleRetry(outcome, at: turn.now)
+        case (.secret, _): gossipSecret.endWriteAndScheduleRetry(at: turn.now)
         default: break
         }
         return sent

@@ -40,7 +40,7 @@ struct GossipSecret {
     }
 
     /// Schedules a retry, whatever the outcome, unless the watch has shown the Secret.
-    mutating func endWriteAndScheduleRetry(_ outcome: Outcome, at now: Instant) {
+    mutating func endWriteAndScheduleRetry(at now: Instant) {
         isWriting = false
         if !exists { dueAt = now.advanced(by: Self.retryPeriod) }
     }

@@ -34,7 +34,8 @@ struct KubernetesEventQueue {
             event.message = printable(event.message, limit: Self.messageLimitBytes)
             appendUnlessFull(QueuedEvent(event: event, isRetry: false))
         }
-        guard head < waiting.count, !isPaused(at: turn.now) else { return }
+        guard head < waiting.count else { return }
+        if let pausedUntil, turn.now < pausedUntil { return }
         pausedUntil = nil
         let floor = turn.now.advanced(by: Self.interval * -Self.burst)
         var paid = max(paidUntil ?? floor, floor)
@@ -50,10 +51,6 @@ struct KubernetesEventQueue {
             waiting = []
             head = 0
         }
-    }
-
-    private func isPaused(at now: Instant) -> Bool {
-        pausedUntil.map { now < $0 } ?? false
     }
 
     mutating func requeueOnceIfServerBusy(_ event: EventRecord, _ outcome: Outcome, in turn: inout Turn) {

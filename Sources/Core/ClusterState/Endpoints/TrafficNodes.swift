@@ -21,15 +21,14 @@ package enum TrafficNodes: Hashable, Sendable {
         }
     }
 
-    /// The nodes that may forward traffic for an address that several Services share, `services` being those of each:
-    /// those that suit all of them; if there are none, those that suit any. nil if there are no Services.
+    /// The nodes that may forward traffic for a shared address: those that suit all Services, or else those that suit
+    /// any. `services` has the nodes of each Service. Returns nil if it is empty.
     package static func forSharedAddress(of services: [TrafficNodes]) -> TrafficNodes? {
         guard var common = services.first else { return nil }
         for one in services.dropFirst() { common = common.intersection(one) }
         guard case .only(let nodes) = common, nodes.isEmpty else { return common }
-        return .only(
-            services.reduce(into: []) { all, one in
-                if case .only(let nodes) = one { all.formUnion(nodes) }
-            })
+        var all: Set<String> = []
+        for case .only(let nodes) in services { all.formUnion(nodes) }
+        return .only(all)
     }
 }

@@ -130,23 +130,13 @@ package struct NodeAttributes: Hashable, Sendable {
                 if let address = IPAddress(word.dropFirst()) { hostAddresses[address] = verdict }
                 continue
             }
-            if word.first == Self.interfaceMark {
-                chosenInterfaces.insert(String(word.dropFirst()))
-                continue
-            }
-            if word.first == Self.macMark {
-                if let address = MACAddress(word.dropFirst()) { macAddresses.append(address) }
-                continue
-            }
-            if word.first == Self.unreachableMark {
-                unreachableNodes.insert(String(word.dropFirst()))
-                continue
-            }
-            if word.hasPrefix(Self.defectMark) {
-                defect = Defect(rawValue: String(word.dropFirst(Self.defectMark.count))) ?? .other
-                continue
-            }
             switch word {
+            case _ where word.first == Self.interfaceMark: chosenInterfaces.insert(String(word.dropFirst()))
+            case _ where word.first == Self.unreachableMark: unreachableNodes.insert(String(word.dropFirst()))
+            case _ where word.first == Self.macMark:
+                if let address = MACAddress(word.dropFirst()) { macAddresses.append(address) }
+            case _ where word.hasPrefix(Self.defectMark):
+                defect = Defect(rawValue: String(word.dropFirst(Self.defectMark.count))) ?? .other
             case View.current.rawValue: view = .current
             case View.stale.rawValue: view = .stale
             case Self.localWord: servesOwnPods = true

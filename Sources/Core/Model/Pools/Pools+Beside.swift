@@ -1,7 +1,7 @@
 import Wire
 
 /// The pools of a ConfigMap that stay active beside IPAddressPools. MetalLB cannot read a ConfigMap with a DHCP pool,
-/// so such a one is no leftover of a migration, and an IPAddressPool adds to it.
+/// so that ConfigMap is not left over from a migration, and IPAddressPools add to it.
 extension Pools {
     /// What is appended to the name of a DHCP pool if an IPAddressPool has that name.
     package static let leasedSuffix = "-dhcp"
