@@ -15,33 +15,33 @@ extension Filter {
     /// IPv4 ranges are ignored. It compares only the bits that all addresses of a range share, so it may accept some
     /// addresses more, never fewer.
     public static func solicitations(for ranges: [AddressRange]) -> Filter {
-        var program = dropUnlessEqual(Code.loadHalfWord, Offset.etherType, UInt32(NeighborFrame.etherType))
-        program += dropUnlessEqual(
-            Code.loadHalfWord, NeighborOffset.nextHeaderAndHopLimit,
-            UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit))
-        program += dropUnlessEqual(
-            Code.loadHalfWord, NeighborOffset.typeAndCode, UInt32(NeighborSolicitation.type) << 8)
-        return Filter(instructions: program + programAcceptingNDPTargets(in: ranges))
+        Filter(instructions: dropUnlessNDP(types: [NeighborSolicitation.type]) + programAcceptingNDPTargets(in: ranges))
+    }
+
+    /// Continues with neighbour discovery messages of these ICMPv6 types, and drops all other frames.
+    static func dropUnlessNDP(types: [UInt8]) -> [BPFInstruction] {
+        let nextHeaderAndHopLimit = UInt32(NeighborFrame.icmpv6) << 8 | UInt32(NeighborFrame.hopLimit)
+        return dropUnless(halfWordAt: Offset.etherType, isOneOf: [UInt32(NeighborFrame.etherType)])
+            + dropUnless(halfWordAt: NeighborOffset.nextHeaderAndHopLimit, isOneOf: [nextHeaderAndHopLimit])
+            + dropUnless(halfWordAt: NeighborOffset.typeAndCode, isOneOf: types.map { UInt32($0) << 8 })
     }
 
     /// Accepts a target that may lie in one of `ranges`, and drops all others.
     static func programAcceptingNDPTargets(in ranges: [AddressRange]) -> [BPFInstruction] {
         let prefixes = Set(ranges.compactMap(CommonPrefix.init)).sorted { ($0.length, $0.bits) < ($1.length, $1.bits) }
-        let accept = BPFInstruction(code: Code.returnConstant, operand: UInt32(NeighborFrame.maximumLength))
-        let drop = BPFInstruction(code: Code.returnConstant, operand: 0)
+        let accept = returning(NeighborFrame.maximumLength)
         let program =
             prefixes.count > maximumPrefixes
             ? [accept] : prefixes.flatMap { programMatchingNDPTarget($0, then: accept) }
-        return program + [drop]
+        return program + [returning(0)]
     }
 
-    /// Continues if the field has this value, else drops the frame.
-    static func dropUnlessEqual(_ load: UInt16, _ offset: UInt32, _ value: UInt32) -> [BPFInstruction] {
-        [
-            BPFInstruction(code: load, operand: offset),
-            BPFInstruction(code: Code.jumpIfEqual, jumpTrue: 1, operand: value),
-            BPFInstruction(code: Code.returnConstant, operand: 0),
-        ]
+    /// Continues if the field has one of `values`, else drops the frame.
+    private static func dropUnless(halfWordAt offset: UInt32, isOneOf values: [UInt32]) -> [BPFInstruction] {
+        let jumps = values.enumerated().map { index, value in
+            BPFInstruction(code: Code.jumpIfEqual, jumpTrue: UInt8(values.count - index), operand: value)
+        }
+        return [BPFInstruction(code: Code.loadHalfWord, operand: offset)] + jumps + [returning(0)]
     }
 
     /// Accepts a target with this prefix, else continues.

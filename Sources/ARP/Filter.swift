@@ -45,42 +45,53 @@ public struct Filter: Hashable, Sendable {
     /// the nearest ones are joined: the program then accepts a few addresses more, never fewer.
     public init(for ranges: [AddressRange]) {
         let targets = Self.joinNearestRanges(Self.mergedIPv4Ranges(ranges), limit: Self.maximumRanges)
-        // The program ends with two returns: one drops the packet, one accepts it.
-        let drop = 10 + 2 * targets.count
-        let accept = drop + 1
-        var program: [BPFInstruction] = []
-        /// The number of instructions between the next one and `index`.
-        func skip(to index: Int) -> UInt8 { UInt8(index - program.count - 1) }
-        func expect(_ code: UInt16, _ offset: UInt32, _ value: UInt32) {
-            program.append(BPFInstruction(code: code, operand: offset))
-            program.append(BPFInstruction(code: Code.jumpIfEqual, jumpFalse: skip(to: drop), operand: value))
-        }
-        expect(Code.loadHalfWord, Offset.etherType, UInt32(EthernetFrame.etherType))
-        expect(Code.loadWord, Offset.hardwareAndProtocolType, Packet.ethernetAndIPv4)
+        let targetCheck = Self.accept(Offset.targetProtocolAddress, in: targets)
         let lengths = UInt32(Packet.addressLengths) << 16
-        program.append(BPFInstruction(code: Code.loadWord, operand: Offset.lengthsAndOperation))
-        program.append(
-            BPFInstruction(
-                code: Code.jumpIfEqual, jumpTrue: 3, operand: lengths | UInt32(Packet.Operation.request.rawValue)))
-        program.append(
-            BPFInstruction(
-                code: Code.jumpIfEqual, jumpFalse: skip(to: drop),
-                operand: lengths | UInt32(Packet.Operation.reply.rawValue)))
-        // Replies to all hosts are announcements of other nodes, and would only wake the process.
-        program.append(BPFInstruction(code: Code.loadWord, operand: Offset.destination))
-        program.append(BPFInstruction(code: Code.jumpIfEqual, jumpTrue: skip(to: drop), operand: .max))
-        program.append(BPFInstruction(code: Code.loadWord, operand: Offset.targetProtocolAddress))
-        for target in targets {
-            // The ranges ascend: what is below this one is below all others, and what is above the last falls through
-            // to `drop`.
-            program.append(
-                BPFInstruction(code: Code.jumpIfGreaterOrEqual, jumpFalse: skip(to: drop), operand: target.lowerBound))
-            program.append(
-                BPFInstruction(code: Code.jumpIfGreater, jumpFalse: skip(to: accept), operand: target.upperBound))
+        let request = lengths | UInt32(Packet.Operation.request.rawValue)
+        let reply = lengths | UInt32(Packet.Operation.reply.rawValue)
+        let operationCheck = [
+            BPFInstruction(code: Code.loadWord, operand: Offset.lengthsAndOperation),
+            BPFInstruction(code: Code.jumpIfEqual, jumpTrue: 3, operand: request),
+            BPFInstruction(code: Code.jumpIfEqual, jumpFalse: UInt8(2 + targetCheck.count), operand: reply),
+            // Replies to all hosts are announcements of other nodes, and would only wake the process.
+            BPFInstruction(code: Code.loadWord, operand: Offset.destination),
+            BPFInstruction(code: Code.jumpIfEqual, jumpTrue: UInt8(targetCheck.count), operand: .max),
+        ]
+        instructions = Self.arpProgram(operationCheck + targetCheck)
+    }
+
+    /// Runs `checks` on ARP frames. Two returns follow them: the first drops the frame, the second accepts it.
+    static func arpProgram(_ checks: [BPFInstruction]) -> [BPFInstruction] {
+        expect(Code.loadHalfWord, Offset.etherType, UInt32(EthernetFrame.etherType), elseSkip: 2 + checks.count)
+            + expect(Code.loadWord, Offset.hardwareAndProtocolType, Packet.ethernetAndIPv4, elseSkip: checks.count)
+            + checks + [returning(0), returning(EthernetFrame.length)]
+    }
+
+    /// A check for `arpProgram`: accepts the frame if the address at `offset` is in one of the ascending `ranges`, else
+    /// continues. `remaining` is the number of instructions between this check and the two returns.
+    static func accept(_ offset: UInt32, in ranges: [ClosedRange<UInt32>], remaining: Int = 0) -> [BPFInstruction] {
+        var program = [BPFInstruction(code: Code.loadWord, operand: offset)]
+        for (index, range) in ranges.enumerated() {
+            let later = 2 * (ranges.count - index - 1)
+            let (toEnd, toAccept) = (UInt8(1 + later), UInt8(later + remaining + 1))
+            // What is below this range is below all later ones.
+            program.append(BPFInstruction(code: Code.jumpIfGreaterOrEqual, jumpFalse: toEnd, operand: range.lowerBound))
+            program.append(BPFInstruction(code: Code.jumpIfGreater, jumpFalse: toAccept, operand: range.upperBound))
         }
-        program.append(BPFInstruction(code: Code.returnConstant, operand: 0))
-        program.append(BPFInstruction(code: Code.returnConstant, operand: UInt32(EthernetFrame.length)))
-        instructions = program
+        return program
+    }
+
+    /// Continues if the field has this value, else skips `count` instructions.
+    static func expect(_ load: UInt16, _ offset: UInt32, _ value: UInt32, elseSkip count: Int) -> [BPFInstruction] {
+        [
+            BPFInstruction(code: load, operand: offset),
+            BPFInstruction(code: Code.jumpIfEqual, jumpFalse: UInt8(count), operand: value),
+        ]
+    }
+
+    /// Ends the program and keeps `length` bytes of the frame; 0 drops it.
+    static func returning(_ length: Int) -> BPFInstruction {
+        BPFInstruction(code: Code.returnConstant, operand: UInt32(length))
     }
 
     /// The IPv4 ranges in ascending order; those that overlap or touch are merged.
