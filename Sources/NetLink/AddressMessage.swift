@@ -26,12 +26,6 @@ public struct AddressMessage: Hashable, Sendable {
     private static let deprecated: UInt8 = 0x20
     /// IFA_F_SECONDARY; for IPv6 the same bit is IFA_F_TEMPORARY.
     private static let secondary: UInt8 = 0x01
-
-    /// ifa_family (linux/socket.h).
-    enum Family {
-        static let ipv4: UInt8 = 2
-        static let ipv6: UInt8 = 10
-    }
 }
 
 extension AddressMessage {
@@ -40,19 +34,19 @@ extension AddressMessage {
     /// - Throws: `WireError` if it is cut short, or has no address or index.
     public init?(payload: ArraySlice<UInt8>) throws(WireError) {
         var reader = ByteReader(payload)
-        let family: UInt8 = try reader.read()
+        let familyNumber: UInt8 = try reader.read()
         let length: UInt8 = try reader.read()
         let flags: UInt8 = try reader.read()
         _ = try reader.read(1)
         let index: UInt32 = try reader.readNative()
-        guard family == Family.ipv4 || family == Family.ipv6 else { return nil }
+        guard let family = [AddressFamily.ipv4, .ipv6].first(where: { $0.number == familyNumber }) else { return nil }
         guard index != 0, index <= Int32.max else { throw .invalid(field: "ifa_index", value: UInt64(index)) }
         var local: IPAddress?
         var address: IPAddress?
         var isPlaced = false
         var state = AddressState(
             isDeprecated: flags & Self.deprecated != 0,
-            isSecondary: family == Family.ipv4 && flags & Self.secondary != 0)
+            isSecondary: family == .ipv4 && flags & Self.secondary != 0)
         while let attribute = try Attribute.next(in: &reader) {
             switch attribute.type {
             case AttributeType.local: local = try Self.address(attribute.value, family)
@@ -78,9 +72,9 @@ extension AddressMessage {
         return try reader.readNative()
     }
 
-    private static func address(_ value: ArraySlice<UInt8>, _ family: UInt8) throws(WireError) -> IPAddress {
+    private static func address(_ value: ArraySlice<UInt8>, _ family: AddressFamily) throws(WireError) -> IPAddress {
         var reader = ByteReader(value)
-        if family == Family.ipv4 { return .v4(try reader.readIPv4Address()) }
+        if family == .ipv4 { return .v4(try reader.readIPv4Address()) }
         return .v6(try reader.readIPv6Address())
     }
 }

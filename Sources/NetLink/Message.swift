@@ -134,6 +134,11 @@ func padding(after length: Int) -> Int {
     -length & 3
 }
 
+extension AddressFamily {
+    /// AF_INET or AF_INET6 (linux/socket.h).
+    var number: UInt8 { self == .ipv4 ? 2 : 10 }
+}
+
 extension ByteReader {
     /// Skips the padding after a message or attribute of `length` bytes; the last one may lack it.
     mutating func skipPadding(after length: Int) throws(WireError) {

@@ -8,9 +8,6 @@ public struct RouteMessage: Hashable, Sendable {
     public var gateway: IPv4Address?
 
     static let headerLength = 12
-    /// rtm_family of IPv4 and IPv6 (linux/socket.h).
-    static let ipv4: UInt8 = 2
-    static let ipv6: UInt8 = 10
     /// RTN_LOCAL, the rtm_type of a route to this host itself.
     private static let local: UInt8 = 2
 
@@ -39,7 +36,7 @@ public struct RouteMessage: Hashable, Sendable {
         var reader = ByteReader(payload)
         let family: UInt8 = try reader.read()
         _ = try reader.read(Self.headerLength - 1)
-        guard family == Self.ipv4 else { return nil }
+        guard family == AddressFamily.ipv4.number else { return nil }
         var index: UInt32 = 0
         while let attribute = try Attribute.next(in: &reader) {
             switch attribute.type {
@@ -59,37 +56,16 @@ extension Message {
     /// The request for the route to `destination` by the interface `index`, as `ip route get DESTINATION oif INTERFACE`
     /// has it: a struct rtmsg, RTA_DST and RTA_OIF; without an interface as `ip route get DESTINATION` has it.
     public static func routeRequest(to destination: IPv4Address, by index: UInt32?, sequence: UInt32) -> Message {
-        var address = ByteWriter(capacity: 4)
-        address.write(destination)
-        var payload = routeRequest(RouteMessage.ipv4, address.bytes)
-        if let index { payload.write(RouteMessage.AttributeType.interface, number: index) }
-        return Message(
-            type: Kind.getRoute, flags: .request, sequence: sequence, payload: ArraySlice(payload.bytes))
+        routeRequest(to: .v4(destination), by: index, sequence: sequence)
     }
 
-    /// The request for the route to `destination`, as `ip -6 route get DESTINATION` has it: a struct rtmsg and RTA_DST.
-    static func routeRequest(to destination: IPv6Address, by index: UInt32? = nil, sequence: UInt32) -> Message {
-        var address = ByteWriter(capacity: 16)
-        address.write(destination)
-        var payload = routeRequest(RouteMessage.ipv6, address.bytes)
-        if let index { payload.write(RouteMessage.AttributeType.interface, number: index) }
-        return Message(
-            type: Kind.getRoute, flags: .request, sequence: sequence, payload: ArraySlice(payload.bytes))
-    }
-
-    /// The request for the route to an address of either family.
-    static func routeRequest(to destination: IPAddress, sequence: UInt32) -> Message {
-        switch destination {
-        case .v4(let address): routeRequest(to: address, by: nil, sequence: sequence)
-        case .v6(let address): routeRequest(to: address, sequence: sequence)
-        }
-    }
-
-    private static func routeRequest(_ family: UInt8, _ destination: [UInt8]) -> ByteWriter {
+    /// The same for an address of either family.
+    static func routeRequest(to destination: IPAddress, by index: UInt32? = nil, sequence: UInt32) -> Message {
         var payload = ByteWriter(capacity: 32)
-        payload.write([family, UInt8(destination.count * 8)])
+        payload.write([destination.family.number, UInt8(destination.family.bitWidth)])
         payload.write([UInt8](repeating: 0, count: RouteMessage.headerLength - 2))
-        payload.write(RouteMessage.AttributeType.destination, destination)
-        return payload
+        payload.write(RouteMessage.AttributeType.destination, destination.bytes)
+        if let index { payload.write(RouteMessage.AttributeType.interface, number: index) }
+        return Message(type: Kind.getRoute, flags: .request, sequence: sequence, payload: ArraySlice(payload.bytes))
     }
 }

@@ -115,7 +115,7 @@ extension TrackedConnection {
 
     private func request(_ type: UInt16, flags: Message.Flags, _ writeRest: (inout ByteWriter) -> Void) -> Message {
         var payload = ByteWriter(capacity: 256)
-        payload.write([client.address.family == .ipv4 ? RouteMessage.ipv4 : RouteMessage.ipv6, 0, 0, 0])
+        payload.write([client.address.family.number, 0, 0, 0])
         payload.nest(Flow.original) { writeTuple(from: client, to: destination, to: &$0) }
         writeRest(&payload)
         return Message(type: type, flags: flags, payload: payload.bytes[...])

@@ -18,7 +18,7 @@ public struct ConntrackSocket: ~Copyable {
 
     /// Carries out requests of `TrackedConnection`, in one system call. One that fails does not stop the others.
     ///
-    /// - Throws: `Errno` with the kernel's first refusal. It is none that an entry to delete does not exist.
+    /// - Throws: `Errno` with the kernel's first refusal. Deleting an entry that does not exist is no error.
     public func send(_ requests: Message...) throws(Errno) {
         for (request, answer) in zip(requests, try socket.request(requests)) where answer.type == Message.Kind.error {
             var reader = ByteReader(answer.payload)

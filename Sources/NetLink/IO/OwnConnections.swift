@@ -39,7 +39,7 @@ public enum OwnConnections {
     /// A message with a struct inet_diag_req_v2.
     private static func request(_ type: UInt16, _ family: AddressFamily, id: ArraySlice<UInt8>) -> [UInt8] {
         var payload = ByteWriter()
-        payload.write([UInt8(family == .ipv4 ? AF_INET : AF_INET6), UInt8(IPPROTO_TCP), 0, 0])
+        payload.write([family.number, UInt8(IPPROTO_TCP), 0, 0])
         payload.writeNative(established)
         payload.write(id)
         return Message(type: type, flags: type == list ? [.request, .dump] : .request, payload: payload.bytes[...])

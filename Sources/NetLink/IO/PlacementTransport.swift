@@ -30,7 +30,7 @@ public final class PlacementTransport {
     private var buffer = [UInt8](repeating: 0, count: PlacementTransport.datagramBytes)
     private var timer: Timer?
     /// The IPv6 address that was placed last; the kernel may have no route to it yet.
-    private var unsettled: IPv6Address?
+    private var unsettled: IPAddress?
 
     /// A placement of addresses as `mode` says, once it is started; `hostAddresses` go on the interface on which the
     /// node announces them.
@@ -107,15 +107,15 @@ public final class PlacementTransport {
         } failure: {
             code = $0
         }
-        if code == 0, case .hold(let holding, _, isNew: true) = request, case .v6(let address) = holding.address {
-            unsettled = address
+        if code == 0, case .hold(let holding, _, isNew: true) = request, holding.address.family == .ipv6 {
+            unsettled = holding.address
         }
         if code == 0 { onDone(request) }
         return code
     }
 
     /// Whether packets to `address` reach this host itself; also true if the kernel cannot be asked.
-    private func isRouted(_ address: IPv6Address) -> Bool {
+    private func isRouted(_ address: IPAddress) -> Bool {
         sequence &+= 1
         var isLocal = false
         exchange(.routeRequest(to: address, sequence: sequence)) { message in

@@ -35,11 +35,7 @@ public enum Routes {
     /// - Throws: `Errno` if the kernel gives no socket.
     public static func gateway(_ family: AddressFamily, on index: UInt32) throws(Errno) -> IPAddress? {
         let socket = try NetlinkSocket(groups: 0, receiveBufferBytes: Int32(bufferBytes))
-        let request: Message =
-            switch family {
-            case .ipv4: .routeRequest(to: nowhere, by: index, sequence: 0)
-            case .ipv6: .routeRequest(to: nowhere6, by: index, sequence: 0)
-            }
+        let request = Message.routeRequest(to: family == .ipv4 ? .v4(nowhere) : .v6(nowhere6), by: index, sequence: 0)
         guard let answer = try socket.request([request]).first, answer.type == Message.Kind.newRoute,
             let hop = try? NextHop(answer.payload), hop.interfaceIndex == index
         else { return nil }
@@ -97,17 +93,12 @@ public enum Routes {
         try socket.send(Message.routeRequest(to: destination, by: index, sequence: sequence).bytes)
         while let reception = try socket.receive(into: &buffer) {
             guard reception.senderPortID == 0, reception.count <= buffer.count else { continue }
-            if let route = route(in: buffer[..<reception.count], sequence: sequence) { return route }
+            var reader = ByteReader(buffer[..<reception.count])
+            guard let message = try? Message.next(in: &reader), message.sequence == sequence,
+                message.type == Message.Kind.newRoute, let route = try? RouteMessage(payload: message.payload)
+            else { continue }
+            return route
         }
         return nil
-    }
-
-    /// The route in an answer; nil if the kernel knows none.
-    private static func route(in datagram: ArraySlice<UInt8>, sequence: UInt32) -> RouteMessage? {
-        var reader = ByteReader(datagram)
-        guard let message = try? Message.next(in: &reader), message.sequence == sequence,
-            message.type == Message.Kind.newRoute
-        else { return nil }
-        return try? RouteMessage(payload: message.payload)
     }
 }

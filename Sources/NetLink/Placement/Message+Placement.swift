@@ -89,21 +89,11 @@ extension Message {
 extension ScopedAddress {
     /// A struct ifaddrmsg and the attributes that name the address.
     fileprivate func header(scope: Message.Scope) -> ByteWriter {
-        var bytes = ByteWriter(capacity: 16)
-        let family: UInt8
-        switch address {
-        case .v4(let address):
-            family = AddressMessage.Family.ipv4
-            bytes.write(address)
-        case .v6(let address):
-            family = AddressMessage.Family.ipv6
-            bytes.write(address)
-        }
         var payload = ByteWriter(capacity: 96)
-        payload.write([family, UInt8(address.family.bitWidth), 0, scope.rawValue])
+        payload.write([address.family.number, UInt8(address.family.bitWidth), 0, scope.rawValue])
         payload.writeNative(interfaceIndex)
-        payload.write(AddressMessage.AttributeType.local, bytes.bytes)
-        payload.write(AddressMessage.AttributeType.address, bytes.bytes)
+        payload.write(AddressMessage.AttributeType.local, address.bytes)
+        payload.write(AddressMessage.AttributeType.address, address.bytes)
         return payload
     }
 }

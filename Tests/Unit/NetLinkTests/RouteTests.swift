@@ -38,7 +38,7 @@ import Wire
         let expected =
             "2c0000001a0001000700000000000000" + "022000000000000000000000" + "08000100f0000001" + "0800040002000000"
         #expect(request.bytes == bytes(expected))
-        let six = Message.routeRequest(to: IPv6Address(high: 0xFD00_0002_0000_0000, low: 0x1000), sequence: 7)
+        let six = Message.routeRequest(to: .v6(IPv6Address(high: 0xFD00_0002_0000_0000, low: 0x1000)), sequence: 7)
         let expectedSix =
             "300000001a0001000700000000000000" + "0a8000000000000000000000" + "14000100fd000002000000000000000000001000"
         #expect(six.bytes == bytes(expectedSix))
