@@ -242,8 +242,7 @@ public struct Client: Sendable {
             return
         }
         let id = outbox.send(encoded.method, encoded.path, body: encoded.body)
-        var readsSecret = false
-        if case .readSecret = write { readsSecret = true }
+        let readsSecret = if case .readSecret = write { true } else { false }
         writes[id] = PendingWrite(number: number, readsSecret: readsSecret, sentAt: now, limit: write.limit)
     }
 

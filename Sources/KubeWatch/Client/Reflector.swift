@@ -221,7 +221,7 @@ struct Reflector: Sendable {
         isAbsent = true
         finishList(.done(nil), &outbox)
         // A server that once had it may only be starting.
-        guard revision == nil else { return pause(before: .list, at: now, using: &rng, &outbox) }
+        guard revision == nil else { return pause(before: .list, at: now, using: &rng) }
         state = .waiting(until: now.advanced(by: Discovery.period), step: .list)
     }
 
@@ -246,7 +246,7 @@ struct Reflector: Sendable {
             outbox.reportChange(.interrupted(kind, reason: reason))
         }
         finishList(outcome ?? .unanswered(reason: reason), &outbox)
-        pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng, &outbox)
+        pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng)
     }
 
     /// Handles a refusal, like `fail`, but reports `forbidden`. A server that has just started refuses until it has
@@ -265,7 +265,7 @@ struct Reflector: Sendable {
             outbox.reportChange(.forbidden(kind, message: message))
         }
         finishList(.forbidden(message: message), &outbox)
-        pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng, &outbox)
+        pause(before: step, atLeast: wait ?? .zero, at: now, using: &rng)
     }
 
     /// Reports that everything is known again.
@@ -285,17 +285,14 @@ struct Reflector: Sendable {
     }
 
     /// Tries `step` after a growing wait, and not before `least`.
-    mutating func pause(
-        before step: Step, atLeast least: Duration = .zero, at now: Instant, using rng: inout PRNG,
-        _ outbox: inout Outbox
-    ) {
+    mutating func pause(before step: Step, atLeast least: Duration = .zero, at now: Instant, using rng: inout PRNG) {
         // The server's own wait is only made longer, never shorter.
         let wait = max(least * (1 + Double.random(in: 0...0.5, using: &rng)), rng.jittered(backoff.next(), by: 0.5))
         state = .waiting(until: now.advanced(by: wait), step: step)
     }
 
-    /// Lists anew after the server's history, or the watch, could not be followed: at once the first time, then after a
-    /// growing wait.
+    /// Cancels the request under way and lists anew, because the server's history or the watch could not be followed:
+    /// at once the first time, then after a growing wait.
     mutating func relistAfterGone(at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox) {
         resourceVersion = ""
         if !backoff.hasFailed {

@@ -78,13 +78,9 @@ extension Reflector {
         case .idle: return .settled
         case .waiting(_, .list): list(at: now, &outbox)
         case .waiting(_, .watch): watch(at: now, using: &rng, &outbox)
-        case .discovering, .listing:
-            return giveUp("the API server did not answer in time", next: .list, at: now, using: &rng, &outbox)
+        case .discovering, .listing: return giveUp(next: .list, at: now, using: &rng, &outbox)
         case .watching(let watching):
-            if watching.answer.status == nil {
-                return giveUp(
-                    "the API server did not answer in time", next: stepAfterWatch, at: now, using: &rng, &outbox)
-            }
+            if watching.answer.status == nil { return giveUp(next: stepAfterWatch, at: now, using: &rng, &outbox) }
             // The server did not end the watch in time. That says nothing about the connection.
             cancel(&outbox)
             goOn(after: watching, at: now, using: &rng, &outbox)
@@ -93,8 +89,9 @@ extension Reflector {
     }
 
     private mutating func giveUp(
-        _ reason: String, next step: Step, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
+        next step: Step, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
     ) -> Verdict {
+        let reason = "the API server did not answer in time"
         cancel(&outbox)
         fail(reason, next: step, at: now, using: &rng, &outbox)
         return .overdue(reason: reason)
@@ -192,19 +189,15 @@ extension Reflector {
     private mutating func finish(
         _ watching: Watching, failure: String?, at now: Instant, using rng: inout PRNG, _ outbox: inout Outbox
     ) -> Verdict {
-        guard watching.answer.status == 200 else {
-            switch watching.answer.status {
-            case 410: relistAfterGone(at: now, using: &rng, &outbox)
-            case 403:
-                // Not a list: it may be allowed, and would hide that the watch is not.
-                return refuse(watching.answer, failure: failure, next: .watch, at: now, using: &rng, &outbox)
-            case 400, 404:
-                return refuse(watching.answer, failure: failure, next: .list, at: now, using: &rng, &outbox)
-            default:
-                return refuse(
-                    watching.answer, failure: failure, next: stepAfterWatch, at: now, using: &rng, &outbox)
-            }
+        switch watching.answer.status {
+        case 200: break
+        case 410:
+            relistAfterGone(at: now, using: &rng, &outbox)
             return .settled
+        // Not a list: it may be allowed, and would hide that the watch is not.
+        case 403: return refuse(watching.answer, failure: failure, next: .watch, at: now, using: &rng, &outbox)
+        case 400, 404: return refuse(watching.answer, failure: failure, next: .list, at: now, using: &rng, &outbox)
+        default: return refuse(watching.answer, failure: failure, next: stepAfterWatch, at: now, using: &rng, &outbox)
         }
         if !watching.lines.isEmpty {
             // The next watch repeats the line that was cut off.
@@ -217,7 +210,7 @@ extension Reflector {
         if let failure {
             fail(failure, next: stepAfterWatch, at: now, using: &rng, &outbox)
         } else if isShort {
-            pause(before: .watch, at: now, using: &rng, &outbox)
+            pause(before: .watch, at: now, using: &rng)
         } else {
             goOn(after: watching, at: now, using: &rng, &outbox)
         }
@@ -248,12 +241,10 @@ extension Reflector {
             fail(failure, next: step, at: now, using: &rng, &outbox)
             return answer.status == nil ? .unreachable : .settled
         }
-        guard answer.status != 200 else {
+        switch answer.status {
+        case 200:
             outbox.droppedCount += 1
             fail("the answer is not the list that was asked for", next: step, at: now, using: &rng, &outbox)
-            return .settled
-        }
-        switch answer.status {
         case 401:
             fail(
                 outbox.refuseCredentials(answer.problem, at: now), next: step, after: answer.wait,

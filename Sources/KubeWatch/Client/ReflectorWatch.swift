@@ -9,7 +9,6 @@ extension Reflector {
             guard let line = try? resource.schema.decode(WatchLine.self, from: bytes) else {
                 // The change in this line is unknown, so only a list shows the current state.
                 outbox.droppedCount += 1
-                cancel(&outbox)
                 relistAfterGone(at: now, using: &rng, &outbox)
                 return
             }
@@ -17,7 +16,6 @@ extension Reflector {
         }
         guard case .watching(let watching) = state, watching.lines.isOverflowing else { return }
         outbox.droppedCount += 1
-        cancel(&outbox)
         relistAfterGone(at: now, using: &rng, &outbox)
     }
 
@@ -37,7 +35,6 @@ extension Reflector {
         case .bookmark(let version):
             advance(to: version)
         case .error(let status) where status.isGone:
-            cancel(&outbox)
             relistAfterGone(at: now, using: &rng, &outbox)
             return false
         case .error(let status):

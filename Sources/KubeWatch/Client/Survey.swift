@@ -51,22 +51,13 @@ struct Survey: Sendable {
         answer.receive(bytes)
     }
 
-    /// The answer is over. Returns whether it is news.
+    /// The answer is over. Returns whether `areServed` has changed.
     mutating func finish(failure: String?, at now: Instant) -> Bool {
         wait(from: now)
-        guard failure == nil, let verdict, verdict != areServed else { return false }
-        areServed = verdict
-        return true
-    }
-
-    /// Whether the server has the resources: true for a group with a version, false for 404; nil if the answer does not
-    /// tell.
-    private var verdict: Bool? {
-        switch answer.status {
-        case 200: APIGroup(answer.body).map { !$0.versions.isEmpty }
-        case 404: false
-        default: nil
-        }
+        guard failure == nil, let versions = Discovery.versions(in: answer) else { return false }
+        let previous = areServed
+        areServed = !versions.isEmpty
+        return areServed != previous
     }
 
     private mutating func wait(from now: Instant) {

@@ -30,10 +30,8 @@ extension Write {
                 ])
             )
         case .createLease(let lease):
-            return (
-                .post, Self.path(Self.leaseGroup, lease.metadata.key.namespace, "leases"),
-                Self.json(Self.newLease(lease, wallTime: wallTime))
-            )
+            let path = Self.path(Self.leaseGroup, lease.metadata.key.namespace, "leases")
+            return (.post, path, Self.json(Self.newLease(lease, wallTime: wallTime)))
         case .updateLease(let lease, let isAcquiring):
             return (
                 .patch, Self.path(Self.leaseGroup, lease.metadata.key.namespace, "leases", lease.metadata.key.name),
@@ -46,20 +44,15 @@ extension Write {
                 ])
             )
         case .deleteLease(let metadata):
-            return (
-                .delete, Self.path(Self.leaseGroup, metadata.key.namespace, "leases", metadata.key.name),
-                Self.json(Self.deleteOptions(metadata))
-            )
+            let path = Self.path(Self.leaseGroup, metadata.key.namespace, "leases", metadata.key.name)
+            return (.delete, path, Self.json(Self.deleteOptions(metadata)))
         case .createSecret(let secret):
-            return (
-                .post, Self.path("/api/v1", secret.metadata.key.namespace, "secrets"), Self.json(Self.newSecret(secret))
-            )
+            let path = Self.path("/api/v1", secret.metadata.key.namespace, "secrets")
+            return (.post, path, Self.json(Self.newSecret(secret)))
         case .event(let record):
             let namespace = record.object.key.namespace.isEmpty ? "default" : record.object.key.namespace
-            return (
-                .post, Self.path("/api/v1", namespace, "events"),
-                Self.json(Self.event(record, in: namespace, wallTime: wallTime, using: &rng))
-            )
+            let event = Self.event(record, in: namespace, wallTime: wallTime, using: &rng)
+            return (.post, Self.path("/api/v1", namespace, "events"), Self.json(event))
         case .readSecret(let key):
             return (.get, Self.path("/api/v1", key.namespace, "secrets", key.name), nil)
         case .createAnnouncement(let new):

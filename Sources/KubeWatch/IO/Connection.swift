@@ -37,8 +37,6 @@ public final class Connection {
         client = Client(configuration)
         do {
             rng = PRNG(seed: try Random.seed())
-        } catch { throw .system(error) }
-        do {
             timer = try loop.timer(slack: Self.timerSlack) { [unowned self] in handle(.timer) }
         } catch { throw .system(error) }
         try use(credentials)

@@ -5,16 +5,10 @@ final class EasyHandle {
     let pointer: UnsafeMutableRawPointer
     private var lists: [UnsafeMutablePointer<curl_slist>] = []
 
-    init() throws(ConnectionError) {
-        guard let pointer = curl_easy_init() else {
-            throw .library(action: "make a transfer", reason: "out of memory")
-        }
-        self.pointer = pointer
-    }
-
-    /// A transfer with the options of `other`, except the lists of headers.
-    init(copying other: EasyHandle) throws(ConnectionError) {
-        guard let pointer = curl_easy_duphandle(other.pointer) else {
+    /// A transfer with the options of `other`, except the lists of headers; with the default options if it is nil.
+    init(copying other: EasyHandle? = nil) throws(ConnectionError) {
+        let pointer = if let other { curl_easy_duphandle(other.pointer) } else { curl_easy_init() }
+        guard let pointer else {
             throw .library(action: "make a transfer", reason: "out of memory")
         }
         self.pointer = pointer

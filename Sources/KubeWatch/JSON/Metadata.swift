@@ -36,22 +36,18 @@ struct Metadata: Decodable {
             key: key, uid: try members.decodeIfPresent(String.self, forKey: .uid) ?? "",
             resourceVersion: try members.decodeIfPresent(String.self, forKey: .resourceVersion) ?? "")
         createdAt = CreationTime(try members.decodeIfPresent(String.self, forKey: .creationTimestamp) ?? "")
-        annotations = try Self.strings(members, .annotations) { key in
-            Self.annotationPrefixes.contains { key.hasPrefix($0) }
-        }
+        annotations = try Self.annotations(in: members)
         labels = try members.decodeIfPresent([String: String].self, forKey: .labels) ?? [:]
         isBeingDeleted = try members.decodeIfPresent(String.self, forKey: .deletionTimestamp) != nil
         finalizers = isBeingDeleted ? try members.decodeIfPresent([String].self, forKey: .finalizers) ?? [] : []
     }
 
-    /// The entries of a map of strings whose keys `matters` accepts.
-    private static func strings(
-        _ members: KeyedDecodingContainer<CodingKeys>, _ key: CodingKeys, where matters: (String) -> Bool
-    ) throws -> [String: String] {
-        guard members.contains(key), try !members.decodeNil(forKey: key) else { return [:] }
-        let map = try members.nestedContainer(keyedBy: MapKey.self, forKey: key)
+    /// The annotations under one of `annotationPrefixes`.
+    private static func annotations(in members: KeyedDecodingContainer<CodingKeys>) throws -> [String: String] {
+        guard members.contains(.annotations), try !members.decodeNil(forKey: .annotations) else { return [:] }
+        let map = try members.nestedContainer(keyedBy: MapKey.self, forKey: .annotations)
         var result: [String: String] = [:]
-        for entry in map.allKeys where matters(entry.stringValue) {
+        for entry in map.allKeys where annotationPrefixes.contains(where: { entry.stringValue.hasPrefix($0) }) {
             result[entry.stringValue] = try map.decode(String.self, forKey: entry)
         }
         return result

@@ -95,9 +95,7 @@ extension Service {
         }
         return Port(transport, spec.port)
     }
-}
 
-extension Service {
     /// The Services in the body of a list.
     public static func list(in bytes: [UInt8]) -> [Service] {
         let items = (try? Schema.service.decode(ListPage.self, from: bytes))?.items ?? []
