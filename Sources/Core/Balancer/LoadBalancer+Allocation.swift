@@ -1,7 +1,6 @@
 import ARP
 import Allocation
 import Layer2
-import Membership
 import Wire
 
 /// The steps of the allocation, and what passes between it and layer 2 when another host uses an address.

@@ -1,5 +1,4 @@
 import Allocation
-import KubeWatch
 import Layer2
 import Membership
 public import Wire

@@ -45,26 +45,18 @@ struct ResourceStatusWriter {
     /// Applies a change of the ServiceL2Statuses or ServiceBGPStatuses.
     mutating func cacheWatchedStatusChange(_ change: Change, at now: Instant) {
         switch change {
-        case .upserted(.announcement(let status)): cacheStatusAndEnqueueService(status, at: now)
+        case .upserted(.announcement(let status)):
+            let id = Self.id(of: status)
+            removeCachedStatus(id)
+            known[status.service, default: [:]][id] = status
+            services[id] = status.service
+            enqueue(service: status.service, now: now)
         case .deleted(let kind, let key) where Kind.announcements.contains(kind):
-            uncacheStatusAndEnqueueService(kind, key.name, at: now)
+            if let service = removeCachedStatus(ID(kind: kind, name: key.name)) { enqueue(service: service, now: now) }
         // All Services are compared with what is there now.
         case .synced(let kind) where Kind.announcements.contains(kind): deactivate()
         default: break
         }
-    }
-
-    mutating func cacheStatusAndEnqueueService(_ announcement: ServiceAnnouncement, at now: Instant) {
-        let id = Self.id(of: announcement)
-        removeCachedStatus(id)
-        known[announcement.service, default: [:]][id] = announcement
-        services[id] = announcement.service
-        enqueue(service: announcement.service, now: now)
-    }
-
-    mutating func uncacheStatusAndEnqueueService(_ kind: Kind, _ name: String, at now: Instant) {
-        guard let service = removeCachedStatus(ID(kind: kind, name: name)) else { return }
-        enqueue(service: service, now: now)
     }
 
     @discardableResult
@@ -78,7 +70,7 @@ struct ResourceStatusWriter {
     // MARK: When to write
 
     /// Starts writing. Call this when this node leads and there are custom resources.
-    mutating func activate(enqueuing services: some Sequence<ObjectKey>, at now: Instant) {
+    private mutating func activate(enqueuing services: some Sequence<ObjectKey>, at now: Instant) {
         isActive = true
         pools = [:]
         for key in services { queue.append(key) }
@@ -86,7 +78,7 @@ struct ResourceStatusWriter {
         dueAt = now.advanced(by: Self.debounceTime)
     }
 
-    mutating func deactivate() {
+    private mutating func deactivate() {
         isActive = false
         queue.removeAll()
         dueAt = nil
@@ -96,17 +88,10 @@ struct ResourceStatusWriter {
     mutating func enqueue(service key: ObjectKey, now: Instant) {
         guard isActive else { return }
         queue.append(key)
-        scheduleStatusComparison(at: now)
+        if dueAt == nil { dueAt = now.advanced(by: Self.debounceTime) }
     }
 
-    /// Schedules the next comparison. Call this when the usage of the pools may have changed.
-    mutating func scheduleStatusComparison(at now: Instant) {
-        if isActive, dueAt == nil { dueAt = now.advanced(by: Self.debounceTime) }
-    }
-
-    /// Whether it is time to compare and write.
-    func isDue(at now: Instant) -> Bool { inFlightCount == 0 && dueAt.map { $0 <= now } ?? false }
-
+    /// When to compare and write next.
     var nextDeadline: Instant? { inFlightCount == 0 ? dueAt : nil }
 
     // MARK: What to write
@@ -125,7 +110,7 @@ struct ResourceStatusWriter {
                 outbox.send(.relist(kind), for: .firstList, in: &turn)
             }
         }
-        guard isDue(at: turn.now), outbox.statusCount == 0 else { return false }
+        guard let due = nextDeadline, due <= turn.now, outbox.statusCount == 0 else { return false }
         // There are none while MetalLB's controller assigns the addresses, and writes this itself.
         let pools = allocation.poolStatuses.compactMap { name, status in
             allocation.poolObjects[name].map { ($0.key, status) }
@@ -138,14 +123,20 @@ struct ResourceStatusWriter {
     {
         let kinds = Kind.announcements.filter(reporter.state.cluster.isWatchLive)
         for _ in 0..<Self.comparisonLimit {
-            guard let key = popNextService() else { return }
+            guard inFlightCount == 0 else { return }
+            guard let key = queue.popFirst() else {
+                dueAt = nil
+                return
+            }
             let wanted = reporter.wantedResourceStatuses(of: key).filter { kinds.contains($0.kind) }
-            reconcileStatuses(wanted, for: key, through: &outbox, in: &turn)
+            for write in neededWrites(for: wanted, insteadOf: known[key] ?? [:]) {
+                send(write, for: key, through: &outbox, in: &turn)
+            }
         }
     }
 
     /// Writes the first of `pools` whose status has changed. Returns whether there was one.
-    mutating func writeFirstChangedPool(
+    private mutating func writeFirstChangedPool(
         _ pools: [(key: ObjectKey, status: PoolStatus)], through outbox: inout Outbox, in turn: inout Turn
     ) -> Bool {
         dueAt = turn.now.advanced(by: Self.interval)
@@ -153,23 +144,6 @@ struct ResourceStatusWriter {
         self.pools[key.name] = status
         send(.poolStatus(key, status), for: nil, through: &outbox, in: &turn)
         return true
-    }
-
-    /// Removes and returns the next Service to compare; nil if there is none, or a write is in flight.
-    mutating func popNextService() -> ObjectKey? {
-        guard inFlightCount == 0 else { return nil }
-        let key = queue.popFirst()
-        if key == nil { dueAt = nil }
-        return key
-    }
-
-    /// Writes what is `wanted` for the Service `key`, if the server has something else.
-    mutating func reconcileStatuses(
-        _ wanted: [ServiceAnnouncement], for key: ObjectKey, through outbox: inout Outbox, in turn: inout Turn
-    ) {
-        for write in neededWrites(for: wanted, insteadOf: known[key] ?? [:]) {
-            send(write, for: key, through: &outbox, in: &turn)
-        }
     }
 
     private func neededWrites(for wanted: [ServiceAnnouncement], insteadOf known: [ID: ServiceAnnouncement]) -> [Write]
