@@ -1,5 +1,4 @@
 import ARP
-import KubeWatch
 import Wire
 
 /// The addresses that this node announces.

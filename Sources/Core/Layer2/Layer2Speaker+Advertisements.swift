@@ -35,16 +35,13 @@ extension Layer2Speaker {
         guard let first = keys.min() else { return [:] }
         let applying = state.cluster.advertisements(among: allocation.l2Advertisements(for: address), selecting: first)
         guard applying.contains(where: { !$0.preferences.isEmpty }) else { return [:] }
-        return Dictionary(
-            uniqueKeysWithValues: nodes.live.byName.map { name, attributes in
-                let labels = state.cluster.labels(ofNode: name)
-                return (
-                    name,
-                    applying.filter { $0.allowsNode(labels, attributes) }.reduce(0) {
-                        $0 + $1.preferenceWeight(forLabels: labels)
-                    }
-                )
-            })
+        var weights: [String: Int] = [:]
+        for (name, attributes) in nodes.live.byName {
+            let labels = state.cluster.labels(ofNode: name)
+            let allowing = applying.filter { $0.allowsNode(labels, attributes) }
+            weights[name] = allowing.reduce(0) { $0 + $1.preferenceWeight(forLabels: labels) }
+        }
+        return weights
     }
 
     /// The interfaces selected for `address` of the Service `key` on the node `name`; empty if the node may choose.

@@ -96,7 +96,7 @@ extension Layer2Speaker {
         candidates.weights = nodeWeights(for: address, of: keys, state, nodes, allocation)
         if nodes.election.followsPods { candidates.pods = services.podNodes }
         candidates.hasAffinity = services.contains(where: \.hasAffinity) && !state.mutations.contains(.ignoresAffinity)
-        if ownership.unconfirmed.containsAddress(address), let owner, owner != nodeName, allowed.includes(owner),
+        if ownership.unconfirmed.addresses.contains(address), let owner, owner != nodeName, allowed.includes(owner),
             let node = nodes.election.candidateHiddenByStaleView(
                 owner, missingFrom: candidates, for: address, isLocal: serving != .everywhere)
         {

@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import KubeWatch
 import Membership
 import Wire
 
@@ -27,7 +26,7 @@ package struct Layer2Speaker: Sendable {
         announcer.shares.nextDeadlines + [
             announcer.backlog.pacer.dueAt, conflicts.nextDeadline, ownerProbes.nextDeadline, ownership.firstDueAt,
             ownership.replyCheck.dueAt, ownership.sync.dueAt, ownership.sync.hostAddressHold.peerWaitDeadline,
-            ownership.exchange.nextDeadline, ownership.exchange.releaseNotices.nextDeadline,
+            ownership.exchange.stateDue, ownership.exchange.releaseNotices.nextDeadline,
             ownership.exchange.replies.nextDeadline, ownership.affinityFailback.nextDeadline,
             ownership.moves.nextDeadline,
         ]

@@ -168,9 +168,8 @@ extension Layer2Speaker {
         _ allocation: AddressController, in turn: inout Turn
     ) {
         guard let announcement = announcer.current[address] else { return }
-        let (subject, other) = (
-            "\(address)\(Move.messageSuffix(namingServices: announcement.services))", descriptionWithVendor(of: host)
-        )
+        let subject = "\(address)\(Move.messageSuffix(namingServices: announcement.services))"
+        let other = descriptionWithVendor(of: host)
         if conflicts.recordConflict(on: address, with: host, at: turn.now) {
             let text = "\(subject) is also used by another host, \(other): give one of them another address"
             reportConflict(text, at: address, of: announcement.services, state.cluster, in: &turn)

@@ -35,11 +35,9 @@ extension Layer2Speaker {
         _ node: IPAddress, announcing address: IPAddress, hasMetalLBSpeakers: @autoclosure () -> Bool,
         _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) {
-        guard let probe = state.networks.scopedToInterfaceInSubnet(address),
-            let name = nodes.attributesOfAllKnownNodes(state).merging(
-                nodes.lastPeerAttributes, uniquingKeysWith: { $1 }
-            ).first(where: { $0.value.prefixes.contains { $0.address == node } })?.key
-        else { return }
+        guard let probe = state.networks.scopedToInterfaceInSubnet(address) else { return }
+        let known = nodes.attributesOfAllKnownNodes(state).merging(nodes.lastPeerAttributes) { $1 }
+        guard let name = known.first(where: { $0.value.prefixes.contains { $0.address == node } })?.key else { return }
         // A MetalLB speaker announces for a moment after it has left the group, and after its pod is gone.
         let isEndingSpeaker = !nodes.isKnownToGossip(name) && (nodes.hasLeftGroup(name) || hasMetalLBSpeakers())
         ownerProbes.startProbingConflictingNode(

@@ -123,18 +123,18 @@ struct OwnerProbes {
         for index in targets.indices where targets[index].scopedAddress == report.question {
             targets[index].isAwaited = false
         }
-        let (probed, hasReply): (ScopedAddress, Bool)
+        let hasReply: Bool
         switch report {
-        case .answered(let address, by: _): (probed, hasReply) = (address, true)
-        case .ended(let address, answers: let answers): (probed, hasReply) = (address, !answers.isEmpty)
+        case .answered: hasReply = true
+        case .ended(_, answers: let answers): hasReply = !answers.isEmpty
         case .failed: return false
         }
         let before = replyingNodes
-        for index in targets.indices where targets[index].scopedAddress == probed {
+        for index in targets.indices where targets[index].scopedAddress == report.question {
             targets[index].isReplying = hasReply && targets[index].firstProbeAt <= now
         }
         // The conflicting announcer has released the address.
-        if !hasReply { targets.removeAll { $0.isConflicting && $0.scopedAddress == probed } }
+        if !hasReply { targets.removeAll { $0.isConflicting && $0.scopedAddress == report.question } }
         return replyingNodes != before
     }
 

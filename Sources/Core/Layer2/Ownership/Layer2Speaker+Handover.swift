@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import KubeWatch
 import Liveness
 import Membership
 import Wire

@@ -120,7 +120,10 @@ extension Layer2Speaker {
     // MARK: The start
 
     /// Asks for the owner records. Until they come, this node takes no Service's address that it did not have.
-    package mutating func beginServiceAddressHold(at now: Instant) { ownership.startHoldAndFailbackTimer(at: now) }
+    package mutating func beginServiceAddressHold(at now: Instant) {
+        ownership.startFailbackTimer(at: now)
+        ownership.sync.beginServiceStartupHold(at: now)
+    }
 
     /// The same for `hostAddresses`.
     package mutating func beginHostAddressHold(at now: Instant) { ownership.sync.beginHostAddressStartupHold(at: now) }

@@ -24,7 +24,7 @@ struct OwnerRecordExchange {
     private var publishedVersion = -1
     private var publishedState: [UInt8] = []
     /// When the whole state is to be published.
-    private var stateDue: Instant? = .zero
+    private(set) var stateDue: Instant? = .zero
     /// The nodes whose last reply held nothing new, and when it came.
     private var lastReplyWithoutNews: [String: Instant] = [:]
     private(set) var replies = SyncReplyQueue()
@@ -79,9 +79,6 @@ struct OwnerRecordExchange {
         publishedState = Self.statePrefix + OwnerRecords.encode(records.all, maximumBytes: .max).joined()
         turn.emit(.gossip(.userState(publishedState)))
     }
-
-    /// When the whole state is to be published.
-    var nextDeadline: Instant? { stateDue }
 
     /// The encoded owner records in another member's gossip state; nil if that is no lbd daemon, or if the state equals
     /// the one that this node has published, as it nearly always does.

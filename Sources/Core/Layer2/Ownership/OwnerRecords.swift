@@ -29,13 +29,12 @@ struct OwnerRecords: Hashable {
 
     /// Merges a record for `address` that another daemon has sent.
     mutating func merge(_ record: OwnerRecord, for address: IPAddress) -> MergeResult {
-        guard let known = entries[address] else {
-            guard entries.count < Self.limit else { return .unchanged }
-            store(record, for: address)
-            return .adopted
+        if let known = entries[address] {
+            if record == known { return .unchanged }
+            guard record.wins(over: known, for: address, mutations) else { return .outdated(by: known) }
+        } else if entries.count >= Self.limit {
+            return .unchanged
         }
-        if record == known { return .unchanged }
-        guard record.wins(over: known, for: address, mutations) else { return .outdated(by: known) }
         store(record, for: address)
         return .adopted
     }

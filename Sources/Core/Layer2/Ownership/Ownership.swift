@@ -102,12 +102,6 @@ struct Ownership {
 
     // MARK: Owner records
 
-    /// Starts the startup hold for Services and the failback timer. Does nothing if they have started already.
-    mutating func startHoldAndFailbackTimer(at now: Instant) {
-        startFailbackTimer(at: now)
-        sync.beginServiceStartupHold(at: now)
-    }
-
     /// With `failback`: starts the delay after which this node takes its own addresses back.
     mutating func startFailbackTimer(at now: Instant) {
         if failsBack, failbackAt == nil { failbackAt = now.advanced(by: Self.failbackDelay) }
@@ -120,21 +114,21 @@ struct Ownership {
     ) -> (changed: [IPAddress], outdated: OwnerRecords.Entries) {
         var changed: [IPAddress] = []
         var outdated: OwnerRecords.Entries = []
-        for entry in entries {
-            let before = records[entry.address]?.owner
-            switch records.merge(entry.record, for: entry.address) {
+        for (address, record) in entries {
+            let before = records[address]?.owner
+            switch records.merge(record, for: address) {
             case .adopted:
-                changed.append(entry.address)
-                handovers.forgetHandover(of: entry.address)
+                changed.append(address)
+                handovers.forgetHandover(of: address)
                 // The records that a new daemon first learns are not changes.
                 if before != nil || sync.serviceHold.isOver {
-                    if !mutations.contains(.trustsOwnView) { unconfirmed.insertAddress(entry.address) }
-                    recordOwnerChange(of: entry.address, from: before, to: entry.record.owner)
+                    if !mutations.contains(.trustsOwnView) { unconfirmed.addresses.insert(address) }
+                    recordOwnerChange(of: address, from: before, to: record.owner)
                 }
-                let isFree = entry.record.owner == OwnerRecord.noOwner
-                freedUntil[entry.address] = isFree ? now.advanced(by: Self.freedHoldTime) : nil
+                let isFree = record.owner == OwnerRecord.noOwner
+                freedUntil[address] = isFree ? now.advanced(by: Self.freedHoldTime) : nil
             case .unchanged: break
-            case .outdated(by: let known): outdated.append((entry.address, known))
+            case .outdated(by: let known): outdated.append((address, known))
             }
         }
         return (changed, outdated)
@@ -238,7 +232,7 @@ struct Ownership {
             handovers.enqueueOptionalFetch(for: address, from: source)
         }
         // Without the pods, the order does not depend on the view.
-        let isInformed = candidates.pods == .everywhere || input.isFresh && !unconfirmed.containsAddress(address)
+        let isInformed = candidates.pods == .everywhere || input.isFresh && !unconfirmed.addresses.contains(address)
         if mayTake, isInformed, !candidates.isOwnerAssumedEligible, !candidates.isStalled(owner) {
             if isFailbackDueElseSchedule(address, given: input, at: now) {
                 guard !startOrAwaitHandover(of: address, given: input, at: now) else { return false }
@@ -274,13 +268,18 @@ struct Ownership {
 
     /// Makes this node the owner of `address`.
     private mutating func takeOwnership(of address: IPAddress, at now: Instant) {
+        clearWaits(for: address)
+        claimedAt[address] = now
+        setOwnerAndQueueClaim(of: address)
+    }
+
+    /// Ends everything that this node waits for before it takes or releases `address`.
+    private mutating func clearWaits(for address: IPAddress) {
         vacantSince[address] = nil
         keptUntil[address] = nil
-        claimedAt[address] = now
         firstSince[address] = nil
         freedUntil[address] = nil
         handovers.forgetHandover(of: address)
-        setOwnerAndQueueClaim(of: address)
     }
 
     /// Takes `address`, which has no owner, once the nodes before this `position` in its order have had their turns.
@@ -345,18 +344,14 @@ struct Ownership {
 
     /// Clears the timers of `address`, which no node is to announce. Also releases it if no Service has it any more.
     mutating func clearTimers(_ address: IPAddress, releasingOwnership isFree: Bool) {
+        clearWaits(for: address)
         dueAt[address] = nil
-        vacantSince[address] = nil
-        keptUntil[address] = nil
         claimedAt[address] = nil
-        firstSince[address] = nil
-        freedUntil[address] = nil
-        handovers.forgetHandover(of: address)
-        if isFree { backOffUntil[address] = nil }
-        guard isFree, let owner = records[address]?.owner, owner == nodeName || owner == OwnerRecord.conflicted else {
-            return
+        guard isFree else { return }
+        backOffUntil[address] = nil
+        if let owner = records[address]?.owner, owner == nodeName || owner == OwnerRecord.conflicted {
+            setOwnerAndQueueClaim(of: address, for: OwnerRecord.noOwner)
         }
-        setOwnerAndQueueClaim(of: address, for: OwnerRecord.noOwner)
     }
 
     /// Whether this node keeps announcing `address` for now, while it waits for the claim of the `successor` that is to

@@ -64,8 +64,7 @@ struct ReplyCheck {
         case .ended(let probed, answers: let answers):
             guard let target = self.target, target.scopedAddress == probed else { return nil }
             self.target = nil
-            let before = missed.map { $0.address == probed.address ? $0.times : 0 } ?? 0
-            missed = answers.isEmpty ? (probed.address, before + 1) : nil
+            missed = answers.isEmpty ? (probed.address, consecutiveMisses(of: probed.address) + 1) : nil
             let receivesReplies = lastReplyAt.map { $0.duration(to: now) <= Self.replyValidity } ?? false
             return (
                 target.owner, probed,

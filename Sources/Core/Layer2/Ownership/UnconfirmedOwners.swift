@@ -3,13 +3,9 @@ import Wire
 /// The addresses that other nodes have taken since this one last got an event from the API server. Their new owners may
 /// know of endpoints and labels that this node does not, so it does not take them back based on its own view.
 struct UnconfirmedOwners {
-    private var addresses: Set<IPAddress> = []
+    var addresses: Set<IPAddress> = []
     /// Those of them that this node would take, going by its view.
     private(set) var disputed: Set<IPAddress> = []
-
-    func containsAddress(_ address: IPAddress) -> Bool { addresses.contains(address) }
-
-    mutating func insertAddress(_ address: IPAddress) { addresses.insert(address) }
 
     /// Has `address` re-evaluated when the view is confirmed.
     mutating func reevaluateOnceConfirmed(_ address: IPAddress) { disputed.insert(address) }

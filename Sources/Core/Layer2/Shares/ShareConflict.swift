@@ -17,10 +17,10 @@ struct ShareConflict {
     /// Whether corrections are in vain.
     var isPersistent: Bool { claimCount >= Self.claimLimit }
 
-    /// Records a claim. Corrections cannot help against a host that replies to requests (`isAnswering`).
-    mutating func recordClaim(by mac: MACAddress, isReplying isAnswering: Bool, at now: Instant) {
-        self.macAddress = mac
-        claimCount = isAnswering ? Self.claimLimit : claimCount + 1
+    /// Records a claim. Corrections cannot help against a host that replies to requests (`isReplying`).
+    mutating func recordClaim(by mac: MACAddress, isReplying: Bool, at now: Instant) {
+        macAddress = mac
+        claimCount = isReplying ? Self.claimLimit : claimCount + 1
         claimedAt = now
     }
 

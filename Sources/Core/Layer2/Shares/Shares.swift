@@ -95,12 +95,12 @@ struct Shares {
         refusalReportAt[address] = refusal == nil ? nil : now.advanced(by: Self.reportDelay)
     }
 
-    /// Records that `mac` claims an address of this node's. `isAnswering` says that it replies to requests for it.
+    /// Records that `mac` claims an address of this node's. `isReplying` says that it replies to requests for it.
     mutating func recordConflictingClaim(
-        to address: IPAddress, by mac: MACAddress, isReplying isAnswering: Bool, in turn: inout Turn
+        to address: IPAddress, by mac: MACAddress, isReplying: Bool, in turn: inout Turn
     ) {
         guard current[address] != nil || conflicts[address] != nil else { return }
-        conflicts[address, default: ShareConflict()].recordClaim(by: mac, isReplying: isAnswering, at: turn.now)
+        conflicts[address, default: ShareConflict()].recordClaim(by: mac, isReplying: isReplying, at: turn.now)
         turn.markAddressToReconcile(address)
     }
 
