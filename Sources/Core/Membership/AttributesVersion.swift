@@ -8,11 +8,14 @@ struct AttributesVersion: Hashable {
     /// Counts the versions.
     var sequence: UInt32
 
-    init(instance: UInt64, sequence: UInt32) {
-        self.instance = instance
-        self.sequence = sequence
-    }
+    /// Its word in a Lease's annotation, such as `edition:9f3a.4`.
+    var text: String { "\(Self.wordPrefix)\(String(instance, radix: 16)).\(sequence)" }
 
+    /// Whether it is a later version than `other`, of the same daemon.
+    func isNewer(than other: AttributesVersion) -> Bool { instance == other.instance && sequence > other.sequence }
+}
+
+extension AttributesVersion {
     /// Parses it from a Lease's annotation; nil if the annotation has none.
     init?(inAnnotation text: String) {
         guard let word = text.split(separator: ",").last(where: { $0.hasPrefix(Self.wordPrefix) }) else { return nil }
@@ -22,10 +25,4 @@ struct AttributesVersion: Hashable {
         }
         self.init(instance: instance, sequence: sequence)
     }
-
-    /// Its word in a Lease's annotation, such as `edition:9f3a.4`.
-    var text: String { "\(Self.wordPrefix)\(String(instance, radix: 16)).\(sequence)" }
-
-    /// Whether it is a later version than `other`, of the same daemon.
-    func isNewer(than other: AttributesVersion) -> Bool { instance == other.instance && sequence > other.sequence }
 }

@@ -27,7 +27,7 @@ extension ClusterMembership {
     package func isNodeReadyToAnnounce(_ name: String) -> Bool { memberTable.state(of: name).isAlive }
 
     /// Whether the node `name` has left the gossip group in order.
-    package func hasLeftGroup(_ name: String) -> Bool { memberTable.hasLeft(name) }
+    package func hasLeftGroup(_ name: String) -> Bool { memberTable.leaveTime(of: name) != nil }
 
     /// How long the node `name` has been dead; zero if it is not, or still replies to probes.
     package func timeSinceDeath(of name: String, at now: Instant) -> Duration {
@@ -44,7 +44,7 @@ extension ClusterMembership {
 
     /// Why another node's daemon announces nothing; nil unless it has stopped or is unreachable.
     package func failoverReason(for name: String) -> Move.Reason? {
-        if memberTable.hasLeft(name) { return .stopped }
+        if hasLeftGroup(name) { return .stopped }
         return switch memberTable.state(of: name) {
         case .notReady: .stopped
         case .dead: .silent

@@ -81,8 +81,9 @@ extension ClusterMembership {
         (attributes.view, attributes.followsPods, attributes.supportsHandover) = (nil, false, false)
         (attributes.waitsForStalledOwner, attributes.macAddresses) = (false, [])
         attributes.lacksGateway = hosts.lacksGateway
+        if hosts.isolation.isReturning { attributes = .noNetwork }
         daemonLeases.scheduleAttributesWrite(
-            hosts.isolation.isReturning ? .noNetwork : attributes, version: memberTable.publishedVersion, in: &turn)
+            attributes, version: memberTable.publishedMetadata?.attributesVersion, in: &turn)
     }
 
     /// Applies a change of the Leases, or of the watch on them.

@@ -171,7 +171,7 @@ struct DaemonLeases {
     ) {
         guard attributes != published else { return }
         published = attributes
-        self.publishedVersion = version
+        publishedVersion = version
         if nextWrite != nil { nextWrite = turn.now }
     }
 
@@ -182,14 +182,10 @@ struct DaemonLeases {
         nextWrite = turn.now.advanced(by: turn.rng.jittered(Self.renewPeriod, by: 0.05))
         guard var lease = members[nodeName]?.lease else {
             guard !isLeaving else { return markLeftAndStopWrites() }
-            outbox.send(
-                .createLease(leaseWithOwnFields(Lease(metadata: ObjectMeta(key: ownKey)))), for: .nodeLease, in: &turn)
-            return
+            let new = leaseWithOwnFields(Lease(metadata: ObjectMeta(key: ownKey)))
+            return outbox.send(.createLease(new), for: .nodeLease, in: &turn)
         }
-        if isLeaving {
-            outbox.send(.deleteLease(lease.metadata), for: .nodeLease, in: &turn)
-            return
-        }
+        guard !isLeaving else { return outbox.send(.deleteLease(lease.metadata), for: .nodeLease, in: &turn) }
         let isAcquiring = lease.holderIdentity != nodeName
         lease.transitions += isAcquiring && !lease.holderIdentity.isEmpty ? 1 : 0
         outbox.send(.updateLease(leaseWithOwnFields(lease), acquiring: isAcquiring), for: .nodeLease, in: &turn)

@@ -16,7 +16,7 @@ package struct DataPathHealth: Hashable, Sendable {
     /// What kube-proxy reported last.
     package private(set) var isHealthy: Bool?
     /// When that report takes effect.
-    private var dueAt: Instant?
+    private(set) var nextDeadline: Instant?
     /// Whether a kube-proxy has been seen on this node or another.
     private(set) var expectsKubeProxy = false
     /// Whether this daemon directly replaced a previous one. The addresses must not move just because kube-proxy was
@@ -44,18 +44,16 @@ package struct DataPathHealth: Hashable, Sendable {
         if self.isHealthy == nil, isRestart { lacksRules = false }
         self.isHealthy = isHealthy
         let mayPass = isHealthy ? state == .silent : state == .healthy || state == nil && isRestart
-        dueAt = now.advanced(by: mayPass ? isHealthy ? Self.warmUpTime : Self.unhealthyTimeout : .zero)
+        nextDeadline = now.advanced(by: mayPass ? isHealthy ? Self.warmUpTime : Self.unhealthyTimeout : .zero)
     }
 
     /// Applies the last result if its delay is over. `runsElsewhere` says whether another node has a kube-proxy.
     mutating func updateKubeProxyState(runsElsewhere: Bool, at now: Instant) {
-        if let due = dueAt, due <= now {
-            dueAt = nil
+        if let due = nextDeadline, due <= now {
+            nextDeadline = nil
             state = isHealthy == true ? .healthy : .silent
             if state == .healthy { lacksRules = false }
         }
         if !expectsKubeProxy, state != nil { expectsKubeProxy = state == .healthy || runsElsewhere }
     }
-
-    var nextDeadline: Instant? { dueAt }
 }

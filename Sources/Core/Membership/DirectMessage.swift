@@ -61,28 +61,21 @@ package struct DirectMessage: Hashable, Sendable {
         let version = try reader.read(UInt8.self)
         guard version == Self.version else { throw .invalid(field: "version", value: UInt64(version)) }
         sender = try reader.readNodeName()
-        let rest = Array(try reader.read(reader.remaining))
+        let wrongLength = WireError.invalid(field: "length", value: UInt64(reader.remaining))
         switch kind {
-        case .ownerRecords: body = .ownerRecords(rest)
+        case .ownerRecords: body = .ownerRecords(Array(try reader.read(reader.remaining)))
         case .syncReply:
-            var reply = ByteReader(rest)
-            let requestID = try reply.read(UInt32.self)
-            body = .syncReply(Array(try reply.read(reply.remaining)), to: requestID)
-        case .metadata: body = .metadata(rest)
-        case .replyCheckReport: body = .replyCheckReport(rest)
-        case .replyCheckRequest:
-            var address = ByteReader(rest)
-            body = .replyCheckRequest(try address.readIPAddress())
-            guard address.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
-        case .offer:
-            var offer = ByteReader(rest)
-            body = .offer(try offer.readIPAddress(), to: try offer.readNodeName())
-            guard offer.remaining == 0 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
+            let requestID = try reader.read(UInt32.self)
+            body = .syncReply(Array(try reader.read(reader.remaining)), to: requestID)
+        case .metadata: body = .metadata(Array(try reader.read(reader.remaining)))
+        case .replyCheckReport: body = .replyCheckReport(Array(try reader.read(reader.remaining)))
+        case .replyCheckRequest: body = .replyCheckRequest(try reader.readIPAddress())
+        case .offer: body = .offer(try reader.readIPAddress(), to: try reader.readNodeName())
         case .syncRequest:
-            guard rest.count == 4 else { throw .invalid(field: "length", value: UInt64(rest.count)) }
-            var request = ByteReader(rest)
-            body = .syncRequest(id: try request.read(UInt32.self))
+            guard reader.remaining == 4 else { throw wrongLength }
+            body = .syncRequest(id: try reader.read(UInt32.self))
         }
+        guard reader.remaining == 0 else { throw wrongLength }
     }
 
     /// The message's bytes. A name longer than 253 bytes, which Kubernetes allows no node, is cut.

@@ -77,8 +77,7 @@ struct DuplicateNodeName {
     /// The addresses of the live hosts that have more right to the name than this one, ascending: those that have an
     /// address of the Node object, or win the tie-break.
     func rightfulHostAddresses(nodeAddresses: [IPAddress]) -> [IPAddress] {
-        hosts.filter { $0.isAlive && ($0.winsTieBreak || !$0.addresses.isDisjoint(with: nodeAddresses)) }.flatMap(
-            \.addresses
-        ).sorted()
+        let rightful = hosts.filter { $0.isAlive && ($0.winsTieBreak || !$0.addresses.isDisjoint(with: nodeAddresses)) }
+        return rightful.flatMap(\.addresses).sorted()
     }
 }

@@ -114,18 +114,15 @@ package struct Election: Hashable, Sendable {
     ) -> Candidates {
         // A MetalLB speaker chooses once for all addresses of a Service.
         let subject = usesMetalLBRule ? first ?? address : address
-        var eligible = Self.nodesInSubnetOrFallback(
-            of: subject, among: eligibleNodes.filter { serve.includes($0.name) })
-        if eligible.isEmpty {
-            eligible = Self.nodesInSubnetOrFallback(
-                of: subject, among: fallbackNodes.filter { serve.includes($0.name) })
+        func near(_ nodes: [LiveNode]) -> [LiveNode] {
+            Self.nodesInSubnetOrFallback(of: subject, among: nodes.filter { serve.includes($0.name) })
         }
+        var eligible = near(eligibleNodes)
+        if eligible.isEmpty { eligible = near(fallbackNodes) }
         guard !eligible.isEmpty else {
-            let others = Self.nodesInSubnetOrFallback(
-                of: subject, among: ineligibleNodes.filter { serve.includes($0.name) })
             return Candidates(
                 nodes: [], usesOwnerRecords: !usesMetalLBRule,
-                unservedReason: unservedReason(forIneligible: others) ?? .noNodeInSubnet(among: serve))
+                unservedReason: unservedReason(forIneligible: near(ineligibleNodes)) ?? .noNodeInSubnet(among: serve))
         }
         guard !usesMetalLBRule else {
             return Candidates(

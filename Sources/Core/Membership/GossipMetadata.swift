@@ -28,13 +28,9 @@ package struct GossipMetadata: Hashable, Sendable {
     package internal(set) var isParticipating: Bool
     /// The attributes of its node.
     var attributes: NodeAttributes
+}
 
-    init(instance: UInt64, isParticipating: Bool, attributes: NodeAttributes) {
-        self.instance = instance
-        self.isParticipating = isParticipating
-        self.attributes = attributes
-    }
-
+extension GossipMetadata {
     /// Decodes the metadata; nil for those of another program.
     package init?(_ bytes: [UInt8]) {
         var reader = ByteReader(bytes)
@@ -44,10 +40,9 @@ package struct GossipMetadata: Hashable, Sendable {
             let instance: UInt64 = try? reader.read(), let sequence: UInt32 = try? reader.read(),
             let text = String(validating: bytes.dropFirst(Self.headerLength), as: UTF8.self)
         else { return nil }
-        self.instance = instance
-        self.sequence = sequence
-        isParticipating = flags & Self.participatingFlag != 0
-        attributes = NodeAttributes(text)
+        self.init(
+            instance: instance, sequence: sequence, isParticipating: flags & Self.participatingFlag != 0,
+            attributes: NodeAttributes(text))
     }
 
     /// The version of these metadata.

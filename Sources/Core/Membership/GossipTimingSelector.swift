@@ -32,8 +32,8 @@ struct GossipTimingSelector {
             return nil
         }
         let due = nextDeadline ?? now.advanced(by: Self.fastTimingDelay)
-        nextDeadline = due <= now ? nil : due
         isFast = due <= now
+        nextDeadline = isFast ? nil : due
         return isFast ? .fast : nil
     }
 }

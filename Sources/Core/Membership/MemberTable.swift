@@ -115,8 +115,7 @@ struct MemberTable {
     private(set) var hasLeft = false
     /// The metadata that this node last published.
     private(set) var publishedMetadata: GossipMetadata?
-    private var sequence: UInt32 = 0
-    private var lastMonitoredMembers: [String: UInt64]?
+    private var lastMonitoredMembers: [String: UInt64] = [:]
     private var lastKnownAlive: [String] = []
     /// Whether this node sends heartbeats also without addresses.
     private(set) var sendsIdleHeartbeats = false
@@ -154,9 +153,9 @@ struct MemberTable {
 
     /// Tells the group that this node leaves, if another member is alive.
     mutating func leaveGroup(in turn: inout Turn) {
-        guard !isLeaving, !hasLeft else { return }
-        let others = members.values.filter { $0.member.name != nodeName && $0.member.status == .alive }
-        guard !others.isEmpty else { return }
+        guard !isLeaving, !hasLeft,
+            members.values.contains(where: { $0.member.name != nodeName && $0.member.status == .alive })
+        else { return }
         isLeaving = true
         turn.emit(.gossip(.leave))
     }
@@ -279,10 +278,9 @@ struct MemberTable {
     /// Publishes this node's metadata, the members to monitor and those known to be alive, each if it has changed.
     mutating func publishMetadataAndSetMonitored(_ metadata: GossipMetadata, in turn: inout Turn) {
         var metadata = metadata
-        metadata.sequence = sequence
+        metadata.sequence = publishedMetadata?.sequence ?? 0
         if metadata != publishedMetadata {
-            sequence += 1
-            metadata.sequence = sequence
+            metadata.sequence += 1
             publishedMetadata = metadata
             let bytes = metadata.bytes
             turn.emit(.gossip(.metadata(bytes)))
@@ -292,7 +290,7 @@ struct MemberTable {
         let others = members.compactMapValues { known in
             known.isMonitored ? known.metadata?.instance : nil
         }.filter { $0.key != nodeName }
-        if others != lastMonitoredMembers ?? [:] {
+        if others != lastMonitoredMembers {
             lastMonitoredMembers = others
             turn.emit(.heartbeat(.members(others)))
         }
@@ -330,11 +328,6 @@ struct MemberTable {
     var nextDeadline: Instant? { .earlier(timingSelector.nextDeadline, unknownSenders.values.min()) }
 
     // MARK: Queries
-
-    /// The version of this node's last published attributes; nil before the first.
-    var publishedVersion: AttributesVersion? {
-        publishedMetadata.map { AttributesVersion(instance: $0.instance, sequence: sequence) }
-    }
 
     /// Whether `version` is later than the stored metadata of the node `name`: a message was lost, or can no longer
     /// arrive.
@@ -439,14 +432,13 @@ struct MemberTable {
     var evidence: [String: NodeEvidence] {
         members.merging(formerMembers) { $1 }.filter { $0.key != nodeName }.mapValues { known in
             var evidence = NodeEvidence(known.status)
-            (evidence.since, evidence.hasMissedHeartbeats) = (
-                known.since, known.hasFailedAsOwner || known.hasFailedWhileIdle
-            )
+            evidence.since = known.since
+            evidence.hasMissedHeartbeats = known.hasFailedAsOwner || known.hasFailedWhileIdle
             evidence.process = known.isReplaced ? nil : known.metadata?.instance
-            (evidence.attributes, evidence.isReplying) = (known.metadata?.attributes, repliesButSendsNoGossip(known))
-            (evidence.isParticipating, evidence.isAnnouncing) = (
-                known.metadata?.isParticipating == true, known.isAnnouncing
-            )
+            evidence.attributes = known.metadata?.attributes
+            evidence.isReplying = repliesButSendsNoGossip(known)
+            evidence.isParticipating = known.metadata?.isParticipating == true
+            evidence.isAnnouncing = known.isAnnouncing
             evidence.addresses = [known.member.address.address]
             return evidence
         }
@@ -465,10 +457,7 @@ struct MemberTable {
     /// Where the gossip listens: the port of this node, and of all others.
     var port: UInt16 { members.values.lazy.map(\.member.address.port).min() ?? 7946 }
 
-    /// Whether the node `name` has left the group gracefully.
-    func hasLeft(_ name: String) -> Bool { leaveTime(of: name) != nil }
-
-    /// When it left; nil if it has not.
+    /// When the node `name` left the group gracefully; nil if it has not.
     func leaveTime(of name: String) -> Instant? { members[name].flatMap { $0.member.status == .left ? $0.since : nil } }
 
     /// How long no node has received a heartbeat from the failed owner `name`; nil for any other node.
