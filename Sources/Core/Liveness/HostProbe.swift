@@ -147,8 +147,9 @@ struct HostProbe {
         guard target == .neighbour(report.question) else { return }
         switch report {
         case .answered(_, by: let sender):
-            (reply, replyDeadline) = ((now, links.mayHaveLostLink(repliesFrom: [sender])), nil)
-            if !links.mayHaveLostLink(repliesFrom: [sender]) { markReachable() }
+            let isDoubtful = links.mayHaveLostLink(repliesFrom: [sender])
+            (reply, replyDeadline) = ((now, isDoubtful), nil)
+            if !isDoubtful { markReachable() }
         case .ended(_, answers: let list) where step == .resolving:
             let answers = Set(list)
             links.recordReplies(from: answers, isAllWell: !isPolling)

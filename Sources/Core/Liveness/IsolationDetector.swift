@@ -244,12 +244,9 @@ package struct IsolationDetector: Sendable {
             // The outage was brief. The others' next heartbeats may be yet to come.
             if new == .peersReachable, !isHolding { heldUntil = now.advanced(by: HostMonitor.heartbeatTime) }
             return .keepsServing
-        case .cutOff:
+        case .cutOff, .unanswered:
             startTakeoverHold(at: now)
-            returningUntil = heldUntil
-            return .isReconnected
-        case .unanswered:
-            startTakeoverHold(at: now)
+            if old == .cutOff { returningUntil = heldUntil }
             return .isReconnected
         case .peersReachable, .alone, .aloneUnchecked: return .unchanged
         }
