@@ -24,10 +24,9 @@ extension PoolsReader {
     mutating func readProfile(_ node: YAML.Node) {
         guard let section = Section(node, "the BFD profile", keys: Self.profileKeys, &diagnostics) else { return }
         let profile = self.profile(section)
-        guard let nameNode = section["name"] else {
-            return section.missing("name", "add \"name: NAME\"", &diagnostics)
-        }
-        guard let name = nameNode.text("name", &diagnostics) else { return }
+        guard let nameNode = section.required("name", "add \"name: NAME\"", &diagnostics),
+            let name = nameNode.text("name", &diagnostics)
+        else { return }
         if profiles.updateValue(profile, forKey: name) != nil {
             diagnostics.error(
                 "another BFD profile is already named \(quoted(name)): names must be unique",
@@ -116,12 +115,10 @@ extension PoolsReader {
 
     /// An interval of BFD. Less than 10 ms would cost a Raspberry Pi more than it is worth.
     private mutating func interval(_ key: String, _ section: Section) -> Duration? {
-        guard let node = section[key], let text = node.text(key, &diagnostics) else { return nil }
         let bounds: ClosedRange<Int64> = 10_000_000...60_000_000_000
-        guard let nanoseconds = GoDuration.nanoseconds(text), bounds.contains(nanoseconds) else {
-            diagnostics.error("\(key) must be a duration from 10ms to 60s, not \(quoted(text))", at: node.location)
-            return nil
+        return section.value(key, "a duration from 10ms to 60s", &diagnostics) { text in
+            guard let nanoseconds = GoDuration.nanoseconds(text), bounds.contains(nanoseconds) else { return nil }
+            return Duration.nanoseconds(nanoseconds)
         }
-        return .nanoseconds(nanoseconds)
     }
 }

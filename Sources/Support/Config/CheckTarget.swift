@@ -27,12 +27,12 @@ package enum CheckTarget: Hashable, Sendable {
         if place == "localhost" || place.hasPrefix("localhost:") {
             place.replaceSubrange(..<"localhost".endIndex, with: "127.0.0.1")
         }
-        switch parts[0].lowercased() {
+        let scheme = parts[0].lowercased()
+        switch scheme {
         case "tcp":
             guard path.isEmpty || path == "/", let address = SocketAddress(place), address.port != 0 else { return nil }
             self = .tcp(address)
         case "http", "https":
-            let scheme = parts[0].lowercased()
             guard let address = SocketAddress(place, defaultPort: scheme == "http" ? 80 : 443), address.port != 0 else {
                 return nil
             }

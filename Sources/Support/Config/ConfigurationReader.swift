@@ -73,10 +73,8 @@ struct ConfigurationReader {
             "a node name: lowercase letters, digits, - and .")
         configuration.node = configuration.node.lowercased()
         readKubernetes(section, into: &configuration.kubernetes)
-        var allocate = configuration.allocate.rawValue
-        set(
-            &allocate, "allocate", in: section, { AllocationPolicy(rawValue: $0) != nil }, "auto, always or never")
-        configuration.allocate = AllocationPolicy(rawValue: allocate) ?? .auto
+        let policy = section.value("allocate", "auto, always or never", &diagnostics) { AllocationPolicy(rawValue: $0) }
+        configuration.allocate = policy ?? configuration.allocate
         setPath(&configuration.pools, "pools", in: section)
         setPath(&configuration.state, "state", in: section)
         setPath(&configuration.runtime, "runtime", in: section)
@@ -102,10 +100,10 @@ struct ConfigurationReader {
         set(&configuration.forwardsPorts, "portForwarding", in: section)
         readGossip(section, into: &configuration.gossip)
         if let bgp = subsection("bgp", of: section) {
-            var listen = ""
             let right = "ADDRESS or ADDRESS:PORT of this node, such as 0.0.0.0"
-            set(&listen, "listen", in: bgp, { SocketAddress($0, defaultPort: Way.defaultPort) != nil }, right)
-            configuration.bgpListen = SocketAddress(listen, defaultPort: Way.defaultPort)
+            configuration.bgpListen = bgp.value("listen", right, &diagnostics) {
+                SocketAddress($0, defaultPort: Way.defaultPort)
+            }
         }
         if let metrics = subsection("metrics", of: section) {
             var listen = ""
@@ -210,9 +208,8 @@ struct ConfigurationReader {
 
     private mutating func readGossip(_ root: Section, into gossip: inout Configuration.Gossip) {
         guard let section = subsection("gossip", of: root) else { return }
-        var bind = gossip.bind.description
-        set(&bind, "bind", in: section, { IPAddress($0) != nil }, "an IP address of this node, or 0.0.0.0")
-        gossip.bind = IPAddress(bind) ?? gossip.bind
+        let bind = section.value("bind", "an IP address of this node, or 0.0.0.0", &diagnostics) { IPAddress($0) }
+        gossip.bind = bind ?? gossip.bind
         if let port = section.integer("port", in: 1...65535, &diagnostics) { gossip.port = UInt16(port) }
         gossip.join = members("join", in: section, defaultPort: gossip.port)
         set(&gossip.isEncrypted, "encrypted", in: section)
@@ -228,12 +225,7 @@ struct ConfigurationReader {
     private mutating func set(
         _ value: inout String, _ key: String, in section: Section, _ isRight: (String) -> Bool, _ right: String
     ) {
-        guard let node = section[key], let text = node.text(key, &diagnostics) else { return }
-        guard isRight(text) else {
-            diagnostics.error("\(key) must be \(right), not \(quoted(text))", at: node.location)
-            return
-        }
-        value = text
+        value = section.value(key, right, &diagnostics) { isRight($0) ? $0 : nil } ?? value
     }
 
     private mutating func setPath(_ value: inout String, _ key: String, in section: Section) {

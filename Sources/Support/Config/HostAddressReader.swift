@@ -4,7 +4,7 @@ import YAMLParser
 
 /// Reads `hostAddresses` of `lbd.yaml`.
 enum HostAddressReader {
-    /// The most addresses of all entries together: the nodes tell them to each other in little room.
+    /// The most addresses of all entries together: the nodes exchange them in small messages.
     static let limit = 8
 
     private static let example = "\"- {address: 192.168.2.10, check: kubernetes}\""
@@ -29,13 +29,9 @@ enum HostAddressReader {
             diagnostics.error("an item of hostAddresses must be like \(example), not \(item.kind)", at: item.location)
             return nil
         }
-        guard let section = Section(item, "the host address", keys: ["address", "check"], &diagnostics) else {
-            return nil
-        }
-        guard let value = section["address"] else {
-            section.missing("address", "add one such as 192.168.2.10", &diagnostics)
-            return nil
-        }
+        guard let section = Section(item, "the host address", keys: ["address", "check"], &diagnostics),
+            let value = section.required("address", "add one such as 192.168.2.10", &diagnostics)
+        else { return nil }
         var nodes = [value]
         if case .sequence(let items) = value.content { nodes = items }
         let addresses = nodes.compactMap { address($0, &known, &diagnostics) }

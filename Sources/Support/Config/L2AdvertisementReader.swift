@@ -25,11 +25,9 @@ extension PoolsReader {
         guard let section = Section(node, "the item of preferredNodeSelectors", keys: keys, &diagnostics) else {
             return nil
         }
-        guard section["weight"] != nil else {
-            section.missing("weight", "add \"weight: NUMBER\", from 1 to 100", &diagnostics)
-            return nil
-        }
-        guard let weight = section.integer("weight", in: 1...100, &diagnostics) else { return nil }
+        guard section.required("weight", "add \"weight: NUMBER\", from 1 to 100", &diagnostics) != nil,
+            let weight = section.integer("weight", in: 1...100, &diagnostics)
+        else { return nil }
         let nodes = section["preference"].flatMap { selector($0, "preferredNodeSelectors", of: spec, .resource) }
         return L2Advertisement.Preference(weight: weight, selector: nodes ?? LabelSelector(requirements: []))
     }

@@ -9,21 +9,20 @@ extension PoolsReader {
         while let next = documents.next(&diagnostics) { objects.append(next) }
         objects = objects.flatMap { $0.objectKind == "List" ? $0["items"]?.elements ?? [] : [$0] }
         let configMaps = objects.filter { $0.objectKind == "ConfigMap" }
-        let hasText = configMaps.contains { $0["data"]?["config"]?.string != nil }
+        let withText = configMaps.first { $0["data"]?["config"]?.string != nil }
         if objects.contains(where: { $0.objectKind == "IPAddressPool" })
-            || !hasText && objects.contains(where: \.isMetalLBs)
+            || withText == nil && objects.contains(where: \.isMetalLBs)
         {
             return pools(ofResources: objects)
         }
-        if !hasText {
+        if withText == nil {
             var nothing = YAML.Documents([])
             for object in objects {
                 if let node = object.inline { return pools(in: node, &nothing) }
                 if let node = object.textWithInline { return pools(inText: node, of: documents) }
             }
         }
-        guard let configMap = configMaps.first(where: { $0["data"]?["config"]?.string != nil }) ?? configMaps.first
-        else {
+        guard let configMap = withText ?? configMaps.first else {
             diagnostics.error(
                 "there are no pools in this Kubernetes object of kind \(quoted(first.objectKind)): define them in a "
                     + "ConfigMap, or in an IPAddressPool with an L2Advertisement", at: first.location)

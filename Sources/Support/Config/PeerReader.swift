@@ -74,7 +74,7 @@ extension PoolsReader {
         let isPassive = section.boolean("passive", &diagnostics)
         let restart = self.restart(section)
         let bfd = self.bfd(of: section)
-        let routerID = self.routerID(section)
+        let routerID = section.value("router-id", "an IPv4 address", &diagnostics) { IPv4Address($0) }
         guard let localASN, let address, peerASN != nil || dynamicASN != nil else { return nil }
         return Peer(
             localASN: localASN, peerASN: dynamicASN == .internal ? localASN : peerASN, address: address,
@@ -86,24 +86,13 @@ extension PoolsReader {
     }
 
     private mutating func asn(_ key: String, _ section: Section) -> UInt32? {
-        guard let node = section[key] else {
-            section.missing(key, "add \"\(key): NUMBER\"", &diagnostics)
-            return nil
-        }
+        guard let node = section.required(key, "add \"\(key): NUMBER\"", &diagnostics) else { return nil }
         return node.integer(key, in: 1...Int(UInt32.max), &diagnostics).map { UInt32($0) }
     }
 
     private mutating func peerAddress(_ section: Section) -> IPAddress? {
-        guard let node = section["peer-address"] else {
-            section.missing("peer-address", "add the router's IP address", &diagnostics)
-            return nil
-        }
-        guard let text = node.text("peer-address", &diagnostics) else { return nil }
-        guard let address = IPAddress(text) else {
-            diagnostics.error("peer-address must be an IP address, not \(quoted(text))", at: node.location)
-            return nil
-        }
-        return address
+        guard section.required("peer-address", "add the router's IP address", &diagnostics) != nil else { return nil }
+        return section.value("peer-address", "an IP address", &diagnostics) { IPAddress($0) }
     }
 
     private mutating func password(_ section: Section) -> String {
@@ -118,16 +107,10 @@ extension PoolsReader {
     }
 
     private mutating func sourceAddress(_ section: Section, towards peer: IPAddress?) -> IPAddress? {
-        guard let node = section["source-address"], let text = node.text("source-address", &diagnostics) else {
-            return nil
+        section.value("source-address", "an IP address of the same family as peer-address", &diagnostics) { text in
+            guard let address = IPAddress(text), peer == nil || peer?.family == address.family else { return nil }
+            return address
         }
-        guard let address = IPAddress(text), peer.map({ $0.family == address.family }) ?? true else {
-            diagnostics.error(
-                "source-address must be an IP address of the same family as peer-address, not \(quoted(text))",
-                at: node.location)
-            return nil
-        }
-        return address
     }
 
     /// What the router is asked to do while lbd restarts.
@@ -145,26 +128,12 @@ extension PoolsReader {
 
     /// The duration under `key`, in whole seconds.
     mutating func seconds(_ key: String, _ section: Section, in range: ClosedRange<Int64>) -> Int64? {
-        guard let node = section[key], let text = node.text(key, &diagnostics) else { return nil }
         let second: Int64 = 1_000_000_000
-        guard let nanoseconds = GoDuration.nanoseconds(text), nanoseconds % second == 0,
-            range.contains(nanoseconds / second)
-        else {
-            diagnostics.error(
-                "\(key) must be a duration from \(range.lowerBound)s to \(range.upperBound)s in whole seconds, not "
-                    + "\(quoted(text))", at: node.location)
-            return nil
+        let expected = "a duration from \(range.lowerBound)s to \(range.upperBound)s in whole seconds"
+        return section.value(key, expected, &diagnostics) { text in
+            guard let nanoseconds = GoDuration.nanoseconds(text), nanoseconds % second == 0 else { return nil }
+            return range.contains(nanoseconds / second) ? nanoseconds / second : nil
         }
-        return nanoseconds / second
-    }
-
-    private mutating func routerID(_ section: Section) -> IPv4Address? {
-        guard let node = section["router-id"], let text = node.text("router-id", &diagnostics) else { return nil }
-        guard let address = IPv4Address(text) else {
-            diagnostics.error("router-id must be an IPv4 address, not \(quoted(text))", at: node.location)
-            return nil
-        }
-        return address
     }
 
     private mutating func holdTimeSeconds(_ section: Section) -> UInt16? {
@@ -192,15 +161,12 @@ extension PoolsReader {
     }
 
     private mutating func keepaliveTimeSeconds(_ section: Section, within holdTime: UInt16) -> UInt16? {
-        let key = "keepalive-time"
-        guard let node = section[key], let text = node.text(key, &diagnostics) else { return nil }
-        guard let nanoseconds = GoDuration.nanoseconds(text), nanoseconds / 1_000_000_000 <= Int64(holdTime) else {
-            diagnostics.error(
-                "\(key) must be a duration in whole seconds, at most the hold-time of \(holdTime)s, not \(quoted(text))",
-                at: node.location)
-            return nil
+        let expected = "a duration in whole seconds, at most the hold-time of \(holdTime)s"
+        let seconds: UInt16? = section.value("keepalive-time", expected, &diagnostics) { text in
+            guard let nanoseconds = GoDuration.nanoseconds(text) else { return nil }
+            let seconds = nanoseconds / 1_000_000_000
+            return seconds <= Int64(holdTime) ? UInt16(seconds) : nil
         }
-        let seconds = UInt16(nanoseconds / 1_000_000_000)
         return seconds == 0 ? nil : seconds
     }
 }

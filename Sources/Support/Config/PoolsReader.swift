@@ -35,7 +35,7 @@ package struct PoolsReader {
     }
 
     var diagnostics: Diagnostics
-    /// The parts, and what no part has: there `kind` is empty. In the order of the text.
+    /// The parts, in the order of the text. An entry with an empty `kind` marks text that belongs to no part.
     private var parts: [Part] = []
     /// Where the parts begin that are left out.
     private let leftOut: Set<YAML.Location>
@@ -65,7 +65,8 @@ package struct PoolsReader {
         if let (message, location) = YAML.excess(in: bytes) {
             throw ConfigurationError(file: file, message: message, at: location)
         }
-        if let mirrored = Mirror.manifests(in: bytes) {
+        let mirrored = Mirror.manifests(in: bytes)
+        if let mirrored {
             var reader = PoolsReader(diagnostics: Diagnostics(file: file, ignoresUnknownKeys: true))
             let pools = reader.pools(Array(mirrored.text.utf8))
             if reader.diagnostics.found.isEmpty, pools.configurationWithoutLeases == mirrored.rest {
@@ -85,8 +86,7 @@ package struct PoolsReader {
             throw isStored ? error : Placeholders(in: bytes).explaining(error, in: file)
         }
         reader.diagnostics.warnings.forEach(warn)
-        return Mirror.manifests(in: bytes) == nil
-            ? pools : pools.addingConfigMapPools(Mirror.poolsBeside(in: bytes, file: file))
+        return mirrored == nil ? pools : pools.addingConfigMapPools(Mirror.poolsBeside(in: bytes, file: file))
     }
 
     private init(diagnostics: Diagnostics, leavingOut leftOut: Set<YAML.Location> = []) {
@@ -109,7 +109,7 @@ package struct PoolsReader {
             all = error
         }
         var mistakes: [(part: Part, diagnostic: Diagnostic)] = []
-        // Each round leaves out a part more. An error may follow from what the last one left out.
+        // Each round leaves out more parts, which may cause new errors in the parts that refer to them.
         for _ in 0..<maximumRounds {
             let count = mistakes.count
             var reader = PoolsReader(
@@ -240,12 +240,10 @@ extension PoolsReader {
     }
 
     private mutating func poolName(_ section: Section) -> String? {
-        guard section["name"] != nil else {
-            section.missing("name", "add \"name: NAME\"", &diagnostics)
-            return nil
-        }
-        guard let name = section.text("name", &diagnostics) else { return nil }
-        let location = section["name"]?.location ?? section.location
+        guard let node = section.required("name", "add \"name: NAME\"", &diagnostics),
+            let name = node.text("name", &diagnostics)
+        else { return nil }
+        let location = node.location
         guard name.utf8.count <= Self.maximumNameLength else {
             diagnostics.error(
                 "the name has \(name.utf8.count) bytes, but the limit is \(Self.maximumNameLength): shorten it",
@@ -263,27 +261,18 @@ extension PoolsReader {
     }
 
     private mutating func announcementProtocol(_ section: Section) -> Pool.AnnouncementProtocol? {
-        guard let node = section["protocol"] else {
-            section.missing("protocol", "add \"protocol: layer2\" (or bgp)", &diagnostics)
-            return nil
-        }
-        guard let text = node.text("protocol", &diagnostics) else { return nil }
-        guard let known = Pool.AnnouncementProtocol(rawValue: text) else {
-            diagnostics.error("protocol must be layer2 or bgp, not \(quoted(text))", at: node.location)
-            return nil
-        }
-        return known
+        guard section.required("protocol", "add \"protocol: layer2\" (or bgp)", &diagnostics) != nil else { return nil }
+        return section.value(
+            "protocol", "layer2 or bgp", &diagnostics, parse: Pool.AnnouncementProtocol.init(rawValue:))
     }
 
     private mutating func addresses(
         _ section: Section, _ announcement: Pool.AnnouncementProtocol?, pool: String
     ) -> (ranges: [AddressRange], hosts: [HostRange], isLeased: Bool) {
-        guard let list = section["addresses"] else {
-            section.missing(
-                "addresses", "add \"addresses:\" with a list such as \"- 192.168.2.128/25\"", &diagnostics)
-            return ([], [], false)
-        }
-        guard let items = list.items("addresses", &diagnostics) else { return ([], [], false) }
+        let mend = "add \"addresses:\" with a list such as \"- 192.168.2.128/25\""
+        guard let list = section.required("addresses", mend, &diagnostics),
+            let items = list.items("addresses", &diagnostics)
+        else { return ([], [], false) }
         if items.isEmpty {
             diagnostics.error(
                 "the list of addresses is empty: add one such as \"- 192.168.2.128/25\"", at: list.location)
@@ -372,7 +361,7 @@ extension PoolsReader {
         // Word processors and blogs turn the hyphen into a longer dash.
         guard let dash = text.firstIndex(where: { "-–—".contains($0) }) else { return block(text, at: location) }
         let ends = [text[..<dash], text[text.index(after: dash)...]].map { end in
-            String(end.split(separator: " ", omittingEmptySubsequences: true).joined(separator: " "))
+            end.split(separator: " ").joined(separator: " ")
         }
         let parsed = ends.map { IPAddress($0) }
         for (end, address) in zip(ends, parsed) where address == nil {

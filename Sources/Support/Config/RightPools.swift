@@ -2,8 +2,8 @@ import KubeWatch
 import Model
 import YAMLParser
 
-/// What was right of the pools when they were read last. An error in a part of a newer text leaves that part as it
-/// was, and the rest becomes active.
+/// The last valid version of each part of the pools. If a part of a newer text has an error, that part keeps its
+/// previous version, and the rest becomes active.
 package struct RightPools: Sendable {
     /// The active part of a text, and the errors in the rest of it.
     package struct Reading {
@@ -29,7 +29,7 @@ package struct RightPools: Sendable {
         _ bytes: [UInt8], file: String, warn: (Diagnostic) -> Void
     ) throws(ConfigurationError) -> Reading {
         let (right, problems) = try PoolsReader.readRight(bytes, file: file, warn: warn)
-        if let mirrored = Mirror.manifests(in: bytes) { setManifests(Self.manifests(in: mirrored.text)) }
+        if let mirrored = Mirror.manifests(in: bytes) { manifests = Self.manifests(in: mirrored.text) }
         var reading = Reading(pools: right, text: String(decoding: bytes, as: UTF8.self))
         for problem in problems {
             let isKept = keep(problem.part, in: &reading.pools)
@@ -109,15 +109,13 @@ package struct RightPools: Sendable {
             }
             warn(warning)
         }
-        setManifests(Dictionary(taken.map { ($0.title, $0.manifest) }) { first, _ in first })
+        manifests = Dictionary(taken.map { ($0.title, $0.manifest) }) { first, _ in first }
         let problems = wrong.map { resource, message in
             let fate = Self.fate(of: "it", isKept: taken.contains { $0.title == resource.title })
             return PoolsProblem("\(resource.title): error: \(message): \(fate)", in: ResourceReference(resource))
         }
         return Reading(pools: new, text: taken.text, problems: problems)
     }
-
-    private mutating func setManifests(_ new: [String: String]) { manifests = new }
 
     /// The manifests in the text of a mirror, each by the title of its resource.
     private static func manifests(in text: String) -> [String: String] {

@@ -15,10 +15,8 @@ package enum Sandbox {
 
     /// Why the daemon does not see the file at `path`; nil if it does.
     package static func objection(toReading path: String) -> String? {
-        let folder = hidden.keys.sorted().first { isInside(path, $0) }
-        return folder.flatMap { folder in
-            hidden[folder].map { "lbd.service cannot access \(folder) (\($0)): put the file into /etc/lbd" }
-        }
+        guard let (folder, setting) = hidden.first(where: { isInside(path, $0.key) }) else { return nil }
+        return "lbd.service cannot access \(folder) (\(setting)): put the file into /etc/lbd"
     }
 
     /// Why the daemon cannot write to the folder `path`; nil if it can. The unit lets it write to `own`.

@@ -49,6 +49,13 @@ struct Section {
         diagnostics.error("\(name) has no \(key): \(mend)", at: location)
     }
 
+    /// The value of `key`. If it is missing, reports that; `mend` says what to add.
+    func required(_ key: String, _ mend: String, _ diagnostics: inout Diagnostics) -> YAML.Node? {
+        if let node = self[key] { return node }
+        missing(key, mend, &diagnostics)
+        return nil
+    }
+
     /// The location of `key`, or of the whole section if the key is missing.
     func location(of key: String) -> YAML.Location {
         entries[key]?.keyLocation ?? location
@@ -57,6 +64,16 @@ struct Section {
     /// The text under `key`; nil if it is missing or no text.
     func text(_ key: String, _ diagnostics: inout Diagnostics) -> String? {
         self[key]?.text(key, &diagnostics)
+    }
+
+    /// The text under `key`, parsed; nil if it is missing. If `parse` rejects it, reports that it must be `expected`.
+    func value<Value>(
+        _ key: String, _ expected: String, _ diagnostics: inout Diagnostics, parse: (String) -> Value?
+    ) -> Value? {
+        guard let node = self[key], let text = node.text(key, &diagnostics) else { return nil }
+        if let value = parse(text) { return value }
+        diagnostics.error("\(key) must be \(expected), not \(quoted(text))", at: node.location)
+        return nil
     }
 
     /// The number under `key`; nil if it is missing, or no number within `range`. A 0 outside `range` counts as
@@ -77,14 +94,14 @@ struct Section {
         self[key]?.items(key, &diagnostics) ?? []
     }
 
-    /// The mapping under `key`, as a section called `name`.
+    /// The mapping under `key`, as a section named after the key.
     func section(_ key: String, keys known: [String], _ diagnostics: inout Diagnostics) -> Section? {
         self[key].flatMap { Section($0, key, keys: known, &diagnostics) }
     }
 }
 
 extension Diagnostics {
-    /// The one of `known` that the unknown `key` is a misspelling of; nil also if no message would say so.
+    /// The `known` key that `key` probably misspells; nil if there is none, or if no error would be reported.
     func key(meantBy key: String, among known: [String]) -> String? {
         ignoresUnknownKeys || isFull ? nil : Spelling.nearest(to: key, among: known)
     }

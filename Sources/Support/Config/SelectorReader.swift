@@ -78,23 +78,20 @@ extension PoolsReader {
     private mutating func requirement(_ node: YAML.Node) -> LabelSelector.Requirement? {
         let keys = ["key", "operator", "values"]
         guard let section = Section(node, "the expression", keys: keys, &diagnostics) else { return nil }
-        guard section["key"] != nil, let operatorNode = section["operator"] else {
+        guard section["key"] != nil, section["operator"] != nil else {
             diagnostics.error("the expression needs key and operator", at: section.location)
             return nil
         }
         let values = section.items("values", &diagnostics).compactMap { $0.text("a value", &diagnostics) }
+        let expected = "one of " + LabelSelector.Operator.allCases.map(\.rawValue).joined(separator: ", ")
         guard let key = section.text("key", &diagnostics),
-            let name = operatorNode.text("operator", &diagnostics)
+            let comparison = section.value(
+                "operator", expected, &diagnostics, parse: LabelSelector.Operator.init(rawValue:))
         else { return nil }
-        guard let comparison = LabelSelector.Operator(rawValue: name) else {
-            let known = LabelSelector.Operator.allCases.map(\.rawValue).joined(separator: ", ")
-            diagnostics.error("operator must be one of \(known), not \(quoted(name))", at: operatorNode.location)
-            return nil
-        }
         let takesValues = comparison == .isIn || comparison == .notIn
         guard takesValues != values.isEmpty else {
             let rule = takesValues ? "needs at least one item in values" : "takes no values"
-            diagnostics.error("the operator \(name) \(rule)", at: section.location(of: "values"))
+            diagnostics.error("the operator \(comparison.rawValue) \(rule)", at: section.location(of: "values"))
             return nil
         }
         return LabelSelector.Requirement(key: key, comparison: comparison, values: values)

@@ -68,7 +68,7 @@ package enum SettingsLayout {
 
     /// Whether `root` holds pools, in lbd's format or as Kubernetes objects, and no settings.
     static func isPools(_ root: YAML.Node) -> Bool {
-        let marks = ["address-pools", "peers", "bgp-communities", "bfd-profiles"].contains { root[$0] != nil }
+        let marks = PoolsReader.rootKeys.contains { root[$0] != nil }
         let isObject = root["apiVersion"] != nil && !["Config", nil].contains(root["kind"]?.string)
         return (marks || isObject) && rootKeys.allSatisfy { root[$0] == nil }
     }
