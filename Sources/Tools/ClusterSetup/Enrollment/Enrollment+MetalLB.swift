@@ -107,7 +107,7 @@ extension Enrollment {
 
     /// The items of a list; none if the cluster does not have it.
     func objects(at path: String, _ kind: String) throws(EnrollmentError) -> [JSONValue] {
-        let reply = try send(.get, path, to: "read the \(kind)", mayLack: true)
-        return reply.status == 404 ? [] : JSONValue(parsing: reply.body)?["items"]?.elements ?? []
+        guard let list = try read(kind, at: path) else { return [] }
+        return JSONValue(parsing: list)?["items"]?.elements ?? []
     }
 }

@@ -17,12 +17,12 @@ extension Enrollment {
     /// Makes the pool, unless the cluster has pools. If the mirror at `path` shows that a DHCP pool is active beside
     /// IPAddressPools, its ConfigMap is brought back.
     package func createPool(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
-        let (lacksConfigMap, lacksResources) = (try lacksConfigMap(settings), try lacksResources(settings))
+        let (lacksConfigMap, lacksResources) = (try readConfigMap(settings) == nil, try lacksResources(settings))
         if lacksConfigMap, lacksResources {
-            try applyConfigMap(Self.leasedPool, settings)
+            try apply(Self.configMap(Self.leasedPool, settings))
             printLine("Services of type LoadBalancer get their addresses from this network's DHCP server")
         } else if lacksConfigMap, case (let text?, _?) = Self.mirrored(at: path) {
-            try applyConfigMap(text, settings)
+            try apply(Self.configMap(text, settings))
             printLine("restored the ConfigMap \(settings.configMapName) from \(path)")
         } else {
             printLine("the cluster already has pools, so --dhcp changes nothing")
@@ -31,18 +31,16 @@ extension Enrollment {
 
     /// Whether the namespace of the pools does not exist.
     package func lacksNamespace(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
-        let name = settings.namespace
-        return try send(.get, "/api/v1/namespaces/\(name)", to: "read the Namespace \(name)", mayLack: true).status
-            == 404
+        try read("Namespace \(settings.namespace)", at: "/api/v1/namespaces/\(settings.namespace)") == nil
     }
 
     /// Brings back the pools of a namespace that was deleted, from the mirror at `path`.
     package func restorePools(_ settings: Configuration.Kubernetes, mirror path: String) throws(EnrollmentError) {
-        guard try lacksConfigMap(settings), try lacksResources(settings) else { return }
+        guard try readConfigMap(settings) == nil, try lacksResources(settings) else { return }
         let (text, resources) = Self.mirrored(at: path)
         // The resources first: the daemons refuse a ConfigMap that lacks their addresses.
         if let resources { try restore(resources, settings) }
-        if let text { try applyConfigMap(text, settings) }
+        if let text { try apply(Self.configMap(text, settings)) }
         if text != nil || resources != nil { printLine("restored the pools from \(path)") }
     }
 
@@ -50,17 +48,14 @@ extension Enrollment {
         Mirror.sources(of: (try? File.read(path, limit: YAML.maximumLength)) ?? [])
     }
 
-    private func lacksConfigMap(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
+    /// The JSON of the pools' ConfigMap; nil if there is none.
+    func readConfigMap(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> [UInt8]? {
         let path = "/api/v1/namespaces/\(settings.namespace)/configmaps/\(settings.configMap)"
-        return try send(.get, path, to: "read the ConfigMap \(settings.configMapName)", mayLack: true).status == 404
+        return try read("ConfigMap \(settings.configMapName)", at: path)
     }
 
     private func lacksResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> Bool {
         try !resources(settings).contains { $0.kind == .ipAddressPool }
-    }
-
-    private func applyConfigMap(_ text: String, _ settings: Configuration.Kubernetes) throws(EnrollmentError) {
-        try apply(Self.configMap(text, settings))
     }
 
     static func configMap(_ text: String, _ settings: Configuration.Kubernetes) -> String {

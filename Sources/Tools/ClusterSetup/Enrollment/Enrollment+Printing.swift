@@ -12,7 +12,7 @@ extension Enrollment {
             if reschedules { all += try Manifest.documents(in: Manifest.rescheduling) }
         } catch { throw .file(error) }
         if let place = settings.unusualPlace, let index = all.firstIndex(where: { $0.path == AccountSecret.path }) {
-            // As `note` does, so that the nodes use the Secret that the Role names.
+            // As `annotateSecret` does, so that the nodes use the Secret that the Role names.
             let line: String = "    \(AccountSecret.metalLBAnnotation): \(place.annotation.quotedForYAML)\n"
             all[index].bytes.replace("  annotations:\n".utf8, with: "  annotations:\n\(line)".utf8)
         }

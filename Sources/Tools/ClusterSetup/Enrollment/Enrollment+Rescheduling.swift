@@ -8,19 +8,14 @@ extension Enrollment {
 
     /// Grants or removes the rights. With nil, rescheduling stays on or off, and its rights are brought up to date.
     package func permitRescheduling(_ wish: Bool?) throws(EnrollmentError) {
-        let documents: [Manifest.Document]
-        do { documents = try Manifest.documents(in: Manifest.rescheduling) } catch { throw .file(error) }
+        let documents = try Self.documents(in: Manifest.rescheduling)
         if wish == false {
             // The policy comes first and goes last, so that the rights never exist without it.
             for document in documents.reversed() { try delete(document) }
             try removeTaints()
             return printLine("rescheduling is off: lbd may neither taint nodes nor evict pods")
         }
-        if wish == nil, let binding = documents.last {
-            guard try send(.get, binding.path, to: "read the \(binding.name)", mayLack: true).status != 404 else {
-                return
-            }
-        }
+        if wish == nil, let binding = documents.last, try read(binding.name, at: binding.path) == nil { return }
         let hasPolicies = try send(.get, Self.policies, to: "list the admission policies", mayLack: true).status != 404
         for document in documents where hasPolicies || !document.name.hasPrefix("ValidatingAdmissionPolicy") {
             try apply(document)

@@ -10,8 +10,8 @@ extension Enrollment {
         var found: [CustomResource] = []
         for kind in Kind.custom {
             guard let path = CustomResource.path(of: kind, in: settings.namespace) else { continue }
-            let reply = try send(.get, path, to: "read the \(kind.rawValue)s", mayLack: true)
-            if reply.status != 404 { found += CustomResource.list(of: kind, in: reply.body) ?? [] }
+            guard let list = try read("\(kind.rawValue)s", at: path) else { continue }
+            found += CustomResource.list(of: kind, in: list) ?? []
         }
         return found
     }
@@ -46,9 +46,7 @@ extension Enrollment {
     /// Brings back each saved resource that is missing, once MetalLB is gone: then the definitions are lbd's. What was
     /// saved is deleted when all are there.
     package func restoreResources(_ settings: Configuration.Kubernetes) throws(EnrollmentError) {
-        let saved = try send(.get, path(settings), to: "read the ConfigMap \(Self.name)", mayLack: true)
-        guard saved.status != 404, let text = JSONValue(parsing: saved.body)?["data"]?[Self.key]?.string
-        else { return }
+        guard let text = try savedText(settings) else { return }
         try restore(text, settings)
         _ = try send(.delete, path(settings), to: "delete the ConfigMap \(Self.name)", mayLack: true)
     }
@@ -56,15 +54,14 @@ extension Enrollment {
     /// Creates each resource in `text` that is missing.
     func restore(_ text: String, _ settings: Configuration.Kubernetes) throws(EnrollmentError) {
         try awaitDefinitions(settings)
-        // One that the server refuses keeps none of the others away.
+        // If the server refuses one, the others are still created.
         var refusal: EnrollmentError?
         // A pool comes last: without its advertisement no node would announce its addresses.
         let documents = try Self.documents(in: text)
         let isPool = { (document: Manifest.Document) in document.name.hasPrefix("IPAddressPool ") }
         for document in documents.filter({ !isPool($0) }) + documents.filter(isPool) {
             do throws(EnrollmentError) {
-                let present = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
-                if present.status == 404 { try apply(document) }
+                if try read(document.name, at: document.path) == nil { try apply(document) }
             } catch {
                 refusal = refusal ?? error
             }
@@ -72,12 +69,14 @@ extension Enrollment {
         if let refusal { throw refusal }
     }
 
+    private func savedText(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> String? {
+        guard let saved = try read("ConfigMap \(Self.name)", at: path(settings)) else { return nil }
+        return JSONValue(parsing: saved)?["data"]?[Self.key]?.string
+    }
+
     /// The namespace of the saved resources; nil if there are none.
     func savedNamespace(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> String? {
-        let saved = try send(.get, path(settings), to: "read the ConfigMap \(Self.name)", mayLack: true)
-        guard saved.status != 404, let text = JSONValue(parsing: saved.body)?["data"]?[Self.key]?.string else {
-            return nil
-        }
+        guard let text = try savedText(settings) else { return nil }
         var diagnostics = Diagnostics(file: Self.name)
         return YAML.compose(Array(text.utf8), &diagnostics)?["metadata"]?["namespace"]?.string
     }
@@ -126,6 +125,10 @@ extension Enrollment {
     }
 
     static func documents(in text: String) throws(EnrollmentError) -> [Manifest.Document] {
-        do { return try Manifest.documents(in: Array(text.utf8)) } catch { throw .file(error) }
+        try documents(in: Array(text.utf8))
+    }
+
+    static func documents(in bytes: [UInt8]) throws(EnrollmentError) -> [Manifest.Document] {
+        do { return try Manifest.documents(in: bytes) } catch { throw .file(error) }
     }
 }

@@ -58,9 +58,8 @@ extension Enrollment {
     private func poolNames(_ settings: Configuration.Kubernetes) throws(EnrollmentError) -> [String] {
         let pools = try resources(settings).filter { $0.kind == .ipAddressPool }
         guard pools.isEmpty else { return pools.map(\.metadata.key.name).sorted() }
-        let path = "/api/v1/namespaces/\(settings.namespace)/configmaps/\(settings.configMap)"
-        let reply = try send(.get, path, to: "read the ConfigMap \(settings.configMapName)", mayLack: true)
-        guard let text = JSONValue(parsing: reply.body)?["data"]?["config"]?.string else { return [] }
+        let configMap = try readConfigMap(settings).flatMap { JSONValue(parsing: $0) }
+        guard let text = configMap?["data"]?["config"]?.string else { return [] }
         // The daemon says what is wrong with it.
         return (try? PoolsReader.readRight(Array(text.utf8), file: settings.configMapName))?.pools.pools.map(\.name)
             ?? []

@@ -10,8 +10,7 @@ extension Enrollment {
     /// Looks whether the webhook has outlived MetalLB's controller. If so, removes it, or says how to.
     package func handleOrphanedWebhook(isToBeRemoved: Bool) throws(EnrollmentError) {
         let name = "ValidatingWebhookConfiguration \(Self.webhook)"
-        let found = try send(.get, Self.path, to: "read the \(name)", mayLack: true)
-        guard found.status != 404, let service = Self.service(askedBy: found.body) else { return }
+        guard let found = try read(name, at: Self.path), let service = Self.service(askedBy: found) else { return }
         guard try !isServed(service) else {
             if isToBeRemoved { printLine("\(name): kept, because MetalLB's controller still serves it") }
             return
@@ -28,10 +27,9 @@ extension Enrollment {
     /// Whether a Pod stands behind `service`.
     private func isServed(_ service: ObjectKey) throws(EnrollmentError) -> Bool {
         let path = "/api/v1/namespaces/\(service.namespace)/endpoints/\(service.name)"
-        let reply = try send(.get, path, to: "read the Endpoints \(service)", mayLack: true)
-        guard reply.status != 404 else { return false }
+        guard let answer = try read("Endpoints \(service)", at: path) else { return false }
         // An answer that makes no sense says nothing about the controller.
-        guard let endpoints = JSONValue(parsing: reply.body) else { return true }
+        guard let endpoints = JSONValue(parsing: answer) else { return true }
         return endpoints["subsets"]?.elements.contains { $0["addresses"]?.elements.isEmpty == false } ?? false
     }
 

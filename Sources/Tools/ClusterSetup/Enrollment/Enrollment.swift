@@ -96,14 +96,11 @@ package struct Enrollment {
     /// applied. MetalLB's own definitions stay as they are. Its `programs`, if they run, get the webhook that they want
     /// to put their certificate into.
     package func define(for programs: MetalLBPrograms?) throws(EnrollmentError) {
-        let documents: [Manifest.Document]
-        do { documents = try Manifest.documents(in: Manifest.definitions) } catch { throw .file(error) }
-        for var document in documents {
+        for var document in try Self.documents(in: Manifest.definitions) {
             if let programs, document.name.hasSuffix(" bgppeers.metallb.io") {
                 document.bytes = programs.addingWebhook(to: document.bytes)
             }
-            let reply = try send(.get, document.path, to: "read the \(document.name)", mayLack: true)
-            if reply.status == 404 || Self.isOurs(reply.body) {
+            if try read(document.name, at: document.path).map(Self.isOurs) ?? true {
                 try apply(definition: document)
             } else if !isBrief {
                 printLine("\(document.name): kept, because lbd did not create it")
@@ -132,8 +129,8 @@ package struct Enrollment {
     /// The definition of IPAddressPools, if it is not the one that lbd makes where there is none.
     package func foreignDefinition() throws(EnrollmentError) -> JSONValue? {
         let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/ipaddresspools.metallb.io"
-        let reply = try send(.get, path, to: "read the IPAddressPool CRD", mayLack: true)
-        return reply.status == 404 || Self.isOurs(reply.body) ? nil : JSONValue(parsing: reply.body)
+        guard let definition = try read("IPAddressPool CRD", at: path) else { return nil }
+        return Self.isOurs(definition) ? nil : JSONValue(parsing: definition)
     }
 
     /// Waits until the namespace `name` is gone, if it is being deleted: nothing can be made in it before.
@@ -223,7 +220,13 @@ package struct Enrollment {
         }
     }
 
-    /// Sends a request; `action` says in messages what it is for. What is not there is an error, unless it `mayLack`.
+    /// The JSON of the object or list at `path`; nil if the cluster does not have it. `name` is for messages.
+    func read(_ name: String, at path: String) throws(EnrollmentError) -> [UInt8]? {
+        let reply = try send(.get, path, to: "read the \(name)", mayLack: true)
+        return reply.status == 404 ? nil : reply.body
+    }
+
+    /// Sends a request; `action` says in messages what it is for. Status 404 is an error, unless `mayLack` is set.
     func send(
         _ method: Request.Method, _ path: String, body: Request.Body? = nil, to action: String, mayLack: Bool = false
     ) throws(EnrollmentError) -> Reply {

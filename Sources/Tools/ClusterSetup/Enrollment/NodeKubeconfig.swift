@@ -2,7 +2,6 @@ import Config
 import FoundationEssentials
 import KubeWatch
 import System
-import Wire
 
 /// The kubeconfig for the nodes: the API server and the token of lbd's account.
 package struct NodeKubeconfig {
@@ -41,15 +40,15 @@ package struct NodeKubeconfig {
 
     /// The text, in YAML.
     package var text: String {
-        var cluster = ["    server: \(Self.quoted(server))"]
+        var cluster = ["    server: \(server.quotedForYAML)"]
         if let certificateAuthority {
             cluster.append("    certificate-authority-data: \(Data(certificateAuthority).base64EncodedString())")
         }
-        if let tlsServerName { cluster.append("    tls-server-name: \(Self.quoted(tlsServerName))") }
+        if let tlsServerName { cluster.append("    tls-server-name: \(tlsServerName.quotedForYAML)") }
         if skipsVerification { cluster.append("    insecure-skip-tls-verify: true") }
         let place = metalLB.map { place in
             "\n    extensions:\n    - name: \(Kubeconfig.metalLBExtension)\n      extension: {namespace: "
-                + "\(Self.quoted(place.namespace)), secret: \(Self.quoted(place.secret))}"
+                + "\(place.namespace.quotedForYAML), secret: \(place.secret.quotedForYAML)}"
         }
         return """
             \(comment)
@@ -62,7 +61,7 @@ package struct NodeKubeconfig {
             users:
             - name: lbd
               user:
-                token: \(Self.quoted(token))
+                token: \(token.quotedForYAML)
             contexts:
             - name: lbd
               context:
@@ -79,13 +78,5 @@ package struct NodeKubeconfig {
             certificateAuthority: certificateAuthority.map { .text(String(decoding: $0, as: UTF8.self)) },
             tlsServerName: tlsServerName, skipsVerification: skipsVerification, identity: .token(token),
             metalLB: metalLB)
-    }
-
-    /// `text` as a JSON string, which is also valid YAML.
-    private static func quoted(_ text: String) -> String {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = .withoutEscapingSlashes
-        // A string always has a JSON form.
-        return (try? encoder.encode(text)).map { printable(yaml: String(decoding: $0, as: UTF8.self)) } ?? "\"\""
     }
 }

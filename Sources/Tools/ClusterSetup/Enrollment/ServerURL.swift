@@ -4,7 +4,7 @@ import Wire
 package struct ServerURL: Hashable, Sendable {
     private let scheme: String
     /// A name or an address; an IPv6 address without its brackets.
-    private let host: String
+    private var host: String
     /// Port and path.
     private let rest: String
 
@@ -39,13 +39,9 @@ package struct ServerURL: Hashable, Sendable {
 
     /// The same URL with another host.
     func on(_ address: IPAddress) -> ServerURL {
-        ServerURL(scheme: scheme, host: address.description, rest: rest)
-    }
-
-    private init(scheme: String, host: String, rest: String) {
-        self.scheme = scheme
-        self.host = host
-        self.rest = rest
+        var url = self
+        url.host = address.description
+        return url
     }
 
     /// The URL, without a slash at its end.

@@ -34,7 +34,7 @@ package enum Joining {
             // Somebody has put it there, and it stays active.
             guard !isAccepted() else { return .rest }
             return .tell("\(path) does not work, and lbd did not create it: delete it, and lbd fetches a new one")
-        // Else the cluster is away or accepts the kubeconfig, and it tells so itself.
+        // Any other failure needs no message: the cluster is unreachable, or still accepts the kubeconfig.
         case .failure(.notEnrolled) where isOurs(present) && !isAccepted():
             return .tell("the cluster no longer accepts \(path): \(JoiningError.notEnrolled)")
         case .failure: return .rest
