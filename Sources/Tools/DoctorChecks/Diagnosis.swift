@@ -41,7 +41,7 @@ package struct Diagnosis: Codable, Hashable {
     private func count(_ level: Finding.Level, _ noun: String, _ rest: String? = nil) -> String? {
         let number = findings.count { $0.level == level }
         guard number > 0 else { return nil }
-        return "\(number) \(noun)\(number == 1 ? "" : "s")" + (rest.map { " \($0)" } ?? "")
+        return Words.count(number, noun) + (rest.map { " \($0)" } ?? "")
     }
 
     private static func lines(of finding: Finding) -> [String] {

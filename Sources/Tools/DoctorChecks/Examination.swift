@@ -147,14 +147,15 @@ package final class Examination {
 
     /// The `diagnosis` from `run`, with all else that a maintainer needs. `path` is that of the settings.
     package func report(_ diagnosis: Diagnosis, settingsAt path: String) -> String {
-        let (folder, limit): (String, Int) = (configuration.runtime, Self.daemonLimitSeconds)
         let read: (String) -> [UInt8]? = { try? File.read($0, limit: YAML.maximumLength) }
         let links: [String] = configuration.interfaces.links(for: interfaces ?? []).filter(\.isUsable)
             .map(\.interface.name)
         return BugReport(
             diagnosis: diagnosis, system: SystemFacts(interfaces: links, serverVersion: serverVersion, read: read),
-            settings: read(path) ?? [], status: try? StatusClient.fetchStatus(folder: folder, timeoutSeconds: limit),
-            history: (try? StatusClient.history(folder: folder, timeoutSeconds: limit)) ?? []
+            settings: read(path) ?? [],
+            status: try? StatusClient.fetchStatus(
+                folder: configuration.runtime, timeoutSeconds: Self.daemonLimitSeconds),
+            history: fetchHistory()
         ).text
     }
 
@@ -174,11 +175,10 @@ package final class Examination {
     }
 
     private func linkFindings(_ usable: [Link], _ routing: Routing, hasDaemon: Bool) -> [Finding] {
-        let (folder, limit) = (configuration.runtime, Self.daemonLimitSeconds)
-        let history = hasDaemon ? try? StatusClient.history(folder: folder, timeoutSeconds: limit) : nil
+        let history = hasDaemon ? fetchHistory() : []
         let names = (interfaces ?? []).map(\.name)
         let podInterfaces = LinkManager.podInterfaces(in: routing)
-        return LinkCheck.findings(flapping: names, in: history ?? [], nowSeconds: WallClock.now)
+        return LinkCheck.findings(flapping: names, in: history, nowSeconds: WallClock.now)
             + usable.map(\.interface).filter { podInterfaces.contains($0.index) }.compactMap { interface in
                 LinkManager.read(of: interface.index).map { LinkCheck.finding(interface.name, losingAddressesTo: $0) }
             }
@@ -214,6 +214,10 @@ package final class Examination {
                 ? .absent(socket: "\(configuration.runtime)/\(StatusInterface.socketName)")
                 : .silent(reason: error.message)
         }
+    }
+
+    private func fetchHistory() -> [HistoryEntry] {
+        (try? StatusClient.history(folder: configuration.runtime, timeoutSeconds: Self.daemonLimitSeconds)) ?? []
     }
 
     private func readPools() -> PoolsCheck.Source {

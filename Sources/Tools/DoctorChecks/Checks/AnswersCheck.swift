@@ -1,3 +1,4 @@
+import Reporting
 import Wire
 
 /// Whether each address is announced by its owner, and by nobody else.
@@ -35,28 +36,25 @@ enum AnswersCheck {
                     advice: "Run lbd doctor again while the daemon runs.")
             ]
         }
-        var findings = evidence.answers.flatMap { self.findings($0, evidence, naming) }
+        var findings: [Finding] = []
         let right = evidence.answers.filter { isRight($0, evidence) }
         // This node does not hear its own answers: for its own addresses, the check shows only that no other host
         // answers.
         let own = right.count { $0.owner == evidence.node }
-        if own > 0 {
-            findings.insert(
-                .fine(
-                    .answers, "no other host replies for the \(own) address\(own == 1 ? "" : "es") of this node"),
-                at: 0)
-        }
         let others = right.count - own
         if others > 0 {
-            findings.insert(
-                .fine(.answers, "only the owner replies for \(others) address\(others == 1 ? "" : "es")"),
-                at: 0)
+            findings.append(.fine(.answers, "only the owner replies for \(Words.count(others, "address"))"))
         }
+        if own > 0 {
+            findings.append(
+                .fine(.answers, "no other host replies for the \(Words.count(own, "address")) of this node"))
+        }
+        findings += evidence.answers.flatMap { self.findings($0, evidence, naming) }
         let unsent = evidence.answers.count { $0.macAddresses == nil }
         if unsent > 0 {
             findings.append(
                 .unknown(
-                    .answers, "no request could be sent for \(unsent) address\(unsent == 1 ? "" : "es")",
+                    .answers, "no request could be sent for \(Words.count(unsent, "address"))",
                     advice: "Run lbd doctor as root."))
         }
         if !evidence.unasked.isEmpty {

@@ -7,7 +7,7 @@ enum BGPCheck {
         peers.filter { $0.state == "Established" }.map { peer in
             let subject = "the session with \(peer.address) (AS \(peer.asn)) is up"
             guard peer.announced > 0 else { return .fine(.bgp, "\(subject); there is no route to announce") }
-            let routes = "\(peer.announced) route\(peer.announced == 1 ? "" : "s")"
+            let routes = Words.count(peer.announced, "route")
             return .unknown(
                 .bgp, "\(subject), with \(routes) announced; lbd cannot see whether the router accepts them",
                 advice: "Look for the Services' addresses in the router's routing table. FRR rejects eBGP routes "

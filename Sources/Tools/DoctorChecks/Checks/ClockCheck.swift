@@ -6,9 +6,10 @@ enum ClockCheck {
     /// its time.
     static let toleranceSeconds = 60
 
+    private static let (advice, command) = ("Turn on time synchronization:", "sudo timedatectl set-ntp true")
+
     /// `differenceSeconds` is how far this node's clock is ahead of the API server's; nil if that did not answer.
     static func findings(isSynchronized: Bool?, differenceSeconds: Int?) -> [Finding] {
-        let (advice, command) = ("Turn on time synchronization:", "sudo timedatectl set-ntp true")
         let synchronized: Finding =
             switch isSynchronized {
             case true?: .fine(.clock, "the clock is synchronized")
@@ -22,26 +23,22 @@ enum ClockCheck {
                     .clock, "the kernel does not report whether the clock is synchronized",
                     advice: "Check it with timedatectl.")
             }
+        return [synchronized, comparison(differenceSeconds)]
+    }
+
+    private static func comparison(_ differenceSeconds: Int?) -> Finding {
         guard let differenceSeconds else {
-            return [
-                synchronized,
-                .unknown(
-                    .clock, "not compared with the API server's clock: the server did not answer",
-                    advice: "See the API server section."),
-            ]
+            return .unknown(
+                .clock, "not compared with the API server's clock: the server did not answer",
+                advice: "See the API server section.")
         }
         let size = abs(differenceSeconds)
-        guard size > toleranceSeconds else {
-            return [synchronized, .fine(.clock, "the clock is within a minute of the API server's")]
-        }
+        guard size > toleranceSeconds else { return .fine(.clock, "the clock is within a minute of the API server's") }
         let side = differenceSeconds > 0 ? "ahead of" : "behind"
-        return [
-            synchronized,
-            .warning(
-                .clock,
-                "the clock is \(StatusTable.age(size)) \(side) the API server's: timestamps in Leases are wrong, and "
-                    + "certificates may appear expired or not yet valid",
-                advice: advice, command: command),
-        ]
+        return .warning(
+            .clock,
+            "the clock is \(StatusTable.age(size)) \(side) the API server's: timestamps in Leases are wrong, and "
+                + "certificates may appear expired or not yet valid",
+            advice: advice, command: command)
     }
 }

@@ -102,28 +102,15 @@ enum GossipCheck {
             "Allow UDP and TCP port \(port) in the firewall of both nodes. "
             + "The firewall section of lbd doctor on each node has the command."
         let subject = "\(peer.name) (\(peer.address))"
-        switch (peer.isHeard, peer.outcome) {
-        case (true, .connected): return missingLeaseFindings(peer)
-        case (true, .refused):
-            return [
-                .warning(
-                    .gossip, "\(subject) is reachable by UDP but refuses TCP, so large messages are lost",
-                    advice: allow)
-            ] + missingLeaseFindings(peer)
-        case (true, .silent(let reason)):
-            return [
-                .warning(
-                    .gossip,
-                    "\(subject) is reachable by UDP but not by TCP (\(reason)), so large messages are lost",
-                    advice: allow)
-            ] + missingLeaseFindings(peer)
-        case (false, let outcome): return [unheard(peer, subject, outcome, allow, hasDaemon)]
-        }
+        guard peer.isHeard else { return [unheard(peer, subject, allow, hasDaemon)] }
+        guard peer.outcome != .connected else { return missingLeaseFindings(peer) }
+        let tcp = peer.outcome == .refused ? "refuses TCP" : "not by TCP (\(words(peer.outcome)))"
+        let what = "\(subject) is reachable by UDP but \(tcp), so large messages are lost"
+        return [.warning(.gossip, what, advice: allow)] + missingLeaseFindings(peer)
     }
 
-    private static func unheard(
-        _ peer: Peer, _ subject: String, _ outcome: Outcome, _ allow: String, _ hasDaemon: Bool
-    ) -> Finding {
+    private static func unheard(_ peer: Peer, _ subject: String, _ allow: String, _ hasDaemon: Bool) -> Finding {
+        let outcome = peer.outcome
         if !hasDaemon {
             return outcome == .connected
                 ? .fine(.gossip, "\(subject) is reachable by TCP")

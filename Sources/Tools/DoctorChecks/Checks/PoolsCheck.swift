@@ -66,17 +66,16 @@ enum PoolsCheck {
         if pool.announcementProtocol == .layer2 {
             findings += pool.ranges.map { finding(about: $0, of: pool, surroundings, knowsNodes) }
         }
-        for barred in surroundings.barred(in: pool) {
+        for (address, obstacle) in surroundings.reservedAddresses.entries(in: pool) {
             let text =
-                "the pool \"\(pool.name)\" contains \(barred.address), which is \(barred.reason): no Service "
-                + "gets it"
-            findings.append(
-                barred.isMisconfiguration
-                    ? .warning(
-                        .pools, text,
-                        advice: barred.isLeftover
-                            ? "Remove it from the node, unless something there needs it."
-                            : "Remove the address from the pool.") : .fine(.pools, text))
+                "the pool \"\(pool.name)\" contains \(address), which is \(obstacle.description): no Service gets it"
+            let advice =
+                switch obstacle {
+                case .leftover: "Remove it from the node, unless something there needs it."
+                default: "Remove the address from the pool."
+                }
+            // A pool that runs to the end of a subnet is common, and does no harm.
+            findings.append(obstacle.isMisconfiguration ? .warning(.pools, text, advice: advice) : .fine(.pools, text))
         }
         return findings
     }

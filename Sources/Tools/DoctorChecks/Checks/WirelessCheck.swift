@@ -19,28 +19,23 @@ enum WirelessCheck {
             case let count? where count > 0: "it is in promiscuous mode, with \(count) announced"
             default: "it is in promiscuous mode while it announces an address"
             }
-        return [.fine(.wireless, "\(name) is a Wi-Fi interface, which filters traffic for other addresses: \(use)")]
-            + power(radio)
+        let what = "\(name) is a Wi-Fi interface, which filters traffic for other addresses: \(use)"
+        return [.fine(.wireless, what), power(radio)]
     }
 
-    private static func power(_ radio: Radio) -> [Finding] {
+    private static func power(_ radio: Radio) -> Finding {
         let name = radio.name
         let advice = "To turn it off permanently, set wifi.powersave = 2 in NetworkManager. Until the next reboot:"
-        let command = "sudo iw dev \(name) set power_save off"
-        switch radio.savesPower {
+        return switch radio.savesPower {
         case true?:
-            return [
-                .hint(
-                    .wireless, "power saving is on for \(name), so it answers ARP late or not at all",
-                    advice: advice, command: command)
-            ]
-        case false?: return [.fine(.wireless, "power saving is off for \(name)")]
+            .hint(
+                .wireless, "power saving is on for \(name), so it answers ARP late or not at all",
+                advice: advice, command: "sudo iw dev \(name) set power_save off")
+        case false?: .fine(.wireless, "power saving is off for \(name)")
         case nil:
-            return [
-                .unknown(
-                    .wireless, "the driver of \(name) does not report whether power saving is on",
-                    advice: "Check it with:", command: "iw dev \(name) get power_save")
-            ]
+            .unknown(
+                .wireless, "the driver of \(name) does not report whether power saving is on",
+                advice: "Check it with:", command: "iw dev \(name) get power_save")
         }
     }
 }

@@ -25,26 +25,28 @@ struct Addresses {
                 }
             }
         ) { $1 }
-        func question(_ address: IPAddress) -> ScopedAddress? {
-            let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
-            return near.map { ScopedAddress(address, on: $0.interface.index) }
-        }
         // Without the API server there are no Leases, and only the gossip knows the nodes.
         for member in status?.gossip ?? [] where member.name != node && member.status == "alive" {
-            if let address = SocketAddress(member.address)?.address, let question = question(address) {
+            if let address = SocketAddress(member.address)?.address,
+                let question = Self.question(for: address, on: links)
+            {
                 nodes[question] = member.name
             }
         }
         for member in status?.members ?? [] where member.name != node {
             for address in member.addresses.compactMap({ Prefix($0)?.address }) {
-                if let question = question(address) { nodes[question] = member.name }
+                if let question = Self.question(for: address, on: links) { nodes[question] = member.name }
             }
         }
         var left: Set<String> = []
         let hosts = (status?.hostAddresses ?? []).map(\.address)
         for place in (status?.services ?? []).flatMap(\.addresses) + hosts {
             guard let owner = place.owner, let address = IPAddress(place.address) else { continue }
-            if let question = question(address) { owners[question] = owner } else { left.insert(place.address) }
+            if let question = Self.question(for: address, on: links) {
+                owners[question] = owner
+            } else {
+                left.insert(place.address)
+            }
         }
         unasked = left.sorted()
     }
@@ -52,10 +54,13 @@ struct Addresses {
     /// The questions for `addresses` that are in a subnet of `links` and are not this node's own.
     static func questions(for addresses: [IPAddress], on links: [Link]) -> [ScopedAddress] {
         let own = Set(links.flatMap(\.interface.addresses).map(\.address))
-        return addresses.filter { !own.contains($0) }.compactMap { address in
-            let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
-            return near.map { ScopedAddress(address, on: $0.interface.index) }
-        }
+        return addresses.filter { !own.contains($0) }.compactMap { question(for: $0, on: links) }
+    }
+
+    /// The question for `address` on the first of `links` that is in its subnet.
+    private static func question(for address: IPAddress, on links: [Link]) -> ScopedAddress? {
+        let near = links.first { $0.interface.addresses.contains { $0.contains(address) } }
+        return near.map { ScopedAddress(address, on: $0.interface.index) }
     }
 
     /// All questions; those for the nodes come first.

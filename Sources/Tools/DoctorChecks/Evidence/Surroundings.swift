@@ -4,21 +4,10 @@ import Wire
 
 /// How the pools fit a node's network, by the daemon's own rules. `lbd doctor` uses it beside a daemon, or without one.
 struct Surroundings: Sendable {
-    /// An address of a pool that no Service gets.
-    struct Barred: Hashable, Sendable {
-        /// The address.
-        var address: IPAddress
-        /// What it is, in words that complete "it is …".
-        var reason: String
-        /// Whether the user should correct it. That a pool runs to the end of a subnet is common, and does no harm.
-        var isMisconfiguration: Bool
-        /// Whether the address should be removed from a node, rather than from the pool.
-        var isLeftover: Bool
-    }
-
+    /// The addresses that no Service gets.
+    let reservedAddresses: ReservedAddresses
     private let links: [Link]
     private let localNetworks: LocalNetworks
-    private let reservedAddresses: ReservedAddresses
     private let others: [NodeAttributes]
 
     /// The surroundings of the node `name`. `links` are its interfaces, `others` the other nodes' addresses with prefix
@@ -29,7 +18,7 @@ struct Surroundings: Sendable {
         var attributes = others.filter { $0.key != name }.mapValues {
             NodeAttributes(prefixes: $0, hasNamedInterface: false)
         }
-        self.others = attributes.values.map { $0 }
+        self.others = Array(attributes.values)
         attributes[name] = localNetworks.nodeAttributes
         reservedAddresses = ReservedAddresses(attributes: attributes, nodes: [:], gateways: gateways)
     }
@@ -55,16 +44,6 @@ struct Surroundings: Sendable {
     /// Whether another node is in a network that `range` is part of.
     func isElsewhere(_ range: AddressRange) -> Bool {
         others.contains { $0.prefixes.contains { $0.overlapsRange(range) } }
-    }
-
-    /// The addresses of `pool` that no Service gets, ascending.
-    func barred(in pool: Pool) -> [Barred] {
-        reservedAddresses.entries(in: pool).map { address, obstacle -> Barred in
-            let isLeftover = if case .leftover = obstacle { true } else { false }
-            return Barred(
-                address: address, reason: obstacle.description, isMisconfiguration: obstacle.isMisconfiguration,
-                isLeftover: isLeftover)
-        }
     }
 
     /// Why addresses cannot be answered on an interface, in words that complete "it …".
