@@ -2,7 +2,7 @@ public import KubeWatch
 public import Wire
 
 /// The state that the Balancer keeps over a restart of the daemon. If it is lost, at most one Kubernetes Event a
-/// Service is repeated; and if all daemons start while the API server is away, nobody announces some addresses.
+/// Service is repeated; and if all daemons start without an API server, no node announces some addresses.
 public struct Saved: Hashable, Sendable {
     /// What it takes to renew the Services' DHCP leases.
     public struct Leases: Hashable, Sendable {

@@ -89,8 +89,8 @@ extension ClusterMembership {
             turn.emit(.network(.answer(false)))
             turn.log(
                 .warning, .cutOff,
-                "isolated: \(isolation.cutOffReason); this node announces nothing until a node or the gateway is reachable",
-                node: ownName)
+                "isolated: \(isolation.cutOffReason); this node announces nothing until a node or the gateway is "
+                    + "reachable", node: ownName)
         case .isUnanswered: turn.log(.warning, .cutOff, IsolationDetector.unansweredMessage, node: ownName)
         case .isReconnected:
             turn.log(.notice, .reconnected, "no longer isolated", node: ownName)

@@ -166,8 +166,7 @@ struct Assignee: Hashable, CustomStringConvertible {
             return conflict.advice.map { "\(name), and not shared (\($0))" } ?? name
         }
         let waitsFor = finalizers.map { "\"\($0)\"" }.joined(separator: ", ")
-        return
-            "\(name), which is being deleted and waits for \(finalizers.count == 1 ? "its finalizer" : "its finalizers") "
+        return "\(name), which is being deleted and waits for its finalizer\(finalizers.count == 1 ? "" : "s") "
             + waitsFor
     }
 

@@ -157,8 +157,8 @@ extension Allocator {
         leadership.switchToLongWriteTimeout()
         turn.log(
             .warning, .slowWrite,
-            "the API server takes longer than \(Self.slowWriteThreshold.components.seconds) s to write the status of \"\(key)\": an "
-                + "admission webhook may be slow or unreachable (kubectl get "
+            "the API server takes longer than \(Self.slowWriteThreshold.components.seconds) s to write the status of "
+                + "\"\(key)\": an admission webhook may be slow or unreachable (kubectl get "
                 + "mutatingwebhookconfigurations,validatingwebhookconfigurations)", service: key)
     }
 }

@@ -352,9 +352,8 @@ struct Allocator {
         if let exhaustionProblem { problems.append(exhaustionProblem) }
         let leftAlone = assignments.disputes.leftAloneCount
         if leftAlone > 0 {
-            problems.append(
-                "another controller writes the status of \(leftAlone) service\(leftAlone == 1 ? "" : "s"): see the journal"
-            )
+            let services = "\(leftAlone) service\(leftAlone == 1 ? "" : "s")"
+            problems.append("another controller writes the status of \(services): see the journal")
         }
         return problems
     }

@@ -13,7 +13,7 @@ struct GossipSecret {
     /// When to create the Secret; nil while it exists, or is not known to be missing.
     private var dueAt: Instant?
 
-    /// The Secret `key`; nil if lbd is not to create one.
+    /// `key` names the Secret to create if it is missing. With nil, lbd creates none.
     init(_ key: ObjectKey?) { self.key = key }
 
     mutating func markPresent() {

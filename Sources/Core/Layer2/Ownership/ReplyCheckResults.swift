@@ -76,7 +76,7 @@ struct ReplyCheckResults {
         return .repliesMissed(by: missedBy)
     }
 
-    /// Starts the hold-off of an address that is given up. Returns until when it is not to be taken again.
+    /// Call this after giving `address` up. Returns the time from which this node may take it again.
     mutating func startHoldOff(for address: IPAddress, at now: Instant) -> Instant {
         results[address] = nil
         let old = givenUp[address].flatMap { $0.until.duration(to: now) <= Self.longestHoldOff ? $0.times : nil } ?? 0
