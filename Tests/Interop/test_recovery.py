@@ -63,7 +63,12 @@ def home(request: pytest.FixtureRequest, shared_home: Home) -> Home:
 def connect(flows: list[Flow], pods: list[EchoPod], ends: contextlib.ExitStack):
     """A connection on each flow to each pod, with the reply that names the pod and the source that it knows."""
     opened = [ends.enter_context(flow.connect_to(pod.name)) for flow in flows for pod in pods]
-    return {connection: ask(connection, request=b"@") for connection in opened}
+    replies = {connection: ask(connection, request=b"@") for connection in opened}
+    # Sends the delayed ACKs now. If a fault swallowed one, the pod would retransmit, and the client would not be idle.
+    for connection in opened:
+        if connection.type == socket.SOCK_STREAM:
+            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)
+    return replies
 
 
 def assert_alive(connections) -> None:
