@@ -18,6 +18,7 @@ from lab import traefik
 from lab.fixtures import folder_of, use
 from lab.flannel import lan_addresses
 from lab.lan import NODES
+from lab.neighbours import resolve
 from lab.outages import GRACE_SECONDS, RECOVERY_SECONDS
 from lab.pod_cluster import EchoPod, load_balancer_addresses, pod_cluster
 from lab.pod_target import PodTarget, wait_until_calm
@@ -88,6 +89,29 @@ def test_idle_connections_outlast_a_long_outage(home: Home, seconds: int) -> Non
             time.sleep(seconds - GRACE_SECONDS - 1)
         wait_until_calm(home.cluster)
         assert_alive(idle | later)
+
+
+def test_idle_connections_wait_for_a_third_node_that_is_missing_when_the_owner_returns(home: Home) -> None:
+    with home.target(ipFamilyPolicy="SingleStack", ipFamilies=["IPv4"]) as target, contextlib.ExitStack() as ends:
+        target.settle()
+        # A node that has joined in the last 20 s is awaited anyway.
+        time.sleep(20)
+        idle, marks = connect(target.flows, home.pods, ends), home.cluster.marks()
+        with contextlib.ExitStack() as frozen:
+            with home.cluster.lan.unplugged([OWNER], loses_carrier=True):
+                time.sleep(GRACE_SECONDS)
+                mac = resolve(home.cluster.lan.client, target.addresses[0])
+                third, successor = sorted(
+                    (home.cluster.nodes[name] for name in (SECOND, THIRD)), key=lambda node: node.host.mac == mac
+                )
+                third.freeze()
+                frozen.callback(third.thaw)
+                time.sleep(1)
+            successor.wait_for_line("could not be moved", since=marks[successor.name])
+            mark = successor.process.mark()
+        successor.wait_for_line(rf'^took over .* from "{OWNER}"$', since=mark)
+        wait_until_calm(home.cluster)
+        assert_alive(idle)
 
 
 def test_connections_outlast_an_ipv6_address_that_returns_late(home: Home) -> None:

@@ -57,6 +57,8 @@ struct Takeovers {
     /// The ports that have had no reachable pod, and until when their clients wait.
     private var waiting: [SocketAddress: Instant] = [:]
     private var surroundings = Surroundings()
+    /// The nodes that have been participants since the oldest takeover began.
+    private var formerParticipants: Set<String> = []
     /// The addresses for which the Balancer waits.
     private var requested: [IPAddress] = []
     /// What the kernel has, or is being given.
@@ -109,6 +111,7 @@ struct Takeovers {
         for address in exposed where byAddress[address] == nil {
             byAddress[address] = Takeover(unreachableNodes: [], since: now, endsAt: now)
         }
+        if !byAddress.isEmpty { formerParticipants.formUnion(surroundings.participants) }
         (surroundings, hasChanged) = (new, true)
     }
 
@@ -170,12 +173,16 @@ struct Takeovers {
         -> [HandoverRequest]
     {
         var wanted: [String: [IPAddress]] = [:]
+        let missing = formerParticipants.subtracting(surroundings.participants)
         for (address, var takeover) in byAddress {
             let isQuiet: Bool =
                 takeover.returned.isEmpty && takeover.unreachableNodes.isDisjoint(with: surroundings.participants)
             guard !isQuiet, surroundings.owned.contains(address) else { continue }
             let returned = takeover.unreachableNodes.intersection(surroundings.participants)
             guard returned != takeover.returned || isRepeating else { continue }
+            // A fetch leaves out the pods of a node that is missing just now, so it is repeated when that node is back.
+            // The old owner itself can cause this: it returns with the gossip that all others are dead.
+            if !returned.isEmpty { takeover.unreachableNodes.formUnion(missing) }
             // The connections to the pods of a node that has only now returned could not move before.
             let hasNews = !returned.isSubset(of: takeover.returned)
             if hasNews { takeover.fetched = [] }
@@ -211,6 +218,7 @@ struct Takeovers {
                 || takeover.since.advanced(by: Self.limit) <= now
         }
         for address in over { byAddress[address] = nil }
+        if byAddress.isEmpty { formerParticipants = [] }
         waiting = waiting.filter { byAddress[$0.key.address] != nil }
     }
 

@@ -123,6 +123,20 @@ private struct Rig {
         #expect(rig.queriedNodes == (isOwner ? ["older"] : []))
     }
 
+    @Test(arguments: [true, false]) func aFetchWithoutAThirdNodeIsRepeatedWhenThatIsBack(isOwnerBack: Bool) {
+        var rig = Rig()
+        rig.takeOver()
+        rig.send(.surroundings(.init(participants: ["third"], owned: [Rig.address], unreachable: ["old"])))
+        rig.pass(.seconds(7))
+        let owner: Set<String> = isOwnerBack ? ["old"] : []
+        rig.send(.surroundings(.init(participants: owner, owned: [Rig.address])))
+        rig.pass(.seconds(2))
+        #expect(rig.queriedNodes == owner)
+        rig.send(.surroundings(.init(participants: owner.union(["third"]), owned: [Rig.address])))
+        rig.pass(.seconds(2))
+        #expect(rig.queriedNodes == (isOwnerBack ? ["old", "third"] : []))
+    }
+
     @Test func aNodeThatReachesNobodyProtectsItsOwnAddresses() {
         var rig = Rig()
         rig.send(.surroundings(.init(owned: [Rig.address], isCutOff: true)))
