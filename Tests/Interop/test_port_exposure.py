@@ -506,6 +506,25 @@ def test_a_permanent_forward_on_a_dead_router_is_released_by_the_printed_command
     wait_for_states(cluster)
 
 
+def test_the_release_holds_although_a_request_to_the_router_is_under_way(house):
+    cluster, router = house.cluster, house.router
+    router.start("UPnP", is_secure=False)
+    with router.upnp_filter(only_permanent):
+        address = house.publish(new_address())
+        router.freeze()
+    house.create("private", address)
+    house.delete("public")
+    wait_for_states(cluster, "closing")
+    cluster.control.kubectl(*shlex.split(RELEASE)[1:])
+    wait_for_states(cluster)
+    # This ends the request.
+    router.stop()
+    house.wait_served("private", address)
+    house.wait_for_leader()
+    wait_for_states(cluster)
+    assert house.addresses("private") == [address]
+
+
 @pytest.mark.timeout(1200)
 def test_a_forward_on_a_dead_router_expires_unless_it_is_permanent(house):
     router, lasting = house.router, new_address()

@@ -43,6 +43,8 @@ struct ForwardScheduler {
     private(set) var ledger: Ledger
     private var duties: [IPAddress: Duty] = [:]
     private var running: Round?
+    /// The forwards that were closing when the Lease was deleted. They get one more round, and are then forgotten.
+    private var abandoned: Set<Forward> = []
     private var expiry = Expiry()
     private var listRequestedAt: Instant?
     private var saved: SavedForwards
@@ -59,9 +61,7 @@ struct ForwardScheduler {
 
     mutating func handle(_ event: Event, in situation: Situation, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
-        if situation.sources != nil {
-            ledger.adopt(situation.lease, renewed: Set(duties.values.flatMap(\.terms.recorded.keys)))
-        }
+        if situation.sources != nil { adoptLease(in: situation) }
         ledger.yield(where: situation.isOthers)
         switch event {
         case .look: break
@@ -74,7 +74,9 @@ struct ForwardScheduler {
         }
         let wishes = situation.wishes(ledger)
         if situation.sources != nil { prune(wishes, in: situation, at: now) }
-        assignDuties(situation.isAllowed ? wishes.forwards : [], in: situation, at: now)
+        let wanted = situation.isAllowed ? wishes.forwards : []
+        abandoned.subtract(wanted)
+        assignDuties(wanted, in: situation, at: now)
         if situation.sources != nil { directives += publish(wishes, in: situation, at: now) }
         for case .tell(.failed, _, let text) in directives { lastFailure = text }
         if let text = lastFailure, !situation.status(ledger).contains(where: { $0.sentence == text }) {
@@ -87,6 +89,19 @@ struct ForwardScheduler {
         let deadlines = (due + safe + [ledger.retryAt]).compactMap { $0 } + expiry.deadlines
         if let next = deadlines.filter({ $0 > now }).min() { directives.append(.wake(at: next)) }
         return directives
+    }
+
+    /// Updates the ledger. By deleting the Lease, the user gives up the forwards that the status shows as closing.
+    private mutating func adoptLease(in situation: Situation) {
+        let isDeleted = situation.lease == nil && ledger.lease != nil
+        if isDeleted {
+            let (wishes, entries) = (situation.wishes(ledger), ledger.entries)
+            abandoned = Set(entries.filter { situation.isEnding($0, wishes, entries) }.map(\.forward))
+        }
+        ledger.adopt(situation.lease, renewed: Set(duties.values.flatMap(\.terms.recorded.keys)))
+        guard isDeleted, let running else { return }
+        // Their last round is under way. To restore them would take the address from a Service that has waited for it.
+        for entry in running.previous where abandoned.contains(entry.forward) { ledger[entry.forward] = nil }
     }
 
     /// Ends the entries that have expired, and deletes those that keep nothing. The leader does that for all nodes.
@@ -178,6 +193,10 @@ struct ForwardScheduler {
         var isComplete = result.isComplete
         for var entry in result.wanted + result.unremoved + result.removed.map({ .blank($0, node: round.node) }) {
             let (forward, old) = (entry.forward, ledger[entry.forward])
+            if abandoned.remove(forward) != nil, entry.isClosing == true || entry.mayExist && entry.isUnanswered {
+                ledger[forward] = nil
+                continue
+            }
             if old?.method != entry.method || !result.isComplete { duties[round.address]?.steadySince = now }
             // What other protocols may have made has expired by now, so they need not confirm the removal.
             if let steadySince = duties[round.address]?.steadySince, let lifetime = entry.lifetime,

@@ -8,7 +8,7 @@ struct Ledger: Sendable {
     static let leaseName = "lbd-forwards"
 
     private let node: String
-    private var lease: Lease?
+    private(set) var lease: Lease?
     private var stored: [Forward: Entry]
     /// nil stands for a deletion.
     private var unwritten: [Forward: Entry?] = [:]

@@ -182,6 +182,43 @@ import Wire
         #expect(instance.ledger.isEmpty)
     }
 
+    /// Stores a permanent forward, and returns the round that renews it, or removes it if its Service is gone.
+    func beginRoundForPermanentForward(isWanted: Bool) throws -> Round {
+        store(Entry(forward: forward(), node: "a", method: .upnp, isPermanent: true, externalAddress: external))
+        if !isWanted { (situation.sources, situation.announced) = ([], []) }
+        defer { (situation.sources, situation.announced) = ([], []) }
+        return try #require(round())
+    }
+
+    func writes(_ directives: [ForwardScheduler.Directive]) -> [String] {
+        directives.compactMap { if case .store(let text) = $0 { text } else { nil } }
+    }
+
+    @Test(arguments: [false, true]) func aDeletionDuringAnUnansweredRoundIsNotUndone(isRenewal: Bool) throws {
+        let result = try beginRoundForPermanentForward(isWanted: isRenewal).run(over: Script())
+        #expect(states == ["closing"])
+        situation.lease = nil
+        #expect(writes(handle(at: 1) + handle(.finished(result), at: 2)) == [] && instance.ledger.isEmpty)
+    }
+
+    @Test func aGrantAfterTheDeletionIsRecordedAgain() throws {
+        _ = try beginRoundForPermanentForward(isWanted: true)
+        situation.lease = nil
+        handle(at: 1)
+        #expect(writes(handle(.finished(.init(wanted: [open], requested: [forward()])), at: 2)).count == 1)
+        #expect(states == ["closing"])
+    }
+
+    @Test func aForwardThatLosesItsServiceAndItsRecordAtOnceGetsOneAttemptAtRemoval() throws {
+        grant()
+        handle(at: 1)
+        (situation.sources, situation.announced, situation.lease) = ([], [], nil)
+        let removal = try #require(round(at: 2))
+        #expect(removal.previous == [open] && removal.wanted == [])
+        store(open)
+        #expect(writes(handle(.finished(removal.run(over: Script())), at: 3)) == ["[]"])
+    }
+
     @Test func anOpenForwardIsWrittenAgainAfterTheLeaseIsDeleted() {
         grant()
         handle(at: 1)
