@@ -147,17 +147,21 @@ extension LoadBalancer {
     /// Takes or releases each of the `addresses`, in layer 2 and by BGP.
     private mutating func reconcileAddresses(_ addresses: [IPAddress], in turn: inout Turn) {
         guard !addresses.isEmpty else { return }
+        // Read once: while other parts change, the compiler would copy these for each call in the loop.
+        let (state, nodes, allocation) = (state, nodes, allocation)
+        var toProbe: [IPAddress] = []
         for (address, facts) in zip(addresses, layer2.collectElectionInputs(for: addresses, state, nodes, allocation)) {
             if layer2.reconcileAnnouncement(
                 of: address, facts, state, nodes, allocation, store: &store, faults: &faults, in: &turn)
             {
-                allocation.requestPriorityProbe(for: address)
+                toProbe.append(address)
             }
             bgp.reconcileRouteTable(for: address, state, nodes, allocation, in: &turn)
             coverage.recordWhetherAnnounced(address, facts, state, nodes, allocation, layer2, bgp, in: &turn)
             guard resourceStatuses.isActive else { continue }
             for key in allocation.assignees(of: address) { resourceStatuses.enqueue(service: key, now: turn.now) }
         }
+        for address in toProbe { self.allocation.requestPriorityProbe(for: address) }
     }
 
     // MARK: Isolation
