@@ -160,7 +160,7 @@ extension World {
         let claimed = daemons.flatMap { $0.claims.keys.map(\.address) }
         guard Set(claimed).count == claimed.count, !claimed.isEmpty else { return false }
         return daemons.allSatisfy { daemon in
-            guard let balancer = daemon.balancer, names.isSubset(of: balancer.nodes.live.byName.keys) else {
+            guard let balancer = daemon.balancer, names.isSubset(of: balancer.nodes.table.live.keys) else {
                 return false
             }
             return names.allSatisfy { name in

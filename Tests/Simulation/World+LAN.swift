@@ -206,7 +206,7 @@ extension World {
 
     /// Records that a node no longer hears the others.
     mutating func recordAway(of daemon: Daemon) {
-        let knowsOthers = daemon.balancer?.nodes.live.hasOwnerRecordPeers(besides: daemon.name) ?? false
+        let knowsOthers = daemon.balancer?.nodes.table.hasOwnerRecordPeers(besides: daemon.name) ?? false
         daemon.awaySince = knowsOthers && !daemon.isMuted ? now : nil
     }
 

@@ -125,8 +125,8 @@ extension AddressController {
     }
 
     /// Stores the networks of the live nodes: a Service keeps an old address while one of them can announce it.
-    package mutating func setLiveNodeNetworks(_ live: LiveNodes) {
-        allocator.renumbering.networks = Array(live.byName.values)
+    package mutating func setLiveNodeNetworks(_ table: NodeTable) {
+        allocator.renumbering.networks = Array(table.live.values)
     }
 
     /// Finds the nodes' subnets, and the addresses that no Service gets because a node or a gateway has them.

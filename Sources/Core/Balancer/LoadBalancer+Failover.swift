@@ -57,7 +57,7 @@ extension LoadBalancer {
             mergeOwnerRecords(ReceivedOwnerRecords(bytes[...], from: sender), in: &turn)
             guard layer2.recordSyncReplyIfCurrent(to: id) else { return }
             nodes.allowEarlyEndOfTakeoverHold(at: turn.now)
-            layer2.endServiceAddressHoldIfReady(nodes.live, in: &turn)
+            layer2.endServiceAddressHoldIfReady(nodes.table, in: &turn)
             if layer2.wouldReplyEndResync(at: turn.now) { endOwnerRecordResync(in: &turn) }
         case .syncRequest(let id):
             // The sender may not know that this node takes part, and would take its addresses.
@@ -86,15 +86,15 @@ extension LoadBalancer {
 
     /// If the nodes are marked, finds out which are alive and may announce. A change marks all addresses.
     mutating func updateEligibleNodes(in turn: inout Turn) {
-        if let due = nodes.live.reviewDue, due <= turn.now { turn.markEligibleNodesStale() }
+        if let due = nodes.table.reviewDue, due <= turn.now { turn.markEligibleNodesStale() }
         refreshAndProbeHostLiveness(in: &turn)
         guard turn.popEligibleNodesStaleFlag() else { return }
         turn.markAddressesToReconcile(state.hostAddresses.all)
         if state.lifecycle.isParticipating {
-            let before = nodes.updateLiveNodes(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
-            layer2.reannounceAndSyncIfNodesJoined(from: before, to: nodes.live, in: &turn)
+            let before = nodes.updateNodeTable(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
+            layer2.reannounceAndSyncIfNodesJoined(from: before, to: nodes.table, in: &turn)
             nodes.logNewlyUnreachableNodes(since: before, in: &turn)
-            allocation.setLiveNodeNetworks(nodes.live)
+            allocation.setLiveNodeNetworks(nodes.table)
             allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
             let hasSpeakers = allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
             nodes.updateEligibleNodes(state, hasSpeakers: hasSpeakers, in: &turn)
@@ -222,7 +222,7 @@ extension LoadBalancer {
     mutating func advanceResyncAndStartupHolds(in turn: inout Turn) {
         if layer2.markDueAddressesAndPopSyncTimer(in: &turn) {
             if layer2.extendResyncElseShouldEnd(state, nodes, at: turn.now) { endOwnerRecordResync(in: &turn) }
-            layer2.endServiceAddressHoldIfReady(nodes.live, in: &turn)
+            layer2.endServiceAddressHoldIfReady(nodes.table, in: &turn)
             layer2.repeatSyncRequestIfNeeded(in: &turn)
         }
         guard !state.hostAddresses.isEmpty, layer2.endHostAddressHoldIfReady(nodes, at: turn.now) else { return }

@@ -19,7 +19,7 @@ extension Layer2Speaker {
                 choices.append(.everywhere)
                 continue
             }
-            let selected = nodes.live.byName.filter { name, attributes in
+            let selected = nodes.table.live.filter { name, attributes in
                 applying.contains { $0.allowsNode(state.cluster.labels(ofNode: name), attributes) }
             }
             choices.append(.only(Set(selected.keys)))
@@ -36,7 +36,7 @@ extension Layer2Speaker {
         let applying = state.cluster.advertisements(among: allocation.l2Advertisements(for: address), selecting: first)
         guard applying.contains(where: { !$0.preferences.isEmpty }) else { return [:] }
         var weights: [String: Int] = [:]
-        for (name, attributes) in nodes.live.byName {
+        for (name, attributes) in nodes.table.live {
             let labels = state.cluster.labels(ofNode: name)
             let allowing = applying.filter { $0.allowsNode(labels, attributes) }
             weights[name] = allowing.reduce(0) { $0 + $1.preferenceWeight(forLabels: labels) }
@@ -49,7 +49,7 @@ extension Layer2Speaker {
         for address: IPAddress, of key: ObjectKey, on name: String, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController
     ) -> Set<String> {
-        guard !allocation.selectedInterfaces.isEmpty, let attributes = nodes.live.byName[name] else { return [] }
+        guard !allocation.selectedInterfaces.isEmpty, let attributes = nodes.table.live[name] else { return [] }
         let applying = state.cluster.advertisements(among: allocation.l2Advertisements(for: address), selecting: key)
             .filter { $0.allowsNode(state.cluster.labels(ofNode: name), attributes) }
         guard applying.allSatisfy({ !$0.interfaces.isEmpty }) else { return [] }

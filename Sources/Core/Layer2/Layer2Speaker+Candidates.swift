@@ -104,10 +104,11 @@ extension Layer2Speaker {
             (candidates.isOwnerAssumedEligible, candidates.unservedReason) = (true, nil)
         }
         // A stalled owner cannot bypass failed pods, so it has to give the address up.
-        if state.settings.beatsAlways, !nodes.live.stalled.isEmpty, candidates.nodes.contains(where: { !$0.isStalled }),
+        if state.settings.beatsAlways, !nodes.table.stalled.isEmpty,
+            candidates.nodes.contains(where: { !$0.isStalled }),
             services.contains(where: { Self.hasSomePodsOnFailedHosts($0, hosts: nodes.hosts.states) })
         {
-            candidates.nodes.removeAll { nodes.live.stalled.contains($0.name) }
+            candidates.nodes.removeAll { nodes.table.stalled.contains($0.name) }
         }
         if selected != .everywhere, case .noNodeInSubnet = candidates.unservedReason {
             candidates.unservedReason = .notAdvertised
@@ -129,7 +130,7 @@ extension Layer2Speaker {
     ) -> TrafficNodes {
         switch allocation.reservedReason(for: address) {
         case .node, .gateway, .host: .only([])
-        case .leftover(_, on: let name): nodes.live.byName[name] == nil ? .everywhere : .only([name])
+        case .leftover(_, on: let name): nodes.table.live[name] == nil ? .everywhere : .only([name])
         case .network, .broadcast, .external, .buggy, nil: .everywhere
         }
     }

@@ -29,7 +29,7 @@ extension ClusterMembership {
         let (wasCurrent, oldDiagnosis) = (freshness.isCurrent, dataPath.diagnosis)
         freshness.reevaluateStaleness(
             lastWatchEventAt: state.areServicesWatched ? daemonLeases.lastWatchEventAt : nil,
-            isOtherCurrent: { [ownName, live = live.byName] in
+            isOtherCurrent: { [ownName, live = table.live] in
                 // A server that has just booted reaches its own API server long before its agents do.
                 live.contains { $0.key != ownName && $0.value.view == .current && !$0.value.isReturning }
             }, at: turn.now)

@@ -1,7 +1,7 @@
-/// Messages about gossip that is blocked in one or both directions. `LiveNodes` has the consequences for addresses.
+/// Messages about gossip that is blocked in one or both directions. `NodeTable` has the consequences for addresses.
 extension ClusterMembership {
     /// The live nodes from which no gossip arrives here.
-    private var gossipUnreachable: Set<String> { live.gossipUnreachable.union(blockedNodeAttributes.keys) }
+    private var gossipUnreachable: Set<String> { table.gossipUnreachable.union(blockedNodeAttributes.keys) }
 
     /// The same, as published to the other nodes.
     var publishedUnreachable: Set<String> {
@@ -40,9 +40,9 @@ extension ClusterMembership {
     }
 
     /// Logs once each live node whose gossip has stopped arriving.
-    package func logNewlyUnreachableNodes(since before: LiveNodes, in turn: inout Turn) {
+    package func logNewlyUnreachableNodes(since before: NodeTable, in turn: inout Turn) {
         guard memberTable.isPortOpen else { return }
-        for name in live.gossipUnreachable.subtracting(before.gossipUnreachable).sorted() {
+        for name in table.gossipUnreachable.subtracting(before.gossipUnreachable).sorted() {
             turn.log(
                 .warning, .nodeSilent,
                 "node \"\(name)\" is alive, but no packets from it arrive on UDP port \(memberTable.port): check the "

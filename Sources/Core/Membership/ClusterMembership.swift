@@ -27,7 +27,7 @@ package struct ClusterMembership: Sendable {
     /// Whether the gateways are being looked up in order to probe them.
     var isAwaitingGateways = false
     /// The live nodes, as of the last election.
-    package private(set) var live = LiveNodes()
+    package private(set) var table = NodeTable()
     package private(set) var election = Election()
     /// Whether the cluster has no Node of this node's name.
     package private(set) var lacksNodeObject = false
@@ -63,7 +63,7 @@ package struct ClusterMembership: Sendable {
     /// When something may be due although no event comes.
     package var nextDeadlines: [Instant?] {
         [
-            duplicateName.nextDeadline, live.reviewDue, hosts.nextDeadline, dataPath.nextDeadline,
+            duplicateName.nextDeadline, table.reviewDue, hosts.nextDeadline, dataPath.nextDeadline,
             freshness.nextDeadline, hosts.isolation.nextDeadline, memberTable.nextDeadline, daemonLeases.nextDeadline,
         ]
     }
@@ -71,28 +71,28 @@ package struct ClusterMembership: Sendable {
     // MARK: Live nodes
 
     /// Whether the others count this node as alive.
-    package var isAlive: Bool { live.byName[ownName] != nil }
+    package var isAlive: Bool { table.live[ownName] != nil }
 
     /// Whether another node exchanges owner records.
-    package var hasRecordPeers: Bool { live.hasOwnerRecordPeers(besides: ownName) }
+    package var hasRecordPeers: Bool { table.hasOwnerRecordPeers(besides: ownName) }
 
-    /// Combines the Leases, the gossip and the probes into `live`. Returns its previous value. `own` is what this node
+    /// Combines the Leases, the gossip and the probes into `table`. Returns its previous value. `own` is what this node
     /// publishes about itself.
-    package mutating func updateLiveNodes(own: NodeAttributes, _ state: ObservedState, in turn: inout Turn) -> LiveNodes
+    package mutating func updateNodeTable(own: NodeAttributes, _ state: ObservedState, in turn: inout Turn) -> NodeTable
     {
         if state.lifecycle.isCurrent, daemonLeases.alive[ownName] != nil { lacksLease = false }
-        let before = live
-        live = LiveNodes(
-            daemonLeases, memberTable, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: live,
+        let before = table
+        table = NodeTable(
+            daemonLeases, memberTable, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: table,
             at: turn.now)
-        if live.byName.keys != before.byName.keys { turn.changes.insert(.liveNodes) }
+        if table.live.keys != before.live.keys { turn.changes.insert(.liveNodes) }
         return before
     }
 
     /// The attributes of all known nodes, alive or not: a node that is switched off keeps its address.
     package func attributesOfAllKnownNodes(_ state: ObservedState) -> [String: NodeAttributes] {
         var all = Dictionary(daemonsWithLease(in: state.cluster).map { ($0.node, $0.attributes) }) { $1 }
-        all.merge(live.byName) { $1 }
+        all.merge(table.live) { $1 }
         all[ownName] = state.networks.nodeAttributes
         all[ownName]?.hostAddresses = state.hostAddresses.checkVerdicts
         return all
@@ -135,7 +135,7 @@ package struct ClusterMembership: Sendable {
             return false
         }
         // A node that has lost its link can only say so in its Lease.
-        return !attributes.hasNoNetwork && live.byName[name]?.hasNoNetwork != true
+        return !attributes.hasNoNetwork && table.live[name]?.hasNoNetwork != true
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
@@ -145,8 +145,8 @@ package struct ClusterMembership: Sendable {
 
     /// Whether the gossip reaches every known node: those with a live Lease, the members so far, and these `owners`.
     func areAllNodesReachable(includingOwners owners: some Sequence<String>) -> Bool {
-        live.areAllReachedByGossip && memberTable.areAllPeersReachable
-            && owners.allSatisfy { $0 == ownName || live.byName[$0] != nil }
+        table.areAllReachedByGossip && memberTable.areAllPeersReachable
+            && owners.allSatisfy { $0 == ownName || table.live[$0] != nil }
     }
 
     // MARK: Eligible nodes
@@ -154,7 +154,7 @@ package struct ClusterMembership: Sendable {
     /// Finds out which live nodes may announce, by their Node objects. Marks all addresses if the result is new.
     package mutating func updateEligibleNodes(_ state: ObservedState, hasSpeakers: Bool, in turn: inout Turn) {
         let objects = state.lifecycle.isCurrent ? state.cluster.nodes : nil
-        let new = Election(nodes: objects, live, hasSpeakers: hasSpeakers)
+        let new = Election(nodes: objects, table, hasSpeakers: hasSpeakers)
         if new.isExclusionIgnored, !election.isExclusionIgnored {
             turn.log(
                 .notice, .exclusionIgnored,
@@ -201,13 +201,13 @@ package struct ClusterMembership: Sendable {
     // MARK: kube-proxy
 
     /// Whether a live node has a kube-proxy that is healthy.
-    package var hasKubeProxy: Bool { live.byName.values.contains { $0.kubeProxy == .healthy } }
+    package var hasKubeProxy: Bool { table.live.values.contains { $0.kubeProxy == .healthy } }
 
     /// Updates the state of this node's kube-proxy, and logs a change. Returns whether there was one.
     mutating func updateKubeProxyState(in turn: inout Turn) -> Bool {
         let before = dataPath.kubeProxy
         let runsElsewhere =
-            !dataPath.expectsKubeProxy && live.byName.contains { $0.key != ownName && $0.value.kubeProxy != nil }
+            !dataPath.expectsKubeProxy && table.live.contains { $0.key != ownName && $0.value.kubeProxy != nil }
         dataPath.updateKubeProxyState(runsElsewhere: runsElsewhere, at: turn.now)
         guard dataPath.kubeProxy != before else { return false }
         if dataPath.kubeProxy == .silent {
@@ -251,8 +251,8 @@ package struct ClusterMembership: Sendable {
     package func leaseMembersOverview(of cluster: Cluster) -> [Overview.Member] {
         daemonsWithLease(in: cluster).map { member in
             // The gossip knows sooner than the Lease that a node has died.
-            let isDead = live.byName[member.node] == nil && memberTable.state(of: member.node).isDead
-            let latest = isDead ? nil : live.byName[member.node] ?? member.attributes
+            let isDead = table.live[member.node] == nil && memberTable.state(of: member.node).isDead
+            let latest = isDead ? nil : table.live[member.node] ?? member.attributes
             let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
             return Overview.Member(
                 name: member.node, isAlive: member.isAlive && !isDead,

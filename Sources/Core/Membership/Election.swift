@@ -45,13 +45,13 @@ package struct Election: Hashable, Sendable {
 
     /// Sorts the live nodes into eligible and ineligible ones. `nodes` are the Node objects; while they are unknown, no
     /// node is ineligible. `hasSpeakers` says whether MetalLB speakers run, or did until recently.
-    init(nodes: [String: Node]?, _ liveNodes: LiveNodes, hasSpeakers: Bool = false) {
+    init(nodes: [String: Node]?, _ table: NodeTable, hasSpeakers: Bool = false) {
         ordersByFirstAddress = hasSpeakers
         // A node without a network is left out: it cannot receive owner records.
-        let present = liveNodes.byName.filter { !$0.value.hasNoNetwork }.map { name, attributes in
+        let present = table.live.filter { !$0.value.hasNoNetwork }.map { name, attributes in
             LiveNode(
-                name: name, attributes: attributes, exchangesRecords: liveNodes.exchangesOwnerRecords(name),
-                isStalled: liveNodes.stalled.contains(name))
+                name: name, attributes: attributes, exchangesRecords: table.exchangesOwnerRecords(name),
+                isStalled: table.stalled.contains(name))
         }.sorted { $0.name < $1.name }
         if let nodes {
             for node in present { ineligibleReasons[node.name] = IneligibleReason(nodes[node.name]) }
@@ -61,16 +61,16 @@ package struct Election: Hashable, Sendable {
         }
         // A MetalLB speaker always obeys the label.
         if isExclusionIgnored {
-            ineligibleReasons = ineligibleReasons.filter { $0.value != .excluded || liveNodes.isMetalLBSpeaker($0.key) }
+            ineligibleReasons = ineligibleReasons.filter { $0.value != .excluded || table.isMetalLBSpeaker($0.key) }
         }
         eligibleNodes = present.filter { ineligibleReasons[$0.name] == nil }
         ineligibleNodes = present.filter { ineligibleReasons[$0.name] != nil }
         let isExcluded = { (node: LiveNode) in nodes?[node.name]?.isExcluded == true }
         fallbackNodes = ineligibleNodes.filter { [ineligibleReasons] in
-            ineligibleReasons[$0.name] == .networkUnavailable && !liveNodes.isMetalLBSpeaker($0.name)
+            ineligibleReasons[$0.name] == .networkUnavailable && !table.isMetalLBSpeaker($0.name)
                 && (!isExcluded($0) || present.allSatisfy(isExcluded))
         }
-        usesMetalLBRule = eligibleNodes.contains { liveNodes.isMetalLBSpeaker($0.name) }
+        usesMetalLBRule = eligibleNodes.contains { table.isMetalLBSpeaker($0.name) }
         followsPods = !hasSpeakers && eligibleNodes.allSatisfy(\.attributes.followsPods)
         prefersReady = eligibleNodes.allSatisfy { $0.attributes.view != nil }
     }

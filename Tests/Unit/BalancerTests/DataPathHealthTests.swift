@@ -182,7 +182,7 @@ import Wire
         // A daemon of the first release publishes no kube-proxy state: both releases treat its node as a candidate,
         // and neither treats pi1 as one.
         let election = Election(
-            nodes: nil, LiveNodes(byName: ["pi1": presence, "pi2": NodeAttributes("192.168.1.12/24")]))
+            nodes: nil, NodeTable(live: ["pi1": presence, "pi2": NodeAttributes("192.168.1.12/24")]))
         let address = IPAddress.v4(IPv4Address(rawValue: 0xC0A8_01F0))
         #expect(election.candidates(for: address, servedBy: .everywhere).nodes.map(\.name) == ["pi2"])
         #expect(election.candidates(for: address, servedBy: .only(["pi1"])).nodes.map(\.name) == ["pi1"])

@@ -31,7 +31,7 @@ import Wire
         let alive = nodes.map { ($0.metadata.key.name, presences[$0.metadata.key.name] ?? "192.168.1.1/24") }
         let election = Election(
             nodes: Dictionary(uniqueKeysWithValues: nodes.map { ($0.metadata.key.name, $0) }),
-            LiveNodes(byName: Dictionary(uniqueKeysWithValues: alive).mapValues { NodeAttributes($0) }))
+            NodeTable(live: Dictionary(uniqueKeysWithValues: alive).mapValues { NodeAttributes($0) }))
         let address = try #require(IPAddress("192.168.1.240"))
         return election.candidates(for: address, servedBy: serving).rankedNodes(for: address).first
     }
@@ -83,7 +83,7 @@ import Wire
         }
         func names(_ alive: [String: NodeAttributes]) -> [String] {
             let nodes = Dictionary(uniqueKeysWithValues: alive.keys.map { ($0, node($0)) })
-            return Election(nodes: nodes, LiveNodes(byName: alive)).candidates(for: address, servedBy: .everywhere)
+            return Election(nodes: nodes, NodeTable(live: alive)).candidates(for: address, servedBy: .everywhere)
                 .nodes
                 .map(\.name)
         }

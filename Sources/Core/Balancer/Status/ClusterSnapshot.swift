@@ -39,7 +39,7 @@ final class ClusterSnapshot: ClusterView {
     var forbiddenRoutes: [Kind] { Kind.routes.filter(parts.state.cluster.forbiddenKinds.contains) }
     var nodes: [String: [IPAddress]] { parts.state.cluster.nodes.mapValues(\.internalAddresses) }
     var nodeObjects: [String: Node] { parts.state.cluster.nodes }
-    var liveNodes: Set<String> { Set(parts.nodes.live.byName.keys) }
+    var liveNodes: Set<String> { Set(parts.nodes.table.live.keys) }
     var hosts: [String: HostState] { parts.nodes.reported.hosts }
     var isUnplugged: Bool { parts.nodes.reported.isUnplugged }
     var participants: Set<String> { parts.nodes.reported.participants }

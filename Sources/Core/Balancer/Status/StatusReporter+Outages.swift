@@ -57,7 +57,7 @@ extension StatusReporter {
             return !idle.isEmpty && idle.isSubset(of: down) ? .nodesDown(idle) : error
         }
         guard !allocation.isMetalLBAnnouncingOutsideGossip(state, nodes) else { return nil }
-        if case .only(let names) = own, names.isDisjoint(with: nodes.live.byName.keys) {
+        if case .only(let names) = own, names.isDisjoint(with: nodes.table.live.keys) {
             return names.isDisjoint(with: down) ? .noDaemon(names) : .nodesDown(names.intersection(down))
         }
         guard isAnnounced else { return reasonForNoCandidate(of: key, at: address, servedBy: own) }

@@ -100,7 +100,7 @@ extension StatusReporter {
     /// The outage of a Service whose owner may not pass its traffic on, and keeps the address for lack of another.
     private func outageFromDefectiveOwner(of addresses: [Overview.Address]) -> Overview.Outage? {
         for case let owner? in addresses.lazy.map(\.owner) {
-            guard let defect = nodes.live.byName[owner]?.defect, !defect.canServeOwnPods else { continue }
+            guard let defect = nodes.table.live[owner]?.defect, !defect.canServeOwnPods else { continue }
             return .init(
                 .notAnnounced, .suspected, cause: "node \"\(owner)\" announces its address, but \(defect)",
                 advice: "Run this on that node:", command: "sudo lbd doctor")
@@ -123,9 +123,9 @@ extension StatusReporter {
         guard let address = held.first(where: { $0.description == shown.address }) else { return nil }
         var problem = layer2.shareRefusalReason(at: address)
         // A node whose kube-proxy is unhealthy is a candidate only if the others' are too, or if it has all the pods.
-        if let owner = shown.owner, let defect = nodes.live.byName[owner]?.defect {
+        if let owner = shown.owner, let defect = nodes.table.live[owner]?.defect {
             problem = "\"\(owner)\" keeps the address, since no eligible node is better off: \(defect)"
-        } else if let owner = shown.owner, nodes.hasKubeProxy, nodes.live.byName[owner]?.kubeProxy == .silent,
+        } else if let owner = shown.owner, nodes.hasKubeProxy, nodes.table.live[owner]?.kubeProxy == .silent,
             layer2.candidates(for: address, state, nodes, allocation)?.nodes.contains(where: { $0.name == owner })
                 == true
         {

@@ -32,7 +32,7 @@ struct StatusReporter {
         var peers: [String: Set<String>] = [:]
         for address in allocation.addressesAssigned(to: service).addresses {
             // MetalLB's speakers write about themselves.
-            if let owner = layer2Owner(of: address), !nodes.live.isMetalLBSpeaker(owner) {
+            if let owner = layer2Owner(of: address), !nodes.table.isMetalLBSpeaker(owner) {
                 interfaces[owner, default: []].formUnion(
                     layer2.selectedInterfaceNames(for: address, of: key, on: owner, state, nodes, allocation))
             }

@@ -51,7 +51,7 @@ extension Layer2Speaker {
         at address: IPAddress, _ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController
     ) -> ReplyCheck.Target? {
         guard let owner = recordedOwner(of: address), owner != nodeName, owner != OwnerRecord.noOwner,
-            nodes.live.exchangesOwnerRecords(owner), !nodes.live.stalled.contains(owner), !isAnnouncing(address),
+            nodes.table.exchangesOwnerRecords(owner), !nodes.table.stalled.contains(owner), !isAnnouncing(address),
             allocation.usesLayer2(address) && allocation.isAssigned(address) || state.hostAddresses.includes(address),
             let scoped = state.networks.scopedToInterfaceInSubnet(address)
         else { return nil }

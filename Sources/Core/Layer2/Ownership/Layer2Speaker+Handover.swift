@@ -30,7 +30,7 @@ extension Layer2Speaker {
             !isShared(address), allocation.bgpPool(of: address) == nil
         else { return nil }
         if nodes.canHandOverConnections(owner) { return .reachable(owner) }
-        let isWell = nodes.isNodeReadyToAnnounce(owner) && nodes.live.byName[owner]?.hasNoNetwork == false
+        let isWell = nodes.isNodeReadyToAnnounce(owner) && nodes.table.live[owner]?.hasNoNetwork == false
         return isWell || nodes.hasLeftGroup(owner) ? nil : .unreachable(owner)
     }
 
@@ -121,12 +121,12 @@ extension Layer2Speaker {
         guard let owner = ownership.records[address]?.owner, candidates.contains(owner),
             !state.hostAddresses.includes(address), let index = state.networks.interfaceInSubnet(of: address),
             let macAddress = nodes.hosts.stalledOwners[owner]?[index],
-            !nodes.live.byName.contains(where: { name, attributes in
+            !nodes.table.live.contains(where: { name, attributes in
                 name < nodeName && name != owner && nodes.hosts.states[name]?.daemon == .alive
                     && attributes.mayHaveSubnet(containing: address)
             })
         else { return nil }
-        let others = Array(nodes.live.byName.values) + nodes.lastPeerAttributes.values
+        let others = Array(nodes.table.live.values) + nodes.lastPeerAttributes.values
         return Proxy(on: index, for: macAddress, nodes: Set(others.flatMap(\.prefixes).map(\.address)))
     }
 }

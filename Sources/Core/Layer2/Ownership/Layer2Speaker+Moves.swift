@@ -57,7 +57,7 @@ extension Layer2Speaker {
     ) -> Move.Reason? {
         let isThisNode = name == nodeName
         if !isThisNode, let reason = nodes.failoverReason(for: name) { return reason }
-        let others = state.hostAddresses.includes(address) ? nodes.peerAttributes[name] : nodes.live.byName[name]
+        let others = state.hostAddresses.includes(address) ? nodes.peerAttributes[name] : nodes.table.live[name]
         guard let attributes = isThisNode ? ownAttributes(state, nodes, allocation) : others else { return .silent }
         if attributes.hasNoNetwork { return .network }
         if state.lifecycle.isCurrent, nodes.ineligibleReason(for: state.cluster.nodes[name]) != nil { return .barred }

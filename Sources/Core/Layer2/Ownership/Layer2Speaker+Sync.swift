@@ -129,10 +129,10 @@ extension Layer2Speaker {
     package mutating func beginHostAddressHold(at now: Instant) { ownership.sync.beginHostAddressStartupHold(at: now) }
 
     /// Lets this node take the addresses of Services once it knows their owners, or that it is alone.
-    package mutating func endServiceAddressHoldIfReady(_ live: LiveNodes, in turn: inout Turn) {
-        let isAlone = !live.hasLiveLbdNodes(besides: nodeName)
+    package mutating func endServiceAddressHoldIfReady(_ table: NodeTable, in turn: inout Turn) {
+        let isAlone = !table.hasLiveLbdNodes(besides: nodeName)
         if ownership.sync.endServiceHoldIfReady(
-            isAlone: isAlone, hasUnjoinedDaemons: live.hasUnjoinedDaemons, at: turn.now)
+            isAlone: isAlone, hasUnjoinedDaemons: table.hasUnjoinedDaemons, at: turn.now)
         {
             turn.markAllAddressesForReconcile()
         }
@@ -147,14 +147,14 @@ extension Layer2Speaker {
 
     /// Reacts to the nodes that have joined since `before`.
     package mutating func reannounceAndSyncIfNodesJoined(
-        from before: LiveNodes, to live: LiveNodes, in turn: inout Turn
+        from before: NodeTable, to table: NodeTable, in turn: inout Turn
     ) {
         // A node that was cut off may have announced this node's addresses on its side.
-        if live.hasNewNodes(since: before) { announceAllAgain(in: &turn) }
-        if live.hasOwnerRecordPeers(besides: nodeName), !before.hasOwnerRecordPeers(besides: nodeName) {
+        if table.hasNewNodes(since: before) { announceAllAgain(in: &turn) }
+        if table.hasOwnerRecordPeers(besides: nodeName), !before.hasOwnerRecordPeers(besides: nodeName) {
             ownership.sync.expediteRequestForNewPeers(at: turn.now)
         }
-        endServiceAddressHoldIfReady(live, in: &turn)
+        endServiceAddressHoldIfReady(table, in: &turn)
     }
 
     // MARK: A resync

@@ -66,7 +66,7 @@ extension Layer2Speaker {
         else { throw .notOnLink }
         guard let place else { return nil }
         var share = try shares.computeShare(
-            of: place, among: candidates, nodes.live, knowsPods: state.lifecycle.isCurrent)
+            of: place, among: candidates, nodes.table, knowsPods: state.lifecycle.isCurrent)
         // Each kube-proxy has its own affinities, so a client that moves would come to another pod.
         if !state.lifecycle.isCurrent
             || keys.contains(where: { state.cluster.services[$0]?.proxying.hasAffinity == true })
@@ -117,7 +117,7 @@ extension Layer2Speaker {
         -> [Overview.ShareNode]?
     {
         guard let share = announcer.shares.current[address] else { return nil }
-        return nodes.live.byName.sorted { $0.key < $1.key }.compactMap { name, attributes in
+        return nodes.table.live.sorted { $0.key < $1.key }.compactMap { name, attributes in
             guard let mac = attributes.shareOffer?.macAddress(inSubnetOf: address), share.carriers.contains(mac) else {
                 return nil
             }

@@ -46,12 +46,12 @@ struct Shares {
     /// Computes the share of an address that these `candidates` can announce. New share nodes join it only while this
     /// node `knowsPods`.
     func computeShare(
-        of place: ScopedAddress, among candidates: Candidates, _ live: LiveNodes, knowsPods: Bool
+        of place: ScopedAddress, among candidates: Candidates, _ table: NodeTable, knowsPods: Bool
     ) throws(ShareRefusal) -> Share {
         let address = place.address
-        let neighbours = live.byName.filter { $0.value.mayHaveSubnet(containing: address) }.sorted { $0.key < $1.key }
+        let neighbours = table.live.filter { $0.value.mayHaveSubnet(containing: address) }.sorted { $0.key < $1.key }
         for (name, attributes) in neighbours {
-            if live.isMetalLBSpeaker(name) { throw .speaker(on: name) }
+            if table.isMetalLBSpeaker(name) { throw .speaker(on: name) }
             // A daemon that serves from its saved state has not seen the annotation.
             if attributes.shareOffer == nil, !attributes.isReturning { throw .olderRelease(on: name) }
             if attributes.shareOffer?.problem == .placement { throw .placement(on: name) }

@@ -3,14 +3,14 @@ import Wire
 
 /// The nodes whose daemons are ready to announce, with their attributes: Leases, gossip and heartbeats combined. The
 /// gossip is fast and needs no API server; the Leases cover the nodes that it does not reach.
-package struct LiveNodes: Hashable, Sendable {
+package struct NodeTable: Hashable, Sendable {
     /// How long the gossip may take to find a daemon after that has renewed its Lease.
     private static let gossipJoinTimeout = Duration.seconds(3)
     /// How long a daemon waits before it tries the gossip's port again.
     private static let portRetryInterval = Duration.seconds(3)
 
     /// The nodes whose daemons are alive.
-    package private(set) var byName: [String: NodeAttributes] = [:]
+    package private(set) var live: [String: NodeAttributes] = [:]
     /// This node, and the nodes that the gossip reaches and that exchange owner records with it.
     private var recordPeers: Set<String> = []
     /// The live nodes that the gossip does not know yet but that have replied directly. They exchange records too.
@@ -29,7 +29,7 @@ package struct LiveNodes: Hashable, Sendable {
     init() {}
 
     /// These nodes, none of which exchanges owner records.
-    init(byName: [String: NodeAttributes]) { self.byName = byName }
+    init(live: [String: NodeAttributes]) { self.live = live }
 
     /// Combines the Leases and the gossip. This node, `nodeName`, is alive by its Lease, which all nodes see at the
     /// same time. Its attributes are those it published by gossip, since the others get them sooner; also while it is
@@ -37,54 +37,54 @@ package struct LiveNodes: Hashable, Sendable {
     /// Lease. `previous` is the last result.
     init(
         _ leases: DaemonLeases, _ gossip: MemberTable, _ hosts: HostMonitor, nodeName: String,
-        unleased: NodeAttributes?, after previous: LiveNodes, at now: Instant
+        unleased: NodeAttributes?, after previous: NodeTable, at now: Instant
     ) {
-        byName = leases.alive
+        live = leases.alive
         recordPeers = [nodeName]
         let peersReachable = gossip.names.contains { $0 != nodeName && gossip.state(of: $0).isAlive }
         if let unleased {
-            byName[nodeName] = unleased
-        } else if peersReachable || hosts.isolation.isCutOff, byName[nodeName] != nil,
+            live[nodeName] = unleased
+        } else if peersReachable || hosts.isolation.isCutOff, live[nodeName] != nil,
             let published = gossip.publishedMetadata
         {
-            byName[nodeName] = published.attributes
+            live[nodeName] = published.attributes
         }
-        for name in Set(byName.keys).union(gossip.names) where name != nodeName {
+        for name in Set(live.keys).union(gossip.names) where name != nodeName {
             let host = hosts.states[name]
             guard host?.daemon != .stalled else {
                 // A daemon that is starting has not published all about its node yet.
-                byName[name] = gossip.lastAttributesIfParticipating(of: name) ?? previous.byName[name]
-                if byName[name] != nil { stalled.insert(name) }
-                if byName[name]?.receivesGossip(from: nodeName) == true { recordPeers.insert(name) }
+                live[name] = gossip.lastAttributesIfParticipating(of: name) ?? previous.live[name]
+                if live[name] != nil { stalled.insert(name) }
+                if live[name]?.receivesGossip(from: nodeName) == true { recordPeers.insert(name) }
                 continue
             }
             switch gossip.state(of: name) {
             case .alive where host?.reachability == .unreachable && gossip.hasMissedIdleHeartbeats(name):
-                byName[name] = nil
+                live[name] = nil
             case .alive(let attributes, let exchangesRecords):
                 // A node that has lost its network reports that in its Lease, if it can. The Lease is then newer than
                 // the gossip.
                 let isOld =
                     leases.attributesVersion(of: name).map { gossip.hasMetadataOlder(than: $0, for: name) } ?? false
-                if !isOld || byName[name] == nil { byName[name] = attributes }
+                if !isOld || live[name] == nil { live[name] = attributes }
                 guard exchangesRecords else {
                     metalLBSpeakers.insert(name)
                     continue
                 }
                 // If it receives nothing from this node, the two cannot rely on owner records.
                 if attributes.receivesGossip(from: nodeName) { recordPeers.insert(name) }
-            case .notReady: byName[name] = nil
+            case .notReady: live[name] = nil
             case .dead where host?.daemon == .blocked:
                 if let attributes = gossip.replyOnlyAttributes[name] {
-                    byName[name] = byName[name] ?? attributes
+                    live[name] = live[name] ?? attributes
                     gossipUnreachable.insert(name)
                 } else if let renewedAt = leases.lastRenewalTime(of: name) {
                     markGossipUnreachableIfDue(name, since: renewedAt, after: previous, at: now)
                 }
-            case .dead: byName[name] = nil
+            case .dead: live[name] = nil
             case .repliedDirectly:
                 hasUnjoinedDaemons = true
-                if byName[name] != nil { unknownSenders.insert(name) }
+                if live[name] != nil { unknownSenders.insert(name) }
             case .unknown:
                 // If the gossip reaches other nodes, a Lease counts only once this daemon has seen it renewed: it may
                 // be left from a daemon that has died.
@@ -93,18 +93,18 @@ package struct LiveNodes: Hashable, Sendable {
                     let portDue = gossip.leaveTime(of: name)?.advanced(by: Self.portRetryInterval)
                     markGossipUnreachableIfDue(
                         name, since: max(renewedAt, portDue ?? renewedAt), after: previous, at: now)
-                    if peersReachable, portDue != nil, !gossipUnreachable.contains(name) { byName[name] = nil }
+                    if peersReachable, portDue != nil, !gossipUnreachable.contains(name) { live[name] = nil }
                     continue
                 }
                 hasUnjoinedDaemons = true
-                if peersReachable { byName[name] = nil }
+                if peersReachable { live[name] = nil }
             }
         }
     }
 
     /// Handles a node that renews its Lease but sends no gossip: marks it after `gossipJoinTimeout`.
     private mutating func markGossipUnreachableIfDue(
-        _ name: String, since renewal: Instant, after previous: LiveNodes, at now: Instant
+        _ name: String, since renewal: Instant, after previous: NodeTable, at now: Instant
     ) {
         let due = renewal.advanced(by: Self.gossipJoinTimeout)
         if due <= now || previous.gossipUnreachable.contains(name) {
@@ -123,19 +123,19 @@ package struct LiveNodes: Hashable, Sendable {
     package func isMetalLBSpeaker(_ name: String) -> Bool { metalLBSpeakers.contains(name) }
 
     /// Whether a node is alive, or reached by the gossip, that was not so `before`.
-    package func hasNewNodes(since before: LiveNodes) -> Bool {
-        byName.keys.contains { before.byName[$0] == nil } || !recordPeers.isSubset(of: before.recordPeers)
+    package func hasNewNodes(since before: NodeTable) -> Bool {
+        live.keys.contains { before.live[$0] == nil } || !recordPeers.isSubset(of: before.recordPeers)
             || !metalLBSpeakers.isSubset(of: before.metalLBSpeakers)
     }
 
     /// Whether a node besides `name` is alive whose daemon may know which node owns which address.
     package func hasLiveLbdNodes(besides name: String) -> Bool {
-        byName.keys.contains { $0 != name && !metalLBSpeakers.contains($0) }
+        live.keys.contains { $0 != name && !metalLBSpeakers.contains($0) }
     }
 
     /// Whether the gossip reaches every live node.
     var areAllReachedByGossip: Bool {
-        byName.keys.allSatisfy { recordPeers.contains($0) || metalLBSpeakers.contains($0) }
+        live.keys.allSatisfy { recordPeers.contains($0) || metalLBSpeakers.contains($0) }
     }
 
     /// Whether a node besides `name` exchanges owner records.

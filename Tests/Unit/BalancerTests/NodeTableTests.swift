@@ -10,7 +10,7 @@ import Wire
 @testable import Membership
 
 /// Which nodes count as alive by their Leases, the gossip and the heartbeats, and how that moves addresses.
-@Suite struct LiveNodesTests {
+@Suite struct NodeTableTests {
     private static let names = (0..<40).map { "service-\($0)" }
 
     /// pi1, which leads, beside pi2 with a Lease; forty Services, of which each has its share.
@@ -52,7 +52,7 @@ import Wire
         #expect(announcedCount(rig) == Self.names.count)
         // A later gossip update applies again.
         rig.send(Group.returned("pi2", sequence: 2))
-        #expect(rig.node.nodes.live.byName["pi2"]?.prefixes.map(\.description) == ["192.168.1.12/24"])
+        #expect(rig.node.nodes.table.live["pi2"]?.prefixes.map(\.description) == ["192.168.1.12/24"])
         #expect(share < Self.names.count)
     }
 
