@@ -111,7 +111,7 @@ let package = Package(
         module(
             "Layer2", in: "Core",
             dependencies: [
-                "Wire", "Heartbeat", "ARP", "SWIM", "KubeWatch", "Liveness", "ClusterState", "Membership", "Allocation",
+                "Wire", "Heartbeat", "ARP", "SWIM", "KubeWatch", "ClusterState", "Membership", "Allocation",
             ],
             swiftSettings: optimized),
         module(

@@ -29,14 +29,14 @@ extension Checker {
         check(.hosts) { $0.gossipPort }
         check(.hosts) { $0.hasKubeProxy }
         check(.hosts) { $0.participants }
-        check(.hosts) { $0.isCutOff }
+        check(.hosts) { $0.connectivity }
         check(.kubeProxy) { $0.isKubeProxyHealthy }
         check(.networks) { $0.interfaces }
         check(.networks) { $0.networks }
         check(.networks) { $0.gateways }
     }
 
-    /// The view has a copy of the part `hosts`, which must stay up to date.
+    /// The table of nodes has a copy of the verdicts, which must stay up to date.
     mutating func checkHosts(of balancer: Balancer.LoadBalancer, at now: Instant) {
         let (view, nodes) = (balancer.view, balancer.nodes)
         guard view.phase != .leaving else { return }

@@ -124,7 +124,7 @@ enum HostFault: CaseIterable {
             world.isolate(daemon.index, until: world.now.advanced(by: time))
             world.pass(.seconds(2))
             world.lan.heal(between: daemon.index, and: router, at: world.now)
-            world.pass(until: world.now.advanced(by: time)) { _ in daemon.balancer?.nodes.isolation.isAlone == true }
+            world.pass(until: world.now.advanced(by: time)) { _ in daemon.balancer?.nodes.isAlone == true }
             world.isolate(daemon.index, until: world.now.advanced(by: time - .seconds(2)))
         default:
             // The API server may be on another network.

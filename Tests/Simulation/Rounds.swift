@@ -164,7 +164,7 @@ extension World {
                 return false
             }
             return names.allSatisfy { name in
-                name == daemon.name || balancer.nodes.memberTable.state(of: name).isAlive
+                name == daemon.name || balancer.nodes.table.peers[name]?.isReady == true
             }
         }
     }

@@ -62,7 +62,7 @@ final class Trace {
         state.mix((view.services.count, Set(view.services.map(\.metadata.key)), view.announced))
         state.mix((view.routing, view.routes, view.forbiddenRoutes))
         state.mix((view.nodes, view.nodeObjects, view.liveNodes, view.hosts, view.participants))
-        state.mix((view.isUnplugged, view.isCutOff, view.gossipPort, view.hasKubeProxy, view.isKubeProxyHealthy))
+        state.mix((view.isUnplugged, view.connectivity, view.gossipPort, view.hasKubeProxy, view.isKubeProxyHealthy))
         state.mix((view.interfaces, view.networks, view.gateways))
         for (_, service) in view.routing.services.sorted(by: { $0.key < $1.key }) {
             state.mix((view.addresses(of: service), view.exclusiveSince(service)))

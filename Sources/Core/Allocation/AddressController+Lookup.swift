@@ -92,7 +92,8 @@ extension AddressController {
     /// The pod on a node that has died goes on "running".
     func metalLBNodeOutsideGossip(_ state: ObservedState, _ nodes: ClusterMembership) -> String? {
         allocator.metalLB.firstSpeakerOutsideGossip { name in
-            name != state.nodeName && nodes.isKnownToGossip(name) || state.cluster.nodes[name]?.isUnreachable == true
+            name != state.nodeName && nodes.table.peers[name]?.isKnownToGossip == true
+                || state.cluster.nodes[name]?.isUnreachable == true
         }
     }
 

@@ -86,33 +86,31 @@ extension LoadBalancer {
 
     /// If the nodes are marked, finds out which are alive and may announce. A change marks all addresses.
     mutating func updateEligibleNodes(in turn: inout Turn) {
-        if let due = nodes.table.reviewDue, due <= turn.now { turn.markEligibleNodesStale() }
         refreshAndProbeHostLiveness(in: &turn)
         guard turn.popEligibleNodesStaleFlag() else { return }
         turn.markAddressesToReconcile(state.hostAddresses.all)
+        let before = nodes.updateNodeTable(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
         if state.lifecycle.isParticipating {
-            let before = nodes.updateNodeTable(own: layer2.ownAttributes(state, nodes, allocation), state, in: &turn)
             layer2.reannounceAndSyncIfNodesJoined(from: before, to: nodes.table, in: &turn)
-            nodes.logNewlyUnreachableNodes(since: before, in: &turn)
             allocation.setLiveNodeNetworks(nodes.table)
             allocation.updateSubnetsAndReservedAddresses(state, nodes, faults: &faults, in: &turn)
             let hasSpeakers = allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
             nodes.updateEligibleNodes(state, hasSpeakers: hasSpeakers, in: &turn)
         }
-        nodes.updateReportedHostStates(mayFetchConnections: !layer2.isResyncing, in: &turn)
+        nodes.updateReportedPeers(mayFetchConnections: !layer2.isResyncing, in: &turn)
     }
 
     /// Updates whether each other host is reachable, and sends the probes for that.
     private mutating func refreshAndProbeHostLiveness(in turn: inout Turn) {
         if turn.areNodesMarked, state.networks.isKnown {
-            let waits = nodes.allWaitForStalledOwners && !allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
+            let hasSpeakers = allocation.checkAndRecordMetalLBSpeakers(at: turn.now)
             nodes.updateHostEvidence(
-                pools: allocation.poolRanges, clientInterfaces: clientInterfaces, waitsForOwners: waits, state,
+                pools: allocation.poolRanges, clientInterfaces: clientInterfaces, hasSpeakers: hasSpeakers, state,
                 at: turn.now)
         }
         guard let update = nodes.updateHostStatesIfDue(state.cluster, at: turn.now) else { return }
         // A node that was isolated is resyncing already, or has its reply.
-        if update.needsResync, !nodes.isolation.hasOwnerRecords, !nodes.isolation.isHolding || !layer2.isResyncing {
+        if update.needsResync, !nodes.hasRecordsAfterIsolation, !nodes.isHoldingAfterIsolation || !layer2.isResyncing {
             beginOwnerRecordResync(in: &turn)
             layer2.deferResyncEndAfterPartition(at: turn.now)
         }
@@ -185,7 +183,7 @@ extension LoadBalancer {
 
     /// Repeats the probes of the gateways and of unreachable owners, and updates whether takeovers are blocked.
     mutating func probeIsolationAndGateTakeover(in turn: inout Turn) {
-        let owners = nodes.isolation.isHolding ? layer2.recordedOwners : []
+        let owners = nodes.isHoldingAfterIsolation ? layer2.recordedOwners : []
         handleIsolationRequest(for: nodes.endTakeoverHoldIfDue(owners: owners, state, at: turn.now), in: &turn)
         if nodes.startGatewayProbeRoundIfDue(at: turn.now) {
             nodes.requestGatewayLookup(on: clientInterfaces, in: &turn)
@@ -205,17 +203,17 @@ extension LoadBalancer {
     private mutating func beginOwnerRecordResync(in turn: inout Turn) {
         guard !state.mutations.contains(.skipsResync) else { return }
         layer2.pauseRepliesAndBeginResync(in: &turn)
-        nodes.updateReportedHostStates(mayFetchConnections: false, in: &turn)
+        nodes.updateReportedPeers(mayFetchConnections: false, in: &turn)
     }
 
     private mutating func endOwnerRecordResync(in turn: inout Turn) {
         let lost = layer2.endResyncAndListLostAddresses()
-        nodes.updateReportedHostStates(mayFetchConnections: true, in: &turn)
+        nodes.updateReportedPeers(mayFetchConnections: true, in: &turn)
         turn.markAllAddressesForReconcile()
         // What others have taken is released first. The rest waits for its turn: to reconcile thousands at once would
         // be the next pause.
         reconcileAddresses(lost, in: &turn)
-        if !nodes.isolation.isCutOff { layer2.resumeAnnouncing(in: &turn) }
+        if !nodes.mustNotAnnounce { layer2.resumeAnnouncing(in: &turn) }
     }
 
     /// Ends a resync or a startup hold whose time has come, or asks for the owner records again.

@@ -106,7 +106,7 @@ extension Layer2Speaker {
         // A stalled owner cannot bypass failed pods, so it has to give the address up.
         if state.settings.beatsAlways, !nodes.table.stalled.isEmpty,
             candidates.nodes.contains(where: { !$0.isStalled }),
-            services.contains(where: { Self.hasSomePodsOnFailedHosts($0, hosts: nodes.hosts.states) })
+            services.contains(where: { Self.hasSomePodsOnFailedHosts($0, hosts: nodes.table.hosts) })
         {
             candidates.nodes.removeAll { nodes.table.stalled.contains($0.name) }
         }

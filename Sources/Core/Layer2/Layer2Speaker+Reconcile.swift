@@ -81,7 +81,7 @@ extension Layer2Speaker {
         guard isAnnouncing || !facts.isLeftToMetalLB else { return false }
         let input = Ownership.DecisionInput(
             candidates: candidates, isAnnouncing: isAnnouncing, isCurrent: state.cluster.isWatchLive(.service),
-            isHeldBack: nodes.isolation.isTakeoverBlocked, startupHoldEndedAt: ownership.sync.serviceHold.endedAt,
+            isHeldBack: nodes.isTakeoverBlocked, startupHoldEndedAt: ownership.sync.serviceHold.endedAt,
             connectionSource: facts.connectionSource, isFresh: nodes.freshness.isCurrent,
             followsPods: nodes.election.followsPods)
         if decideOwnership(of: address, input, at: now) { return true }
@@ -101,7 +101,7 @@ extension Layer2Speaker {
         let candidates = candidates(forHostAddress: address, state, nodes, allocation)
         let isAnnouncing = isAnnouncing(address) && !interfaces.isEmpty
         let input = Ownership.DecisionInput(
-            candidates: candidates, isAnnouncing: isAnnouncing, isHeldBack: nodes.isolation.isTakeoverBlocked,
+            candidates: candidates, isAnnouncing: isAnnouncing, isHeldBack: nodes.isTakeoverBlocked,
             startupHoldEndedAt: ownership.sync.hostAddressHold.endedAt)
         guard isAnnouncing || isHostAddressFreeElseProbe(address, among: candidates, state, nodes, in: &turn),
             decideOwnership(of: address, input, at: turn.now)

@@ -88,7 +88,7 @@ package struct Layer2Speaker: Sendable {
     package func ownAttributes(_ state: ObservedState, _ nodes: ClusterMembership, _ allocation: AddressController)
         -> NodeAttributes
     {
-        guard !nodes.isolation.isCutOff else { return .noNetwork }
+        guard !nodes.mustNotAnnounce else { return .noNetwork }
         let settings = state.settings
         var attributes = nodes.ownNetworkAndHealthAttributes(state)
         attributes.isWireless =

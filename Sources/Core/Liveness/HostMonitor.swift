@@ -43,8 +43,6 @@ package struct HostMonitor: Sendable {
         }
     }
 
-    /// How long after a link is back each daemon's next heartbeat will have arrived.
-    package static let heartbeatTime = Duration.milliseconds(300)
     /// How long an owner keeps its addresses without a daemon. That is enough for the watchdog's restart, and a host
     /// with a dead SD card replies too.
     package static let graceLimit = Duration.seconds(15)
@@ -80,8 +78,16 @@ package struct HostMonitor: Sendable {
         (self.mutations, isolation) = (mutations, IsolationDetector(mutations: mutations))
     }
 
-    /// Whether the fault may be this node's, so that it must take no destructive action.
-    package var mayBeCutOff: Bool { isolation.reachesNobody || lacksGateway }
+    /// Whether this node reaches the rest of the network.
+    package var connectivity: Connectivity {
+        isolation.isCutOff ? .cutOff : isolation.reachesNobody || lacksGateway ? .doubtful : .connected
+    }
+
+    /// What the verdict about the node `name` rests on, besides the probes.
+    package func evidence(about name: String) -> NodeEvidence? { hosts[name]?.evidence }
+
+    /// Whether the datagrams of the daemon on the node `name` arrive.
+    package func isHeard(_ name: String) -> Bool { hosts[name]?.isHeard == true }
 
     private var period: Duration { max(Self.pollPeriod, Self.pollGap * hosts.values.count(where: \.probe.isPolling)) }
 
@@ -151,9 +157,13 @@ package struct HostMonitor: Sendable {
     /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
     package mutating func updateStatesAndCollectProbes(at now: Instant, slices: EndpointSlices) -> [Directive] {
         let (isIsolated, hasGateways) = (isolation.reachesNobody, !usableGateways.isEmpty)
+        let hasReadyPeers = hosts.values.contains {
+            $0.isHeard && ($0.evidence.isParticipating || $0.evidence.isMetalLBSpeaker)
+        }
         var mayHaveLost = false
         for index in hosts.values.indices {
-            hosts.values[index].updateTimersAndDaemonState(at: now, isIsolated: isIsolated)
+            hosts.values[index].updateTimersAndDaemonState(
+                at: now, isIsolated: isIsolated, hasReadyPeers: hasReadyPeers)
             if hosts.values[index].updatePartitionAndNeedsResync(
                 hasGateways: hasGateways, gatewayRepliedAt: gatewayRepliedAt, at: now)
             {

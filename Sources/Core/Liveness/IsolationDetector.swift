@@ -27,7 +27,7 @@ package struct IsolationDetector: Sendable {
         /// The same, and another node has been declared unreachable since, although the fault may be this node's.
         case checkingAfterPeerLoss
         /// Neither another node nor a gateway is reachable.
-        case cutOff
+        case gatewayLost
         /// There is no gateway and no client replies, or no request can be sent.
         case unanswered
         /// No other node is reachable, but a gateway or another host is.
@@ -41,9 +41,9 @@ package struct IsolationDetector: Sendable {
         case unchanged
         /// This node keeps serving, and may take over.
         case keepsServing
-        /// This node is cut off.
-        case isCutOff
-        /// This node may be cut off.
+        /// This node is cut off, and its gateway shows that it has no clients.
+        case stopsAnnouncing
+        /// This node is cut off, and has no gateway.
         case isUnanswered
         /// This node is no longer cut off.
         case isReconnected
@@ -81,8 +81,11 @@ package struct IsolationDetector: Sendable {
     /// Whether this node was cut off until just now, so that not all others reach it yet.
     package var isReturning: Bool { returningUntil != nil }
 
-    /// Whether neither another node nor a gateway is reachable.
-    package var isCutOff: Bool { state == .cutOff }
+    /// Whether the probes have shown that nothing replies.
+    var isCutOff: Bool { mustNotAnnounce || state == .unanswered }
+
+    /// Whether even a gateway fails to reply. Without one, all clients may just be asleep.
+    package var mustNotAnnounce: Bool { state == .gatewayLost }
 
     /// Whether this node was cut off and does not take addresses over yet.
     package var isHolding: Bool { heldUntil != nil }
@@ -179,13 +182,13 @@ package struct IsolationDetector: Sendable {
             guard openRequests.contains(request) else { return .unchanged }
             // The first request was lost, so the link may only now be back, and the heartbeats with it.
             if isChecking, !isHolding, lastProbe.at.advanced(by: Resolver.requestInterval) <= now {
-                heldUntil = now.advanced(by: HostMonitor.heartbeatTime)
+                heldUntil = now.advanced(by: HostState.heartbeatTime)
             }
             return transition(to: .alone, at: now)
         case .failed(let request):
             guard openRequests.remove(request) != nil, openRequests.isEmpty else { return .unchanged }
             // This says nothing about the gateway, but the carrier may be gone: the kernel reports that up to 1 s late.
-            lastProbe.hasGateway = isCutOff
+            lastProbe.hasGateway = mustNotAnnounce
             return markIsolatedAndScheduleReprobe(at: now)
         case .ended(let request, answers: let answers):
             // The request was open already for another reason, and its reply came before this check began.
@@ -209,7 +212,7 @@ package struct IsolationDetector: Sendable {
 
     /// Another node has sent its owner records after this one came back, so the hold may end early.
     package mutating func allowEarlyEndOfTakeoverHold(at now: Instant) {
-        if heldUntil != nil, earlyHoldEnd == nil { earlyHoldEnd = now.advanced(by: HostMonitor.heartbeatTime) }
+        if heldUntil != nil, earlyHoldEnd == nil { earlyHoldEnd = now.advanced(by: HostState.heartbeatTime) }
     }
 
     private mutating func startTakeoverHold(at now: Instant) {
@@ -224,14 +227,14 @@ package struct IsolationDetector: Sendable {
     package var isAlone: Bool { state == .alone || state == .aloneUnchecked }
 
     /// Whether the gateways are being probed to find out if this node is cut off.
-    package var isCheckingOrCutOff: Bool { isChecking || state == .cutOff || state == .unanswered }
+    package var isCheckingOrCutOff: Bool { isChecking || isCutOff }
 
     private mutating func markIsolatedAndScheduleReprobe(at now: Instant) -> Transition {
-        let new: State = lastProbe.hasGateway ? .cutOff : .unanswered
+        let new: State = lastProbe.hasGateway ? .gatewayLost : .unanswered
         defer { (state, nextProbeAt) = (new, now.advanced(by: Self.probePeriod)) }
         guard state != new else { return .unchanged }
-        if state == .cutOff { return transition(to: new, at: now) }
-        return new == .cutOff ? .isCutOff : .isUnanswered
+        if state == .gatewayLost { return transition(to: new, at: now) }
+        return new == .gatewayLost ? .stopsAnnouncing : .isUnanswered
     }
 
     private mutating func transition(to new: State, at now: Instant) -> Transition {
@@ -242,11 +245,11 @@ package struct IsolationDetector: Sendable {
         case .checking: return .keepsServing
         case .checkingAfterPeerLoss:
             // The outage was brief. The others' next heartbeats may be yet to come.
-            if new == .peersReachable, !isHolding { heldUntil = now.advanced(by: HostMonitor.heartbeatTime) }
+            if new == .peersReachable, !isHolding { heldUntil = now.advanced(by: HostState.heartbeatTime) }
             return .keepsServing
-        case .cutOff, .unanswered:
+        case .gatewayLost, .unanswered:
             startTakeoverHold(at: now)
-            if old == .cutOff { returningUntil = heldUntil }
+            if old == .gatewayLost { returningUntil = heldUntil }
             return .isReconnected
         case .peersReachable, .alone, .aloneUnchecked: return .unchanged
         }
@@ -255,7 +258,7 @@ package struct IsolationDetector: Sendable {
     /// The problem for the status line; nil if there is none.
     package var problem: String? {
         if state == .unanswered { return Self.unansweredMessage }
-        return isCutOff ? "isolated: \(cutOffReason), so this node announces nothing" : nil
+        return mustNotAnnounce ? "isolated: \(cutOffReason), so this node announces nothing" : nil
     }
 
     /// The status line's problem when there is no gateway.

@@ -4,13 +4,12 @@ import Wire
 
 /// The state machine of one host: it combines the `NodeEvidence` about its daemon with the `HostProbe` of its kernel.
 struct MonitoredHost {
-    /// How late the last renewal of a daemon that has died may arrive.
-    private static let renewalDelay = Duration.seconds(3)
     /// How long a shutdown is watched closely.
     private static let shutdownTime = Duration.seconds(300)
 
     var probe: HostProbe
     var grace = StalledOwnerGrace()
+    private var lease = LeaseVerdict()
     private(set) var partition: Partition?
     private(set) var evidence = NodeEvidence()
     /// When a daemon declared dead that replies counts as blocked. Until then it may be back from a brief outage.
@@ -20,8 +19,16 @@ struct MonitoredHost {
     init(_ probe: HostProbe) { self.probe = probe }
 
     var nextDeadline: Instant? {
-        [probe.nextDeadline, grace.nextDeadline, partition?.forgottenAt, daemon == .stalled ? blockedAt : nil]
-            .compactMap { $0 }.min()
+        [
+            probe.nextDeadline, grace.nextDeadline, lease.nextDeadline, partition?.forgottenAt,
+            daemon == .stalled ? blockedAt : nil,
+        ].compactMap { $0 }.min()
+    }
+
+    /// Whether the daemon's datagrams arrive. An unreachable host confirms that its heartbeats have stopped.
+    var isHeard: Bool {
+        evidence.status == .alive
+            || evidence.status == .suspected && !(evidence.hasMissedHeartbeats && probe.reachability == .unreachable)
     }
 
     /// The host's state. `isIsolated` says whether this node reaches nobody.
@@ -35,7 +42,7 @@ struct MonitoredHost {
         evidence = new
         updateProbeTarget(in: localNode, at: now)
         grace.startOrEndGracePeriod(for: new, after: old, in: localNode, at: now)
-        blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: HostMonitor.heartbeatTime) : nil
+        blockedAt = new.isReplying ? blockedAt ?? now.advanced(by: HostState.heartbeatTime) : nil
         if (new.status, new.hasMissedHeartbeats, new.isShuttingDown)
             != (old.status, old.hasMissedHeartbeats, old.isShuttingDown)
         {
@@ -80,15 +87,16 @@ struct MonitoredHost {
     }
 
     /// Handles the deadlines that have passed, and updates the daemon's state.
-    mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool) {
+    mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool, hasReadyPeers: Bool) {
         probe.markUnreachableOrStaleIfDue(at: now)
         // The grace time of an unreachable host begins when this node is no longer isolated.
         if isIsolated, probe.reachability == .unreachable {
             probe.fastProbingUntil = now.advanced(by: HostState.graceTime)
         }
         grace.endIfExpired(at: now)
+        lease.update(evidence, probe, partition, hasReadyPeers: hasReadyPeers, at: now)
         daemon = daemonState(at: now)
-        guard probe.reachability == .unreachable || daemon == .blocked else { return }
+        guard probe.reachability == .unreachable || daemon == .blocked || daemon == .joining else { return }
         grace.endGracePeriod()
         daemon = daemonState(at: now)
     }
@@ -126,26 +134,15 @@ struct MonitoredHost {
         if let blockedAt { return blockedAt <= now ? .blocked : .stalled }
         // A new process may renew the Lease before the gossip knows of it.
         if grace.ownerMACAddresses != nil, evidence.status == .dead || !evidence.isParticipating { return .stalled }
-        if hasRenewedLease { return .blocked }
+        if let byLease = lease.daemon { return byLease }
         if evidence.isShuttingDown { return .shuttingDown }
         return switch evidence.status {
         case .unknown: .absent
         case .alive: .alive
-        case .suspected, .dead: .silent
+        case .suspected: isHeard ? .suspected : .silent
+        case .dead: .silent
         case .left: .left
         }
-    }
-
-    /// Whether the Lease was renewed after all evidence against the daemon. A process that has left never returns.
-    private var hasRenewedLease: Bool {
-        let hasSuccessor = evidence.leaseProcess == nil || evidence.leaseProcess != evidence.process
-        guard evidence.status == .dead || evidence.status == .left && hasSuccessor,
-            let renewedAt = evidence.leaseRenewedAt
-        else { return false }
-        // Both reach the API server by another network, and the one without the gateway cannot serve the clients.
-        if let partition, partition.lacksGateway || evidence.lacksGateway && partition.hasGateway { return false }
-        let since = probe.reachability == .unreachable ? max(evidence.since, probe.failedAt) : evidence.since
-        return since.advanced(by: Self.renewalDelay) <= renewedAt
     }
 }
 

@@ -1,7 +1,7 @@
 import Model
 import Wire
 
-/// What the heartbeats, the gossip and the cluster's objects show of another node.
+/// What the heartbeats, the gossip, its Lease and its Node object show of another node.
 package struct NodeEvidence: Hashable, Sendable {
     /// How the gossip and the heartbeats see its daemon.
     package enum Status: Sendable {
@@ -33,12 +33,22 @@ package struct NodeEvidence: Hashable, Sendable {
     package var isAnnouncing = false
     /// Whether a daemon declared dead still replies to gossip over TCP, or to ARP or NDP for an address that it owns.
     package var isReplying = false
+    /// Whether its daemon is a speaker of MetalLB.
+    package var isMetalLBSpeaker = false
+    /// When a speaker of MetalLB left the group there. That says nothing about the lbd that replaces it.
+    package var speakerLeftAt: Instant?
+    /// Whether a daemon that is no member yet has replied to a direct message.
+    package var hasRepliedDirectly = false
+    /// The attributes in its Lease; nil if it has none, or that has expired.
+    package var leaseAttributes: NodeAttributes?
+    /// Whether they are newer than `attributes`: a message was lost, or can no longer arrive.
+    package var isLeaseNewer = false
+    /// When that Lease was last seen to be renewed; nil if it never was.
+    package var leaseRenewalSeenAt: Instant?
     /// The earliest that its Lease's last renewal can have been written; nil if none was seen, or it has expired.
     package var leaseRenewedAt: Instant?
     /// The process that wrote that renewal.
     package var leaseProcess: UInt64?
-    /// Whether that Lease says that its gateway does not reply.
-    package var lacksGateway = false
     /// The host's own addresses.
     package var addresses: [IPAddress] = []
     /// Whether a host without a known daemon is probed behind a router too. Its firewall may drop the gossip's port.
@@ -47,5 +57,12 @@ package struct NodeEvidence: Hashable, Sendable {
     /// A node with this status, of which nothing else is known.
     package init(_ status: Status = .unknown) { self.status = status }
 
+    /// Whether it has a Lease, and the gossip has yet to find out if a daemon runs there.
+    package var isUnjoined: Bool {
+        status == .unknown && leaseAttributes != nil && (hasRepliedDirectly || leaseRenewalSeenAt == nil)
+    }
+
     var isShuttingDown: Bool { attributes?.isShuttingDown == true }
+    /// Whether its Lease says that its gateway does not reply.
+    var lacksGateway: Bool { leaseAttributes?.lacksGateway == true }
 }

@@ -1,7 +1,7 @@
 import ARP
 import Heartbeat
 import KubeWatch
-import Liveness
+internal import Liveness
 import SWIM
 import Wire
 
@@ -117,7 +117,7 @@ extension ClusterMembership {
 
     /// Gives the host monitor what the gossip, the Leases and the Node objects show about each other node.
     package mutating func updateHostEvidence(
-        pools: [AddressRange], clientInterfaces: [UInt32], waitsForOwners: Bool, _ state: ObservedState, at now: Instant
+        pools: [AddressRange], clientInterfaces: [UInt32], hasSpeakers: Bool, _ state: ObservedState, at now: Instant
     ) {
         var surroundings = HostMonitor.LocalNode(state.networks, addresses: state.nodeAddresses, port: memberTable.port)
         surroundings.pools = pools
@@ -125,7 +125,8 @@ extension ClusterMembership {
             let gateways = state.gateways.byInterface[index] ?? []
             surroundings.gateways += gateways.sorted().map { ScopedAddress($0, on: index) }
         }
-        surroundings.waitsForOwners = waitsForOwners && !state.mutations.contains(.ignoresStalls)
+        surroundings.waitsForOwners =
+            memberTable.allWaitForStalledOwners && !hasSpeakers && !state.mutations.contains(.ignoresStalls)
         hosts.updateEvidence(collectHostEvidence(state), in: surroundings, at: now)
     }
 
@@ -143,12 +144,18 @@ extension ClusterMembership {
             }
             all[name] = each
         }
+        for (name, attributes) in daemonLeases.alive where name != ownName {
+            all[name, default: NodeEvidence()].leaseAttributes = attributes
+        }
         let isTrusting = state.mutations.contains(.trustsOldRenewals)
         for name in all.keys {
             all[name]?.leaseRenewedAt =
                 isTrusting ? daemonLeases.lastRenewalTime(of: name) : daemonLeases.lastRenewalLowerBound(of: name)
             all[name]?.leaseProcess = isTrusting ? nil : daemonLeases.attributesVersion(of: name)?.instance
-            all[name]?.lacksGateway = daemonLeases.attributes(of: name)?.lacksGateway == true
+            all[name]?.leaseRenewalSeenAt = daemonLeases.lastRenewalTime(of: name)
+            all[name]?.isLeaseNewer =
+                daemonLeases.attributesVersion(of: name).map { memberTable.hasMetadataOlder(than: $0, for: name) }
+                == true
             // A host that has been taken out of the cluster may never return.
             if state.cluster.isListed(.node), state.cluster.nodes[name] == nil { all[name]?.addresses = [] }
         }
@@ -194,9 +201,9 @@ extension ClusterMembership {
             turn.log(.warning, .nodeStalled, "node \"\(name)\": \(Self.stallProblem)", node: name)
         }
         for name in before.subtracting(present).sorted() {
-            switch memberTable.state(of: name) {
+            switch hosts.states[name]?.daemon {
             case .alive: turn.log(.notice, .nodeHeard, "lbd on node \"\(name)\" is back", node: name)
-            case .dead where hosts.states[name]?.daemon == .silent:
+            case .silent:
                 turn.log(
                     .warning, .nodeSilent,
                     "lbd on node \"\(name)\" is still silent, so its addresses fail over: "

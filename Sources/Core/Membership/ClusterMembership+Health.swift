@@ -4,7 +4,7 @@ import Wire
 /// Whether this node can deliver the traffic that it attracts: see `Defect`.
 extension ClusterMembership {
     /// Whether this node's view of the Services and the other nodes is up to date.
-    package func isViewCurrent(_ state: ObservedState) -> Bool { state.areServicesWatched && !hosts.isolation.isCutOff }
+    package func isViewCurrent(_ state: ObservedState) -> Bool { state.areServicesWatched && !mustNotAnnounce }
 
     /// When the API server last delivered a Lease.
     package var lastWatchEventAt: Instant? { daemonLeases.lastWatchEventAt }

@@ -1,6 +1,6 @@
 import ARP
 import Heartbeat
-import Liveness
+internal import Liveness
 import NetLink
 import SWIM
 import Wire
@@ -17,6 +17,33 @@ package enum IsolationRequest: Sendable {
 
 /// How this node finds out whether the others have failed or it is isolated itself: see `IsolationDetector`.
 extension ClusterMembership {
+    /// Whether this node is cut off from its gateway too, so that other nodes serve its clients.
+    package var mustNotAnnounce: Bool { isolation.mustNotAnnounce }
+
+    /// Whether this node takes no address over, as it has published.
+    package var isTakeoverBlocked: Bool { isolation.isTakeoverBlocked }
+
+    /// The same by the newest evidence, within an event.
+    package var shouldBlockTakeover: Bool { isolation.shouldBlockTakeover }
+
+    /// Whether no other node is reachable, and it is not known yet whether a gateway is.
+    package var isCheckingIsolation: Bool { isolation.isChecking }
+
+    /// Whether that check is under way, or has shown that this node is cut off.
+    package var isCheckingOrCutOff: Bool { isolation.isCheckingOrCutOff }
+
+    /// Whether no other node is reachable although, as far as this node can tell, it is not cut off.
+    package var isAlone: Bool { isolation.isAlone }
+
+    /// Whether this node was cut off, and does not take addresses over yet.
+    package var isHoldingAfterIsolation: Bool { isolation.isHolding }
+
+    /// Whether another node has sent its owner records during that hold.
+    package var hasRecordsAfterIsolation: Bool { isolation.hasOwnerRecords }
+
+    /// Whether the check has begun because several daemons fell silent at once, which suggests this node's firewall.
+    package var suspectsOwnFirewall: Bool { memberTable.reachablePeerCount > 1 }
+
     /// Updates the isolation state by what the heartbeats show.
     package mutating func updateIsolation(after report: Heartbeat.Report, _ state: ObservedState, in turn: inout Turn)
         -> IsolationRequest?
@@ -85,7 +112,7 @@ extension ClusterMembership {
         switch change {
         case .unchanged: break
         case .keepsServing: return .restartResync
-        case .isCutOff:
+        case .stopsAnnouncing:
             turn.emit(.network(.answer(false)))
             turn.log(
                 .warning, .cutOff,
@@ -159,7 +186,7 @@ extension ClusterMembership {
 
     /// Updates whether this node may take addresses over. Returns whether that has changed.
     package mutating func updateTakeoverBlock(isAwaitingOwner: Bool, in turn: inout Turn) -> Bool {
-        if hosts.mayBeCutOff != reported.isCutOff { turn.markEligibleNodesStale() }
+        if hosts.connectivity != table.connectivity { turn.markEligibleNodesStale() }
         isolation.isAwaitingOwner = isAwaitingOwner
         return isolation.updateTakeoverBlock()
     }

@@ -1,5 +1,5 @@
 import KubeWatch
-import Liveness
+internal import Liveness
 import Wire
 
 /// Which nodes are alive and which of them may announce addresses, this one included.
@@ -10,7 +10,7 @@ package struct ClusterMembership: Sendable {
     /// What the gossip and the heartbeats show.
     var memberTable: MemberTable
     /// The host states derived from both, and from the probes.
-    package internal(set) var hosts: HostMonitor
+    var hosts: HostMonitor
     /// The addresses of hosts that the previous daemon knew. They count until the Nodes are listed.
     var inheritedAddresses: [String: [IPAddress]] = [:]
     /// Whether this node forwards the traffic that it attracts.
@@ -26,22 +26,19 @@ package struct ClusterMembership: Sendable {
     var servesHostAddresses = false
     /// Whether the gateways are being looked up in order to probe them.
     var isAwaitingGateways = false
-    /// The live nodes, as of the last election.
+    /// What the other parts know about the nodes.
     package private(set) var table = NodeTable()
     package private(set) var election = Election()
     /// Whether the cluster has no Node of this node's name.
     package private(set) var lacksNodeObject = false
-    /// The part `hosts` of the `ClusterView`, as it was last reported.
+    /// What the features were last told besides the `table`.
     package private(set) var reported = Reported()
 
     /// See `ClusterView`.
     package struct Reported: Hashable, Sendable {
-        package internal(set) var hosts: [String: HostState] = [:]
-        package internal(set) var isUnplugged = false
         package internal(set) var port: UInt16 = 7946
         package internal(set) var hasKubeProxy = false
         package internal(set) var participants: Set<String> = []
-        package internal(set) var isCutOff = false
     }
 
     /// Since when each handover participant has been one.
@@ -54,8 +51,8 @@ package struct ClusterMembership: Sendable {
         hosts = HostMonitor(mutations: mutations)
     }
 
-    /// Whether this node is cut off.
-    package internal(set) var isolation: IsolationDetector {
+    /// Finds out whether this node is cut off.
+    var isolation: IsolationDetector {
         get { hosts.isolation }
         set { hosts.isolation = newValue }
     }
@@ -63,7 +60,7 @@ package struct ClusterMembership: Sendable {
     /// When something may be due although no event comes.
     package var nextDeadlines: [Instant?] {
         [
-            duplicateName.nextDeadline, table.reviewDue, hosts.nextDeadline, dataPath.nextDeadline,
+            duplicateName.nextDeadline, hosts.nextDeadline, dataPath.nextDeadline,
             freshness.nextDeadline, hosts.isolation.nextDeadline, memberTable.nextDeadline, daemonLeases.nextDeadline,
         ]
     }
@@ -76,16 +73,25 @@ package struct ClusterMembership: Sendable {
     /// Whether another node exchanges owner records.
     package var hasRecordPeers: Bool { table.hasOwnerRecordPeers(besides: ownName) }
 
-    /// Combines the Leases, the gossip and the probes into `table`. Returns its previous value. `own` is what this node
-    /// publishes about itself.
+    /// Makes the `table` anew from the verdicts. Returns its previous value. `own` is what this node publishes about
+    /// itself.
     package mutating func updateNodeTable(own: NodeAttributes, _ state: ObservedState, in turn: inout Turn) -> NodeTable
     {
-        if state.lifecycle.isCurrent, daemonLeases.alive[ownName] != nil { lacksLease = false }
-        let before = table
+        let (before, leased) = (table, daemonLeases.alive[ownName])
+        if state.lifecycle.isCurrent, leased != nil { lacksLease = false }
+        // This node is alive by its Lease, which all nodes see at the same time. The others get its attributes sooner by
+        // gossip, and its Lease may not have been written while it is cut off.
+        let published = memberTable.hasReadyPeers || mustNotAnnounce ? memberTable.publishedMetadata?.attributes : nil
         table = NodeTable(
-            daemonLeases, memberTable, hosts, nodeName: ownName, unleased: lacksLease ? own : nil, after: table,
-            at: turn.now)
+            hosts, nodeName: ownName, own: lacksLease ? own : leased.map { published ?? $0 },
+            takesPart: state.lifecycle.isParticipating, after: before)
         if table.live.keys != before.live.keys { turn.changes.insert(.liveNodes) }
+        if (table.hosts, table.connectivity, table.isUnplugged)
+            != (before.hosts, before.connectivity, before.isUnplugged)
+        {
+            turn.changes.insert(.hosts)
+        }
+        logNewlyBlockedNodes(since: before, in: &turn)
         return before
     }
 
@@ -98,13 +104,12 @@ package struct ClusterMembership: Sendable {
         return all
     }
 
-    /// Publishes the host states to the features, if they have changed. `mayFetch` is false while this node may be
-    /// about to yield addresses: their connections must not be fetched then.
-    package mutating func updateReportedHostStates(mayFetchConnections mayFetch: Bool, in turn: inout Turn) {
+    /// Updates `reported`. `mayFetch` is false while this node may be about to yield addresses: their connections must
+    /// not be fetched then.
+    package mutating func updateReportedPeers(mayFetchConnections mayFetch: Bool, in turn: inout Turn) {
         let fresh = Reported(
-            hosts: hosts.states, isUnplugged: hosts.localNode.isUnplugged, port: memberTable.port,
-            hasKubeProxy: dataPath.expectsKubeProxy, participants: mayFetch ? handoverParticipants : [],
-            isCutOff: hosts.mayBeCutOff)
+            port: memberTable.port, hasKubeProxy: dataPath.expectsKubeProxy,
+            participants: mayFetch ? table.handoverParticipants : [])
         if fresh != reported { turn.changes.insert(.hosts) }
         // An address may have been waiting for that node to hand its connections over.
         if !fresh.participants.isSubset(of: reported.participants) { turn.markAllAddressesForReconcile() }
@@ -116,26 +121,6 @@ package struct ClusterMembership: Sendable {
     /// The participants that have just returned. An owner that has failed since may not have fetched their connections.
     package func recentlyJoinedHandoverPeers(at now: Instant) -> Set<String> {
         Set(joinedAt.filter { $0.value.duration(to: now) < HostMonitor.graceLimit + HostState.graceTime }.keys)
-    }
-
-    /// The other nodes that can give and take open connections now.
-    package var handoverParticipants: Set<String> { Set(memberTable.responsivePeers.filter(canHandOverConnections)) }
-
-    /// The last attributes of the nodes that reply by TCP, ARP or NDP but whose datagrams are blocked.
-    var blockedNodeAttributes: [String: NodeAttributes] {
-        var attributes: [String: NodeAttributes] = memberTable.replyOnlyAttributes
-        // A loop, since a closure would copy this whole value several times for each event.
-        for name in attributes.keys where hosts.states[name]?.daemon != .blocked { attributes[name] = nil }
-        return attributes
-    }
-
-    /// Whether the node `name` can give and take open connections now.
-    package func canHandOverConnections(_ name: String) -> Bool {
-        guard let attributes = memberTable.attributesIfReachable(of: name), attributes.supportsHandover else {
-            return false
-        }
-        // A node that has lost its link can only say so in its Lease.
-        return !attributes.hasNoNetwork && table.live[name]?.hasNoNetwork != true
     }
 
     /// Every daemon that has a Lease. One whose node has been taken out of the cluster is forgotten once it is dead.
@@ -183,13 +168,12 @@ package struct ClusterMembership: Sendable {
     package func candidates(forHostAddress address: IPAddress, orderedBy subject: IPAddress, own: NodeAttributes?)
         -> Candidates
     {
-        let blocked = blockedNodeAttributes
-        var all = memberTable.reachableAttributes.merging(memberTable.replyOnlyAttributes) { $1 }
+        var all = table.peers.compactMapValues { $0.isHeard || $0.repliesWithoutDatagrams ? $0.attributes : nil }
         all[ownName] = own
         let able = all.filter { $0.value.hostAddresses[address] != nil }.map { name, attributes in
             Election.LiveNode(
                 name: name, attributes: attributes,
-                exchangesRecords: blocked[name] == nil && attributes.receivesGossip(from: ownName))
+                exchangesRecords: !table.blocked.contains(name) && attributes.receivesGossip(from: ownName))
         }.sorted { $0.name < $1.name }
         let near = Election.nodesInSubnetOrFallback(of: address, among: able)
         let healthy = near.filter { $0.attributes.hostAddresses[address] == .passes }
@@ -250,12 +234,11 @@ package struct ClusterMembership: Sendable {
     /// The daemons that have a Lease, for `lbd status`.
     package func leaseMembersOverview(of cluster: Cluster) -> [Overview.Member] {
         daemonsWithLease(in: cluster).map { member in
-            // The gossip knows sooner than the Lease that a node has died.
-            let isDead = table.live[member.node] == nil && memberTable.state(of: member.node).isDead
-            let latest = isDead ? nil : table.live[member.node] ?? member.attributes
-            let stall = hosts.stalledOwners[member.node] == nil ? nil : Self.stallProblem
+            let isAlive = member.node == ownName ? member.isAlive : table.hosts[member.node]?.isDaemonAlive == true
+            let latest = isAlive ? table.live[member.node] ?? member.attributes : nil
+            let stall = table.stalledOwners[member.node] == nil ? nil : Self.stallProblem
             return Overview.Member(
-                name: member.node, isAlive: member.isAlive && !isDead,
+                name: member.node, isAlive: isAlive,
                 addresses: member.attributes.prefixes.sorted().map(\.description),
                 kubeProxy: latest?.kubeProxy?.rawValue,
                 problem: stall ?? ineligibleReason(for: cluster.nodes[member.node])?.description

@@ -54,9 +54,7 @@ struct DaemonLeases {
     }
 
     /// The attributes of the nodes whose Leases have not expired.
-    var alive: [String: NodeAttributes] {
-        members.compactMapValues { $0.isExpired ? nil : $0.attributes }
-    }
+    var alive: [String: NodeAttributes] { members.compactMapValues { $0.isExpired ? nil : $0.attributes } }
 
     /// Every daemon that has a Lease, expired or not, with its attributes. Ascending by node.
     var all: [(node: String, isAlive: Bool, attributes: NodeAttributes)] {

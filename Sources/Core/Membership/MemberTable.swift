@@ -1,5 +1,5 @@
 import Heartbeat
-import Liveness
+internal import Liveness
 import SWIM
 import Wire
 
@@ -65,28 +65,6 @@ struct MemberTable {
             // The gossip may report a change later than the heartbeats did.
             if known.isReachable != isReachable { known.since = now }
             return known
-        }
-    }
-
-    /// The state of a node, according to the gossip and the heartbeats.
-    enum NodeState: Hashable {
-        /// The member is reachable and ready to announce. MetalLB's speakers exchange no owner records.
-        case alive(NodeAttributes, exchangesRecords: Bool)
-        /// The member is reachable but announces nothing: it has just started, or is about to leave.
-        case notReady
-        /// The member has been unreachable since this instant.
-        case dead(since: Instant)
-        /// The gossip does not know the node yet, but it has replied directly, so it exchanges owner records.
-        case repliedDirectly
-        /// The gossip says nothing about it.
-        case unknown
-
-        var isAlive: Bool {
-            if case .alive = self { true } else { false }
-        }
-
-        var isDead: Bool {
-            if case .dead = self { true } else { false }
         }
     }
 
@@ -335,45 +313,8 @@ struct MemberTable {
         members[name]?.metadata.map { version.isNewer(than: $0.attributesVersion) } ?? false
     }
 
-    /// The members, ascending by name.
-    var names: [String] { members.keys.sorted() }
-
-    /// The attributes of the other reachable lbd daemons, by node. Includes those that announce no Service's address.
-    var reachableAttributes: [String: NodeAttributes] {
-        members.compactMapValues { $0.isReachable ? $0.metadata?.attributes : nil }.filter { $0.key != nodeName }
-    }
-
-    /// The same for one node.
-    func attributesIfReachable(of name: String) -> NodeAttributes? {
-        members[name].flatMap { $0.isReachable ? $0.metadata?.attributes : nil }
-    }
-
-    /// The last known attributes of the other lbd daemons, reachable or not.
-    var lastKnownAttributes: [String: NodeAttributes] {
-        members.merging(formerMembers) { $1 }.compactMapValues { $0.metadata?.attributes }.filter { $0.key != nodeName }
-    }
-
-    /// The same for those that reply by TCP, ARP or NDP although no gossip from them arrives.
-    var replyOnlyAttributes: [String: NodeAttributes] {
-        // Called after each event, and nearly always there are none.
-        guard !nodesReplyingToProbes.isEmpty || members.contains(where: { $0.value.repliesOnlyByTCP }) else {
-            return [:]
-        }
-        return lastKnownAttributes.filter { name, _ in
-            (members[name] ?? formerMembers[name]).map(repliesButSendsNoGossip) == true
-        }
-    }
-
-    /// What the daemon of the node `name` has last published, if it took part then.
-    func lastAttributesIfParticipating(of name: String) -> NodeAttributes? {
-        (members[name] ?? formerMembers[name])?.metadata.flatMap { $0.isParticipating ? $0.attributes : nil }
-    }
-
     /// Whether the member `name` is reachable, as far as is known.
     func isReachable(_ name: String) -> Bool { members[name]?.isReachable == true }
-
-    /// Whether the heartbeats of the member `name` have stopped while it had no address.
-    func hasMissedIdleHeartbeats(_ name: String) -> Bool { members[name]?.hasFailedWhileIdle == true }
 
     /// Whether every other reachable member that has a network waits for a stalled owner.
     var allWaitForStalledOwners: Bool {
@@ -412,43 +353,42 @@ struct MemberTable {
         }
     }
 
-    /// The state of the node `name`. A member without metadata is a MetalLB speaker.
-    func state(of name: String) -> NodeState {
-        guard let known = members[name] ?? formerMembers[name] else {
-            return unknownSenders[name] == nil ? .unknown : .repliedDirectly
-        }
-        guard known.isReachable else {
-            // That a MetalLB speaker has left says nothing about the lbd that replaces it on its node.
-            return known.member.status == .left && known.member.metadata.isEmpty ? .unknown : .dead(since: known.since)
-        }
-        if let metadata = known.metadata {
-            return metadata.isParticipating ? .alive(metadata.attributes, exchangesRecords: true) : .notReady
-        }
-        if known.member.metadata.isEmpty { return .alive(.unknownNetworks, exchangesRecords: false) }
-        return GossipMetadata.isStartupPlaceholder(known.member.metadata) ? .notReady : .unknown
+    /// What the gossip and the heartbeats show of each other daemon, also of a former member.
+    var evidence: [String: NodeEvidence] {
+        var all = members.merging(formerMembers) { $1 }.compactMapValues(evidence)
+        for name in unknownSenders.keys where all[name] == nil { all[name, default: .init()].hasRepliedDirectly = true }
+        all[nodeName] = nil
+        return all
     }
 
-    /// What the gossip and the heartbeats show of each other member, also of a former one.
-    var evidence: [String: NodeEvidence] {
-        members.merging(formerMembers) { $1 }.filter { $0.key != nodeName }.mapValues { known in
-            var evidence = NodeEvidence(known.status)
-            evidence.since = known.since
-            evidence.hasMissedHeartbeats = known.hasFailedAsOwner || known.hasFailedWhileIdle
-            evidence.process = known.isReplaced ? nil : known.metadata?.instance
-            evidence.attributes = known.metadata?.attributes
-            evidence.isReplying = repliesButSendsNoGossip(known)
-            evidence.isParticipating = known.metadata?.isParticipating == true
-            evidence.isAnnouncing = known.isAnnouncing
-            evidence.addresses = [known.member.address.address]
+    /// The same for one member; nil if it is neither lbd nor a speaker of MetalLB, which has no metadata.
+    private func evidence(about known: Entry) -> NodeEvidence? {
+        let isSpeaker = known.metadata == nil && known.member.metadata.isEmpty
+        guard isSpeaker || known.metadata != nil || GossipMetadata.isStartupPlaceholder(known.member.metadata) else {
+            return nil
+        }
+        var evidence = NodeEvidence(known.status)
+        evidence.addresses = [known.member.address.address]
+        if isSpeaker, known.status == .left {
+            (evidence.status, evidence.speakerLeftAt) = (.unknown, known.since)
             return evidence
         }
+        evidence.since = known.since
+        evidence.hasMissedHeartbeats = known.hasFailedAsOwner || known.hasFailedWhileIdle
+        evidence.process = known.isReplaced ? nil : known.metadata?.instance
+        evidence.attributes = known.metadata?.attributes
+        evidence.isMetalLBSpeaker = isSpeaker
+        evidence.isReplying = repliesButSendsNoGossip(known)
+        evidence.isParticipating = known.metadata?.isParticipating == true
+        evidence.isAnnouncing = known.isAnnouncing
+        return evidence
     }
 
-    /// The other members whose heartbeats have not stopped, unless they are on Wi-Fi, where that says little.
-    var responsivePeers: [String] {
-        members.filter {
-            $0.key != nodeName && (!$0.value.hasFailedWhileIdle || $0.value.metadata?.attributes.isWireless == true)
-        }.map(\.key)
+    /// Whether another member is reachable and ready to announce.
+    var hasReadyPeers: Bool {
+        members.contains { name, known in
+            name != nodeName && known.isReachable && known.metadata?.isParticipating ?? known.member.metadata.isEmpty
+        }
     }
 
     /// The members' addresses, in no order.
@@ -456,9 +396,6 @@ struct MemberTable {
 
     /// Where the gossip listens: the port of this node, and of all others.
     var port: UInt16 { members.values.lazy.map(\.member.address.port).min() ?? 7946 }
-
-    /// When the node `name` left the group gracefully; nil if it has not.
-    func leaveTime(of name: String) -> Instant? { members[name].flatMap { $0.member.status == .left ? $0.since : nil } }
 
     /// How long no node has received a heartbeat from the failed owner `name`; nil for any other node.
     func heartbeatSilence(ofFailedOwner name: String, at now: Instant) -> Duration? {

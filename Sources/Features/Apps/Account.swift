@@ -52,7 +52,7 @@ struct Account {
     private func health(of name: String, _ condition: NodeCondition) -> NodeStatus.NodeHealth {
         let (state, reason): (NodeStatus.Health, String?) =
             switch condition {
-            case _ where name == situation.nodeName && situation.isIsolated: (.down, "cut off")
+            case _ where name == situation.nodeName && situation.connectivity == .cutOff: (.down, "cut off")
             case .up: (.up, nil)
             case .unreachable: (.down, "unreachable")
             case .notReady: (.down, "Kubernetes not responding")
@@ -65,7 +65,7 @@ struct Account {
 
     private mutating func updateIncident(ofNode name: String, _ before: OpenIncident?, _ status: NodeStatus) {
         let id: String = Fault.incident(ofNode: name)
-        let isIsolated: Bool = name == situation.nodeName && situation.isIsolated
+        let isIsolated: Bool = name == situation.nodeName && situation.connectivity == .cutOff
         let condition: NodeCondition = conditions[name] ?? .unknown
         guard isIsolated || condition != .unknown else {
             // Without a Node object, nothing else would end the incident of a host that is gone for good.

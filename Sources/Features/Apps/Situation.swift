@@ -10,8 +10,8 @@ struct Situation: Sendable {
     var isListed: Bool = true
     /// Whether the API server is reachable.
     var isCurrent: Bool = true
-    /// Whether this node may be cut off, so that its verdicts say nothing about the others.
-    var isCutOff: Bool = false
+    /// Unless this node is connected, its verdicts say nothing about the others.
+    var connectivity = Connectivity.connected
     /// Whether this node has lost its cable, and is still on the network by another link.
     var isUnplugged: Bool = false
     /// Whether this host has booted so recently that pods may still be starting.
@@ -22,13 +22,8 @@ struct Situation: Sendable {
     /// When an address of each node last failed over, in seconds since 1970 began.
     var failovers: [String: Int] = [:]
 
-    /// Whether this node is certainly cut off. While it hears another, only the router and a third node may be off.
-    var isIsolated: Bool {
-        isCutOff && !hosts.values.contains { $0.daemon == .alive && $0.reachability != .unreachable }
-    }
-
     /// Whether this node can tell the state of the apps.
-    var knowsApps: Bool { !isCutOff && (isListed || !hasCluster) }
+    var knowsApps: Bool { connectivity == .connected && (isListed || !hasCluster) }
 
     /// The nodes with an API server: by their role, or else by the endpoints of the Service `kubernetes`.
     var controlPlane: Set<String> {
@@ -52,7 +47,7 @@ struct Situation: Sendable {
             // Its lbd is heard by Wi-Fi, but its pods need the cable.
             if host?.reachability == .unreachable, host?.daemon == .alive, !isUnplugged { condition = .unreachable }
             // The gossip forgets a dead member, and a new daemon has never heard of it. That is no recovery.
-            if condition == .up, let kind = kinds[name], host?.daemon ?? .absent == .absent {
+            if condition == .up, let kind = kinds[name], [.absent, .joining].contains(host?.daemon ?? .absent) {
                 let replies: Bool = host?.reachability == .reachable
                 if kind == NodeCondition.silent.rawValue { condition = replies ? .silent : .unknown }
                 if !replies, host != nil || nodes[name] == nil { condition = .unknown }
@@ -61,7 +56,7 @@ struct Situation: Sendable {
             if condition == .silent, hasCluster, isCurrent, !members.contains(where: { $0.name == name }) {
                 condition = .stopped
             }
-            conditions[name] = isCutOff ? .unknown : condition
+            conditions[name] = connectivity == .connected ? condition : .unknown
         }
         conditions[nodeName] = isCurrent && nodes[nodeName]?.isUnreachable == true ? .notReady : .up
         return conditions
@@ -72,9 +67,8 @@ extension Situation {
     init(_ view: any ClusterView, hasCluster: Bool) {
         self.init(
             nodeName: view.nodeName, hasCluster: hasCluster, isListed: view.phase == .current && view.routes != nil,
-            isCurrent: view.isUpToDate, isCutOff: view.isCutOff, isUnplugged: view.isUnplugged, routing: view.routing,
-            nodes: view.nodeObjects,
-            hosts: view.hosts)
+            isCurrent: view.isUpToDate, connectivity: view.connectivity, isUnplugged: view.isUnplugged,
+            routing: view.routing, nodes: view.nodeObjects, hosts: view.hosts)
     }
 }
 

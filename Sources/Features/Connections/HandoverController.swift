@@ -77,7 +77,7 @@ struct HandoverController {
         var directives: [Directive] = []
         let wasDonating = responder.isDonating
         // A link that flaps in the middle of a handover also loses the messages that renew the rules.
-        if takeovers.isCutOff, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime) {
+        if takeovers.isInDoubt, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime) {
             releaseAt = now.advanced(by: Self.holdTime)
         }
         switch event {

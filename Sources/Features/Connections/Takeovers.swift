@@ -20,10 +20,10 @@ struct Takeovers {
     struct Surroundings: Hashable {
         /// The other nodes that can take part in a handover now.
         var participants: Set<String> = []
-        /// The addresses that this node announces; at least those that were taken over, or all if it `isCutOff`.
+        /// The addresses that this node announces; at least those that were taken over, or all if it `isInDoubt`.
         var owned: Set<IPAddress> = []
-        /// Whether this node reaches nobody.
-        var isCutOff = false
+        /// Whether this node is cut off, or may be.
+        var isInDoubt = false
         /// The nodes whose hosts are unreachable.
         var unreachable: Set<String> = []
     }
@@ -71,14 +71,15 @@ struct Takeovers {
 
     init(mutations: Mutation = []) { self.mutations = mutations }
 
-    var isCutOff: Bool { surroundings.isCutOff }
+    var isInDoubt: Bool { surroundings.isInDoubt }
 
     /// The `Surroundings` in this `view`; nil if they do not matter or have not changed.
     func surroundings(in view: any ClusterView) -> Surroundings? {
-        guard !byAddress.isEmpty || view.isCutOff || surroundings.isCutOff else { return nil }
-        let addresses: [IPAddress] = Array(byAddress.keys) + (view.isCutOff ? view.announced : [])
+        let isInDoubt = view.connectivity != .connected
+        guard !byAddress.isEmpty || isInDoubt || surroundings.isInDoubt else { return nil }
+        let addresses: [IPAddress] = Array(byAddress.keys) + (isInDoubt ? view.announced : [])
         let new = Surroundings(
-            participants: view.participants, owned: Set(addresses.filter(view.owns)), isCutOff: view.isCutOff,
+            participants: view.participants, owned: Set(addresses.filter(view.owns)), isInDoubt: isInDoubt,
             unreachable: Set(view.hosts.filter { $0.value.reachability == .unreachable }.keys))
         return new == surroundings ? nil : new
     }
@@ -107,7 +108,8 @@ struct Takeovers {
         where !takeover.unreachableNodes.isEmpty && !new.unreachable.isSubset(of: takeover.unreachableNodes) {
             byAddress[address]?.unreachableNodes.formUnion(new.unreachable)
         }
-        let exposed = !new.isCutOff ? [] : surroundings.isCutOff ? new.owned.subtracting(surroundings.owned) : new.owned
+        let exposed =
+            !new.isInDoubt ? [] : surroundings.isInDoubt ? new.owned.subtracting(surroundings.owned) : new.owned
         for address in exposed where byAddress[address] == nil {
             byAddress[address] = Takeover(unreachableNodes: [], since: now, endsAt: now)
         }
@@ -138,10 +140,10 @@ struct Takeovers {
     /// Does what is due. Returns the handovers to begin.
     mutating func act(at now: Instant, _ directives: inout [HandoverController.Directive]) -> [HandoverRequest] {
         // With thousands of addresses, a pass for each message of a handover would delay the heartbeats.
-        guard hasChanged || surroundings.isCutOff || nextDeadline.map({ $0 <= now }) == true else { return [] }
+        guard hasChanged || surroundings.isInDoubt || nextDeadline.map({ $0 <= now }) == true else { return [] }
         hasChanged = false
         let isDue = reviewAt.map { $0 <= now } ?? false
-        if surroundings.isCutOff {
+        if surroundings.isInDoubt {
             for address in byAddress.keys { byAddress[address]?.endsAt = now.advanced(by: HostState.graceTime) }
         }
         forget(at: now)

@@ -57,7 +57,8 @@ extension Situation {
     init(_ view: any ClusterView) {
         self.init(
             nodeName: view.nodeName, nodes: view.nodeObjects, hosts: view.hosts, leader: view.leader,
-            isConnected: view.phase == .current && view.isUpToDate && !view.isCutOff, routing: view.routing,
+            isConnected: view.phase == .current && view.isUpToDate && view.connectivity == .connected,
+            routing: view.routing,
             stored: view.leases.compactMapValues(\.addresses))
     }
 }

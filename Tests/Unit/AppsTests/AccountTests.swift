@@ -172,13 +172,14 @@ import Testing
     @Test mutating func aNodeThatIsCutOffBlamesNobodyElse() {
         home.unplug("b")
         home.unplug("c")
-        (home.situation.isCutOff, home.facts.problems) = (true, ["isolated: why"])
+        (home.situation.connectivity, home.facts.problems) = (.cutOff, ["isolated: why"])
         let status = home.look()
         #expect(status.otherProblems == [])
         #expect(status.incidents?.map(\.title) == ["a is cut off from the network"] && status.appsDown == nil)
         #expect(status.nodes?.map(\.state) == [.down, .unknown, .unknown])
         // The router is off, or the uplink of a and c.
         home.plug("c")
+        home.situation.connectivity = .doubtful
         #expect(home.incidents() == [] && home.look().apps?.allSatisfy { $0.state == .unknown } == true)
     }
 

@@ -29,7 +29,7 @@ import Wire
         rig.send(Group.member("pi2"))
         #expect(daemon() == .alive)
         rig.send(.heartbeat(.lost("pi2")))
-        #expect(daemon() == .silent)
+        #expect(daemon() == .suspected)
         #expect(
             rig.node.view.liveNodes.contains("pi2"), "only the gossip decides about a node without addresses")
         rig.send(.heartbeat(.heard("pi2")))
@@ -38,7 +38,7 @@ import Wire
         #expect(daemon() == .left)
         rig.send(Group.member("pi2", instance: 8, attributes: "192.168.1.12/24,wireless"))
         rig.send(.heartbeat(.lost("pi2")))
-        #expect(daemon() == .silent)
+        #expect(daemon() == .suspected)
     }
 
     /// The new daemon's heartbeats may arrive before the gossip reports it.

@@ -171,15 +171,15 @@ import Wire
         for case .ask(let question) in rig.networkDirectives { rig.send(.asked(.ended(question, answers: []))) }
         rig.pass(.milliseconds(900))
         #expect(rig.announcedAddresses == addresses(isReplied ? 100...102 : 100...100) && isAnnouncing(rig) == nil)
-        #expect(rig.node.view.isCutOff == !isReplied && rig.records.contains(.cutOff) == !isReplied)
+        #expect((rig.node.view.connectivity == .cutOff) == !isReplied && rig.records.contains(.cutOff) == !isReplied)
     }
 
     @Test func theOnlyOwnerChecksForIsolationWhenAllHeartbeatsStop() {
         var rig = group()
         rig.send(.heartbeat(.lost("pi2")))
-        #expect(gatewayProbeCount(rig) == 0 && !rig.node.view.isCutOff)
+        #expect(gatewayProbeCount(rig) == 0 && rig.node.view.connectivity == .connected)
         rig.send(.heartbeat(.lost("pi3")))
-        #expect(gatewayProbeCount(rig) == 1 && rig.node.view.isCutOff)
+        #expect(gatewayProbeCount(rig) == 1 && rig.node.view.connectivity == .doubtful)
     }
 
     /// One of the others may have taken its address, and still count as unreachable.
@@ -188,9 +188,9 @@ import Wire
         for name in ["pi2", "pi3"] { rig.send(.heartbeat(.lost(name))) }
         rig.pass(.milliseconds(100))
         rig.send(.heartbeat(.heard("pi2")))
-        #expect(rig.node.nodes.isolation.isTakeoverBlocked)
+        #expect(rig.node.nodes.isTakeoverBlocked)
         rig.pass(.milliseconds(300))
-        #expect(!rig.node.nodes.isolation.isTakeoverBlocked)
+        #expect(!rig.node.nodes.isTakeoverBlocked)
     }
 
     @Test func aNodeThatWasAlwaysAloneDoesNotProbeTheGateway() {
@@ -300,7 +300,7 @@ import Wire
         #expect(rig.node.clientInterfaces == [2])
         rig.send(.links([Rig.link(isUp: false), others[0]]))
         loseAll(&rig)
-        #expect(rig.node.clientInterfaces.isEmpty && rig.node.nodes.isolation.isCutOff)
+        #expect(rig.node.clientInterfaces.isEmpty && rig.node.nodes.mustNotAnnounce)
     }
 
     /// A switch that does not forward yet after a cable is plugged in drops the replies of the peers and the gateway.

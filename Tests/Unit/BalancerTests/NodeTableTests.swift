@@ -160,6 +160,22 @@ import Wire
         #expect(rig.node.view.liveNodes.contains("pi2") == (process == 8))
     }
 
+    /// The elections, the features and the status go by one verdict.
+    @Test func aNodeIsAliveForAllOrForNone() {
+        var rig = pair()
+        func verdicts() -> Set<Bool?> {
+            [
+                rig.node.view.liveNodes.contains("pi2"), rig.node.view.hosts["pi2"]?.isDaemonAlive,
+                rig.node.overview(at: rig.now).members.first { $0.name == "pi2" }?.isAlive,
+            ]
+        }
+        #expect(verdicts() == [true], "by its Lease alone")
+        for status in [Member.Status.alive, .suspect, .dead] {
+            rig.send(Group.member("pi2", status))
+            #expect(verdicts() == [status != .dead], "\(status)")
+        }
+    }
+
     @Test func aLeaseDoesNotOutliveItsHost() throws {
         var rig = pair()
         rig.send(Group.member("pi2"))
@@ -169,7 +185,7 @@ import Wire
         rig.send(Group.member("pi2", .dead))
         rig.pass(.seconds(5))
         rig.renew("pi2")
-        #expect(rig.node.view.hosts["pi2"]?.daemon == .blocked)
+        #expect(rig.node.view.hosts["pi2"]?.daemon == .joining)
         for _ in 0..<2 {
             rig.send(.asked(.ended(ScopedAddress(node.internalAddresses[0], on: 2), answers: [])))
             rig.pass(.seconds(1))

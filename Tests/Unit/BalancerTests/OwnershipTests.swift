@@ -387,7 +387,7 @@ import Wire
         rig.pass(.seconds(4))
         #expect(!rig.node.nodes.election.isEligible("pi3"))
         rig.pass(.seconds(3))
-        #expect(rig.node.nodes.table.gossipUnreachable == ["pi3"])
+        #expect(rig.node.nodes.table.blocked == ["pi3"])
     }
 
     @Test func failbackReturnsAddressesToTheirFirstCandidate() {

@@ -139,7 +139,7 @@ private struct Rig {
 
     @Test func aNodeThatReachesNobodyProtectsItsOwnAddresses() {
         var rig = Rig()
-        rig.send(.surroundings(.init(owned: [Rig.address], isCutOff: true)))
+        rig.send(.surroundings(.init(owned: [Rig.address], isInDoubt: true)))
         rig.pass(.seconds(60))
         rig.send(.surroundings(.init(owned: [Rig.address])))
         rig.pass(.seconds(3))

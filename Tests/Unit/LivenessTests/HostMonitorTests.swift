@@ -86,7 +86,8 @@ import Wire
         var rig = Rig()
         (rig.evidence.status, rig.evidence.since) = (.left, rig.now)
         rig.pass(.seconds(10))
-        (rig.evidence.leaseProcess, rig.evidence.leaseRenewedAt) = (writer, rig.now)
+        rig.renewLease(by: writer)
+        rig.pass(.seconds(3))
         #expect(rig.state?.daemon == verdict)
     }
 

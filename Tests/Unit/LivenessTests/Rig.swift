@@ -53,6 +53,13 @@ struct Rig: Clocked {
         evidence = new
     }
 
+    mutating func renewLease(by process: UInt64 = 1) {
+        var new = evidence
+        (new.leaseAttributes, new.leaseProcess) = (NodeAttributes("192.168.1.12/24"), process)
+        (new.leaseRenewedAt, new.leaseRenewalSeenAt) = (now, now)
+        evidence = new
+    }
+
     mutating func pass(_ duration: Duration) {
         pass(duration) { rig in
             for each in rig.reports where each.at <= rig.now {

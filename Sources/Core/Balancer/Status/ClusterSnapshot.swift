@@ -40,10 +40,10 @@ final class ClusterSnapshot: ClusterView {
     var nodes: [String: [IPAddress]] { parts.state.cluster.nodes.mapValues(\.internalAddresses) }
     var nodeObjects: [String: Node] { parts.state.cluster.nodes }
     var liveNodes: Set<String> { Set(parts.nodes.table.live.keys) }
-    var hosts: [String: HostState] { parts.nodes.reported.hosts }
-    var isUnplugged: Bool { parts.nodes.reported.isUnplugged }
+    var hosts: [String: HostState] { parts.nodes.table.hosts }
+    var isUnplugged: Bool { parts.nodes.table.isUnplugged }
     var participants: Set<String> { parts.nodes.reported.participants }
-    var isCutOff: Bool { parts.nodes.reported.isCutOff }
+    var connectivity: Connectivity { parts.nodes.table.connectivity }
     var gossipPort: UInt16 { parts.nodes.reported.port }
     var hasKubeProxy: Bool { parts.nodes.reported.hasKubeProxy }
     var isKubeProxyHealthy: Bool { parts.nodes.dataPath.isHealthy == true }

@@ -29,7 +29,7 @@ extension StatusLine {
             let owner = layer2.owner(of: address, state, nodes, allocation)
             line.hostAddresses.append(HostAddress(address: address.description, owner: owner))
         }
-        line.aliveCount = state.settings.hasCluster ? nodes.table.live.count : nodes.peerAttributes.count + 1
+        line.aliveCount = state.settings.hasCluster ? nodes.table.live.count : nodes.table.heardAttributes.count + 1
         return line
     }
 

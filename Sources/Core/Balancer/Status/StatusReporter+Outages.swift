@@ -8,7 +8,7 @@ import Wire
 extension StatusReporter {
     /// The other nodes whose pods get no traffic.
     var downNodes: Set<String> {
-        let (hosts, objects, isCurrent) = (nodes.hosts.states, state.cluster.nodes, nodes.isViewCurrent(state))
+        let (hosts, objects, isCurrent) = (nodes.table.hosts, state.cluster.nodes, nodes.isViewCurrent(state))
         return Set(objects.keys).union(hosts.keys).subtracting([state.nodeName]).filter {
             NodeCondition(hosts[$0], objects[$0], isCurrent: isCurrent).isDown
         }

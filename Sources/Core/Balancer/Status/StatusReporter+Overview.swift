@@ -69,7 +69,7 @@ extension StatusReporter {
 
     private func hostAddressOverviews(at now: Instant) -> [Overview.HostAddress] {
         state.hostAddresses.all.map { address in
-            var checks = nodes.peerAttributes.compactMap { name, attributes in
+            var checks = nodes.table.heardAttributes.compactMap { name, attributes in
                 attributes.hostAddresses[address].map { Overview.Check(node: name, result: $0.rawValue) }
             }
             if let own = state.hostAddresses.checkVerdicts[address] {

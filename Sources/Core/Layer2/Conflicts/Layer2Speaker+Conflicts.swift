@@ -48,7 +48,7 @@ extension Layer2Speaker {
         guard state.settings.probes, ownership.records[address]?.owner ?? OwnerRecord.noOwner == OwnerRecord.noOwner,
             !conflicts.isFree(address, at: turn.now), let probe = state.networks.scopedToInterfaceInSubnet(address)
         else { return true }
-        let mayTake = ownership.sync.hostAddressHold.isOver && !nodes.isolation.isTakeoverBlocked
+        let mayTake = ownership.sync.hostAddressHold.isOver && !nodes.isTakeoverBlocked
         if mayTake, candidates.rankedNodes(for: address).first == nodeName {
             conflicts.sendProbeIfDue(probe, in: &turn)
         }
@@ -85,7 +85,7 @@ extension Layer2Speaker {
             guard state.settings.probes, isAnyProbeReportRelevant([report], state, allocation) else { return ([], nil) }
             return (probeWhetherHostIsNode(.init(address: address, macAddress: host), state, nodes, in: &turn), nil)
         // An isolated node gets no reply, so the address may be in use.
-        case .free: result = nodes.isolation.isCheckingOrCutOff ? .unknown : .free
+        case .free: result = nodes.isCheckingOrCutOff ? .unknown : .free
         case .failed: result = .unknown
         case .used(_, by: let host): result = .used(by: host)
         }
@@ -143,7 +143,7 @@ extension Layer2Speaker {
         // Without a cluster the gossip alone knows the other nodes.
         let attributes =
             Array(nodes.attributesOfAllKnownNodes(state).filter { $0.key != nodeName }.values)
-            + nodes.lastPeerAttributes.values
+            + nodes.table.lastAttributes.values
         let listed = state.cluster.nodes.filter { $0.key != nodeName }.values.flatMap(\.internalAddresses)
         return Set(attributes.flatMap(\.prefixes).map(\.address) + listed).sorted().compactMap(
             state.networks.scopedToInterfaceInSubnet)

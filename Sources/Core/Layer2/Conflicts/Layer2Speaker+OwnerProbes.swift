@@ -15,7 +15,7 @@ extension Layer2Speaker {
             if state.networks.interfaceInSubnet(of: address) != nil { first[record.owner] = address }
         }
         // If several daemons become unreachable at once on hosts that are up, this node's firewall is the likely cause.
-        let isAwaited = nodes.reachablePeerCount > 1
+        let isAwaited = nodes.suspectsOwnFirewall
         for (name, address) in first.sorted(by: { $0.key < $1.key }) where OwnerRecord.namesRealNode(name) {
             guard let probe = state.networks.scopedToInterfaceInSubnet(address) else { continue }
             let isOnInterface = state.settings.bearsAddresses || state.hostAddresses.includes(address)
@@ -26,7 +26,7 @@ extension Layer2Speaker {
 
     /// Another node is reachable again, so the gossip will tell what has become of those owners.
     package mutating func phaseOutUnreachableOwnerProbes(_ nodes: ClusterMembership, at now: Instant) {
-        ownerProbes.phaseOutUnreachableOwners(hosts: nodes.hosts.states, at: now)
+        ownerProbes.phaseOutUnreachableOwners(hosts: nodes.table.hosts, at: now)
     }
 
     /// Another node, whose own address is `node`, also announces our `address`: starts probing it. While it replies, we
@@ -36,13 +36,14 @@ extension Layer2Speaker {
         _ state: ObservedState, _ nodes: ClusterMembership, at now: Instant
     ) {
         guard let probe = state.networks.scopedToInterfaceInSubnet(address) else { return }
-        let known = nodes.attributesOfAllKnownNodes(state).merging(nodes.lastPeerAttributes) { $1 }
+        let known = nodes.attributesOfAllKnownNodes(state).merging(nodes.table.lastAttributes) { $1 }
         guard let name = known.first(where: { $0.value.prefixes.contains { $0.address == node } })?.key else { return }
+        let peer = nodes.table.peers[name]
         // A MetalLB speaker announces for a moment after it has left the group, and after its pod is gone.
-        let isEndingSpeaker = !nodes.isKnownToGossip(name) && (nodes.hasLeftGroup(name) || hasMetalLBSpeakers())
+        let isEndingSpeaker = peer?.isKnownToGossip != true && (peer?.hasLeft == true || hasMetalLBSpeakers())
         ownerProbes.startProbingConflictingNode(
-            name, probe, mayRelease: nodes.isNodeReadyToAnnounce(name) || isEndingSpeaker,
-            deadFor: nodes.timeSinceDeath(of: name, at: now),
+            name, probe, mayRelease: peer?.isReady == true || isEndingSpeaker,
+            deadFor: peer?.deadSince?.duration(to: now) ?? .zero,
             isOnInterface: state.settings.bearsAddresses || state.hostAddresses.includes(address), at: now)
     }
 
@@ -68,7 +69,7 @@ extension Layer2Speaker {
 
     /// Whether an unreachable owner's host is up, and the first probe of its address has not ended yet.
     package func isAwaitingOwnerProbe(_ nodes: ClusterMembership) -> Bool {
-        ownerProbes.isAnyUpHostAwaitingFirstResult(among: nodes.hosts.states)
+        ownerProbes.isAnyUpHostAwaitingFirstResult(among: nodes.table.hosts)
     }
 
     /// Records the result of a probe. Returns the nodes that still reply, if that has changed.

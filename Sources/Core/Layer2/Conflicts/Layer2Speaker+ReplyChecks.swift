@@ -18,7 +18,7 @@ extension Layer2Speaker {
         ownership.replyCheckResults.removeResultsAndOldHoldOffs(where: { announcer.current[$0] == nil }, at: turn.now)
         // A node that may be isolated gets no replies, which is not the others' fault.
         let target =
-            !ownership.isResyncing && !nodes.isolation.shouldBlockTakeover
+            !ownership.isResyncing && !nodes.shouldBlockTakeover
             ? nextReplyCheckTarget(state, nodes, allocation) : nil
         ownership.replyCheck.recordProbeAndScheduleNext(of: target, at: turn.now, using: &turn.rng)
         if let target { turn.emit(.network(.ask(target.scopedAddress))) }
@@ -69,7 +69,7 @@ extension Layer2Speaker {
         _ report: Resolver.Report, _ nodes: ClusterMembership, in turn: inout Turn
     ) -> UInt32? {
         guard let (owner, probe, result) = ownership.replyCheck.recordResultAndMakeOwnerReport(report, at: turn.now),
-            recordedOwner(of: probe.address) == owner, !nodes.isolation.shouldBlockTakeover
+            recordedOwner(of: probe.address) == owner, !nodes.shouldBlockTakeover
         else { return nil }
         ownership.exchange.sendMessage(.replyCheckReport(result.bytes), to: .member(owner), in: &turn)
         guard result.macAddresses.isEmpty else { return nil }
@@ -91,7 +91,7 @@ extension Layer2Speaker {
             let candidates = candidates(for: address, state, nodes, allocation), candidates.usesOwnerRecords,
             isAnnouncing(address), recordedOwner(of: address) == nodeName, let since = announcer.since[address],
             since.duration(to: turn.now) >= ReplyCheckResults.takeoverGraceTime, !ownership.isResyncing,
-            !nodes.isolation.isCutOff
+            !nodes.mustNotAnnounce
         else { return [] }
         let peers = candidates.nodes.map(\.name).filter { $0 != nodeName }
         switch ownership.replyCheckResults.recordAndEvaluateReport(
@@ -101,7 +101,7 @@ extension Layer2Speaker {
         case .needsMoreReports: ownership.exchange.sendMessage(.replyCheckRequest(address), to: .group, in: &turn)
         case .repliesMissed(let by):
             // A single node's report counts once that node replies to this one: else the fault lies between the two.
-            if by.count == 1, let own = nodes.lastPeerAttributes[by[0]]?.prefixes.map(\.address),
+            if by.count == 1, let own = nodes.table.lastAttributes[by[0]]?.prefixes.map(\.address),
                 let probe = otherNodesAddresses(state, nodes).first(where: { own.contains($0.address) })
             {
                 ownership.replyCheckResults.reverseProbe = ReplyCheckResults.ReverseProbe(

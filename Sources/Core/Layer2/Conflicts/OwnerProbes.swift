@@ -1,5 +1,4 @@
 import ARP
-import Liveness
 import Membership
 import Wire
 
@@ -64,7 +63,7 @@ struct OwnerProbes {
         let delay =
             mayRelease ? Self.recordExchangeTime : isOnInterface ? max(.zero, Self.addressExpiryTime - deadTime) : .zero
         // A node that is just back from an outage releases the address as soon as it receives this node's claim.
-        addTarget(name, address, isConflicting: true, after: max(delay, HostMonitor.heartbeatTime), at: now)
+        addTarget(name, address, isConflicting: true, after: max(delay, HostState.heartbeatTime), at: now)
     }
 
     private mutating func addTarget(
@@ -85,7 +84,7 @@ struct OwnerProbes {
     mutating func phaseOutUnreachableOwners(hosts: [String: HostState], at now: Instant) {
         targets.removeAll { !$0.isConflicting && !$0.isReplying && !$0.isHostUpAndAwaitingFirstResult(among: hosts) }
         guard forgetAt == nil, targets.contains(where: { !$0.isConflicting }) else { return }
-        forgetAt = now.advanced(by: HostMonitor.heartbeatTime)
+        forgetAt = now.advanced(by: HostState.heartbeatTime)
     }
 
     /// Drops the unreachable owners once their time for a heartbeat is over. Returns whether that was due.

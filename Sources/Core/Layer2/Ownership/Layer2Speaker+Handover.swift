@@ -1,6 +1,5 @@
 import ARP
 import Allocation
-import Liveness
 import Membership
 import Wire
 
@@ -29,18 +28,18 @@ extension Layer2Speaker {
             // Their clients are spread over several nodes.
             !isShared(address), allocation.bgpPool(of: address) == nil
         else { return nil }
-        if nodes.canHandOverConnections(owner) { return .reachable(owner) }
-        let isWell = nodes.isNodeReadyToAnnounce(owner) && nodes.table.live[owner]?.hasNoNetwork == false
-        return isWell || nodes.hasLeftGroup(owner) ? nil : .unreachable(owner)
+        if nodes.table.canHandOverConnections(owner) { return .reachable(owner) }
+        let isWell = nodes.table.peers[owner]?.isReady == true && nodes.table.live[owner]?.hasNoNetwork == false
+        return isWell || nodes.table.hasLeft(owner) ? nil : .unreachable(owner)
     }
 
     /// Requests the open connections of the addresses that this node is about to take.
     package mutating func sendQueuedConnectionFetches(_ nodes: ClusterMembership, in turn: inout Turn) {
         let requests = ownership.handovers.drainFetchRequests()
         guard !requests.isEmpty else { return }
-        let participants = nodes.handoverParticipants
+        let participants = nodes.table.handoverParticipants
         // An earlier owner may have connections too, or a node that is away may have their pods.
-        let away = nodes.hosts.states.filter { $0.value.isDaemonMissing && !nodes.hasLeftGroup($0.key) }.keys
+        let away = nodes.table.hosts.filter { $0.value.isDaemonMissing && !nodes.table.hasLeft($0.key) }.keys
         for request in requests {
             let absent =
                 request.kind == .unplanned
@@ -107,7 +106,7 @@ extension Layer2Speaker {
         for address: IPAddress, among candidates: Candidates?, _ state: ObservedState, _ nodes: ClusterMembership,
         in turn: inout Turn
     ) {
-        guard !nodes.hosts.stalledOwners.isEmpty || !announcer.proxies.isEmpty else { return }
+        guard !nodes.table.stalledOwners.isEmpty || !announcer.proxies.isEmpty else { return }
         let new = candidates.flatMap { ownProxyARPForStalledOwner(of: address, among: $0, state, nodes) }
         guard new != announcer.proxies[address] else { return }
         announcer.proxies[address] = new
@@ -120,13 +119,13 @@ extension Layer2Speaker {
     ) -> Proxy? {
         guard let owner = ownership.records[address]?.owner, candidates.contains(owner),
             !state.hostAddresses.includes(address), let index = state.networks.interfaceInSubnet(of: address),
-            let macAddress = nodes.hosts.stalledOwners[owner]?[index],
+            let macAddress = nodes.table.stalledOwners[owner]?[index],
             !nodes.table.live.contains(where: { name, attributes in
-                name < nodeName && name != owner && nodes.hosts.states[name]?.daemon == .alive
+                name < nodeName && name != owner && nodes.table.hosts[name]?.daemon == .alive
                     && attributes.mayHaveSubnet(containing: address)
             })
         else { return nil }
-        let others = Array(nodes.table.live.values) + nodes.lastPeerAttributes.values
+        let others = Array(nodes.table.live.values) + nodes.table.lastAttributes.values
         return Proxy(on: index, for: macAddress, nodes: Set(others.flatMap(\.prefixes).map(\.address)))
     }
 }

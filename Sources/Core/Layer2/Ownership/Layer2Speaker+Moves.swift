@@ -45,7 +45,7 @@ extension Layer2Speaker {
                 addresses: addresses, services: Set(addresses.flatMap(allocation.assignees)).sorted(), from: from,
                 to: to, reason: reason ?? .order, at: now,
                 silence: reason == .silent ? from.flatMap { nodes.heartbeatSilence(ofFailedOwner: $0, at: now) } : nil)
-            move.isHostReachable = from.flatMap { nodes.hosts.states[$0] }?.reachability == .reachable
+            move.isHostReachable = from.flatMap { nodes.table.hosts[$0] }?.reachability == .reachable
             ownership.moves.enqueue(move, hasReason: reason != nil, at: now)
         }
     }
@@ -56,8 +56,10 @@ extension Layer2Speaker {
         _ allocation: AddressController
     ) -> Move.Reason? {
         let isThisNode = name == nodeName
-        if !isThisNode, let reason = nodes.failoverReason(for: name) { return reason }
-        let others = state.hostAddresses.includes(address) ? nodes.peerAttributes[name] : nodes.table.live[name]
+        if let peer = nodes.table.peers[name], peer.hasLeft || peer.isKnownToGossip && !peer.isReady {
+            return peer.hasLeft || peer.isHeard ? .stopped : .silent
+        }
+        let others = state.hostAddresses.includes(address) ? nodes.table.heardAttributes[name] : nodes.table.live[name]
         guard let attributes = isThisNode ? ownAttributes(state, nodes, allocation) : others else { return .silent }
         if attributes.hasNoNetwork { return .network }
         if state.lifecycle.isCurrent, nodes.ineligibleReason(for: state.cluster.nodes[name]) != nil { return .barred }

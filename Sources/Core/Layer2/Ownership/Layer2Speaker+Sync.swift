@@ -1,5 +1,4 @@
 import Allocation
-import Liveness
 import Membership
 import Wire
 
@@ -48,7 +47,7 @@ extension Layer2Speaker {
         let isContested = ownership.mergeRecordsAndSendBackNewer(
             records.entries, from: records.sender, isAnnouncing: { announcer.current[$0] != nil }, in: &turn)
         // The clients must learn the right node. After a partition that is not decided yet.
-        if isContested, !records.entries.contains(where: { nodes.hosts.mayHaveClaimsRejected(by: $0.record.owner) }) {
+        if isContested, !records.entries.contains(where: { nodes.mayHaveClaimsRejected(by: $0.record.owner) }) {
             turn.emit(.network(.announceAll))
         }
     }
@@ -63,7 +62,7 @@ extension Layer2Speaker {
             return []
         }
         return entries.filter { address, record in
-            nodes.hosts.shouldRejectOwnershipClaims(of: record.owner) && ownership.wouldLose(address, to: record)
+            nodes.shouldRejectOwnershipClaims(of: record.owner) && ownership.wouldLose(address, to: record)
                 && isAnnouncing(address)
                 && candidates(for: address, state, nodes, allocation)?.contains(nodeName) == true
         }
@@ -73,7 +72,7 @@ extension Layer2Speaker {
     package mutating func requestRecordsOnDigestMismatch(
         from name: String, _ nodes: ClusterMembership, in turn: inout Turn
     ) {
-        if nodes.hosts.states[name]?.reachability == .unreachable {
+        if nodes.table.hosts[name]?.reachability == .unreachable {
             ownership.concedeOverdueRejectedClaims(to: name, in: &turn)
         }
         ownership.exchange.requestRecordsUnlessInCooldown(from: name, requestID: ownership.sync.requestID, in: &turn)
@@ -140,7 +139,9 @@ extension Layer2Speaker {
 
     /// The same for `hostAddresses`. Returns whether the hold has ended just now.
     package mutating func endHostAddressHoldIfReady(_ nodes: ClusterMembership, at now: Instant) -> Bool {
-        guard ownership.sync.endHostAddressHoldIfReady(isAlone: !nodes.hasReachablePeers, at: now) else { return false }
+        guard ownership.sync.endHostAddressHoldIfReady(isAlone: !nodes.table.hasHeardPeers, at: now) else {
+            return false
+        }
         ownership.startFailbackTimer(at: now)
         return true
     }
@@ -168,11 +169,11 @@ extension Layer2Speaker {
     {
         guard pause > Self.pauseLimit else { return false }
         // A daemon announces inherited addresses before it knows which nodes exchange records.
-        return ownership.sync.serviceHold.isOver ? hasPeerThatMayTakeOver(state, nodes) : nodes.hasPeers
+        return ownership.sync.serviceHold.isOver ? hasPeerThatMayTakeOver(state, nodes) : nodes.table.hasPeers
     }
 
     private func hasPeerThatMayTakeOver(_ state: ObservedState, _ nodes: ClusterMembership) -> Bool {
-        nodes.hasRecordPeers || !state.hostAddresses.isEmpty && !nodes.peerAttributes.isEmpty
+        nodes.hasRecordPeers || !state.hostAddresses.isEmpty && !nodes.table.heardAttributes.isEmpty
     }
 
     /// Stops replying to ARP and NDP, and asks all nodes for their owner records.
@@ -185,7 +186,7 @@ extension Layer2Speaker {
     /// Gives the other side of a partition the time to reject this node's claims and send its own. Otherwise clients
     /// would be led here for a moment, and their connections reset.
     package mutating func deferResyncEndAfterPartition(at now: Instant) {
-        ownership.sync.quietUntil = now.advanced(by: HostMonitor.heartbeatTime)
+        ownership.sync.quietUntil = now.advanced(by: HostState.heartbeatTime)
     }
 
     /// Whether a resync is running that a reply ends now.
@@ -203,8 +204,8 @@ extension Layer2Speaker {
     ) -> Bool {
         guard let until = ownership.sync.resyncDeadline, until <= now else { return false }
         // A switch, or this node's own kernel, may carry nothing for a while after the cable is back.
-        let hasPeer = nodes.hasReachablePeers && hasPeerThatMayTakeOver(state, nodes) && !nodes.isolation.isAlone
-        return !(nodes.isolation.isChecking || hasPeer) || !ownership.sync.extendResyncIfAllowed(at: now)
+        let hasPeer = nodes.table.hasHeardPeers && hasPeerThatMayTakeOver(state, nodes) && !nodes.isAlone
+        return !(nodes.isCheckingIsolation || hasPeer) || !ownership.sync.extendResyncIfAllowed(at: now)
     }
 
     /// Asks all nodes for their owner records again, if a resync or a startup hold still waits for them.

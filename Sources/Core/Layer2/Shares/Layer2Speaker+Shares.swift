@@ -33,7 +33,7 @@ extension Layer2Speaker {
         let old = announcer.shares.current[address]
         guard state.lifecycle.isParticipating, !state.lifecycle.isLeaving else { return old }
         // A node that has just begun, or may be isolated, does not know all live nodes.
-        let isUnsure = !ownership.sync.serviceHold.isOver || ownership.isResyncing || nodes.isolation.isTakeoverBlocked
+        let isUnsure = !ownership.sync.serviceHold.isOver || ownership.isResyncing || nodes.isTakeoverBlocked
         guard old == nil || !isUnsure else { return old }
         do throws(ShareRefusal) {
             let share = try wantedShare(of: address, state, nodes, allocation)

@@ -53,8 +53,8 @@ package protocol ClusterView: AnyObject, Sendable {
     var isUnplugged: Bool { get }
     /// The other nodes that can give and take open connections now. Part of `hosts`.
     var participants: Set<String> { get }
-    /// Whether this node reaches nobody, or neither its gateway nor some host, so it may be cut off. Part of `hosts`.
-    var isCutOff: Bool { get }
+    /// Whether this node reaches the rest of the network. Part of `hosts`.
+    var connectivity: Connectivity { get }
     /// The port on which each daemon listens. Part of `hosts`.
     var gossipPort: UInt16 { get }
     /// Whether a kube-proxy has been seen, on this node or another. Part of `hosts`.

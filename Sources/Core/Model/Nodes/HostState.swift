@@ -4,8 +4,12 @@ package struct HostState: Hashable, Sendable {
     package enum Daemon: Sendable {
         /// Its heartbeats or its gossip arrive.
         case alive
+        /// The gossip doubts that, or its heartbeats have stopped while it had no address. It stays in the elections.
+        case suspected
         /// The daemon sends nothing, but may be back in a moment. It keeps its addresses.
         case stalled
+        /// Only its Lease shows the daemon, and the gossip may yet find it.
+        case joining
         /// The daemon runs, but its datagrams do not arrive, as behind a firewall.
         case blocked
         /// Nothing shows that it runs.
@@ -14,7 +18,7 @@ package struct HostState: Hashable, Sendable {
         case shuttingDown
         /// The daemon has been stopped.
         case left
-        /// The gossip knows no daemon there.
+        /// No daemon is known there.
         case absent
     }
 
@@ -23,6 +27,8 @@ package struct HostState: Hashable, Sendable {
 
     /// How long a host may be unreachable before lbd destroys a connection that depends on it.
     package static let graceTime = Duration.seconds(5)
+    /// How long after a link is back each daemon's next heartbeat will have arrived.
+    package static let heartbeatTime = Duration.milliseconds(300)
     /// The SO_PRIORITY of lbd's TCP probes, which the bypass must not redirect. The value is arbitrary.
     package static let probePriority: UInt32 = 0x6C62_6401
 
@@ -42,4 +48,7 @@ package struct HostState: Hashable, Sendable {
 
     /// Whether a daemon has run there, and is not alive now.
     package var isDaemonMissing: Bool { daemon != .alive && daemon != .absent }
+
+    /// Whether its daemon counts as running.
+    package var isDaemonAlive: Bool { [.alive, .suspected, .stalled, .joining, .blocked].contains(daemon) }
 }

@@ -24,7 +24,7 @@ package enum NodeCondition: String, Hashable, Sendable {
             self = host.isCertain || isKubeletSilent && isCurrent ? .unreachable : .unknown
         } else if isKubeletSilent {
             self = !isCurrent ? .unknown : replies ? .notReady : .unreachable
-        } else if daemon == .silent {
+        } else if daemon == .silent || daemon == .suspected {
             self = replies ? .silent : .unknown
         } else {
             self = daemon == .left || daemon == .shuttingDown ? .stopped : .up
