@@ -25,11 +25,16 @@ enum HostFault: CaseIterable {
     case secondSwitch
     /// The owner is cut off while the router restarts.
     case outageWithoutTheRouter
+    /// A firewall has always dropped the gossip on all nodes. The owner loses power, or its cable for up to 5 s.
+    case powerCutBehindAClosedPort, outageBehindAClosedPort
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
-        let needsGateway = [.twoOutages, .secondSwitch, .outageWithoutTheRouter].contains(self)
-        var world = ShortOutage.world(seed: needsGateway ? seed * 2 : seed, mutations)
+        let isPortClosed = self == .powerCutBehindAClosedPort || self == .outageBehindAClosedPort
+        let needsGateway = isPortClosed || [.twoOutages, .secondSwitch, .outageWithoutTheRouter].contains(self)
+        var world = ShortOutage.world(seed: needsGateway ? seed * 2 : seed, mutations) {
+            if isPortClosed { $0.closeGossipPort() }
+        }
         world.pass(.seconds(2))
         guard let address = world.address(of: 0), let owner = world.owner(of: address) else { return "no owner" }
         Log.line("\(self) of pi\(owner + 1)", at: world.now)
@@ -75,6 +80,14 @@ enum HostFault: CaseIterable {
             // Without a third node, the probe round takes longer.
             let limit = Duration.milliseconds(others.count > 1 ? 235 : 280)
             return world.lateness(ofFailover: address, from: owner, within: .zero...limit)
+        case .powerCutBehindAClosedPort:
+            world.cutPower(owner, for: .seconds(60))
+            return world.lateness(ofFailover: address, from: owner, within: .seconds(3)...(.seconds(5)))
+        case .outageBehindAClosedPort:
+            world.unplug([owner], for: .seconds(2) + world.duration(within: .milliseconds(2_800)), hasCarrier: true)
+            world.pass(.seconds(15))
+            let harmed = world.connections.first { $0.resetAt != nil || world.fate(of: $0) != .answered }
+            return harmed.map { "\($0) is broken" } ?? (world.owner(of: address) == owner ? nil : "it has not returned")
         case .powerCutInAStall:
             world.freeze(owner, for: .seconds(60))
             world.pass(world.duration(within: .seconds(5)))
@@ -139,6 +152,14 @@ enum HostFault: CaseIterable {
 }
 
 extension World {
+    /// Drops the gossip from the start, and waits until the daemons go by the Leases.
+    fileprivate mutating func closeGossipPort() {
+        for from in daemons.indices {
+            for to in daemons.indices { losses.lose([.datagrams, .streams], from: from, to: to) }
+        }
+        pass(.seconds(30))
+    }
+
     /// The node that announces `address`, if there is exactly one.
     fileprivate func owner(of address: IPAddress) -> Int? {
         let owners = daemons.filter { $0.isAwake && $0.claims.keys.contains { $0.address == address } }

@@ -30,12 +30,16 @@ enum ShortOutage: CaseIterable {
     private static let longest = HostState.graceTime - .milliseconds(200)
 
     /// A cluster at rest whose client has a connection to each pod.
-    static func world(seed: UInt64, _ mutations: Mutations = .nothing, hasAffinity: Bool = false) -> World {
+    static func world(
+        seed: UInt64, _ mutations: Mutations = .nothing, hasAffinity: Bool = false,
+        prepare: (inout World) -> Void = { _ in }
+    ) -> World {
         var scenario = Scenario()
         (scenario.hasPods, scenario.hasOpenConnections, scenario.hasAffinity) = (true, true, hasAffinity)
         (scenario.nodeCounts, scenario.weather, scenario.probes, scenario.mutations) = (2...5, .fair, false, mutations)
         scenario.weather?.hasGateway = seed.isMultiple(of: 2)
         var world = World(seed: seed, scenario)
+        prepare(&world)
         // Once all daemons have met, each address goes to a node with a pod.
         world.pass(.seconds(4))
         for number in 0..<World.podServiceCount { world.change(World.key(of: number)) { $0.isLoadBalancer = true } }
@@ -172,7 +176,7 @@ extension Conntrack {
 
 extension World {
     /// These nodes are off the network for that long. With a carrier they do not notice that by their interface.
-    fileprivate mutating func unplug(_ nodes: [Int], for time: Duration, hasCarrier: Bool) {
+    mutating func unplug(_ nodes: [Int], for time: Duration, hasCarrier: Bool) {
         for node in nodes {
             recordLinkDown(of: node)
             if hasCarrier { isolate(node, until: now.advanced(by: time)) } else { setLink(false, of: daemons[node]) }

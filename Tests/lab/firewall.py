@@ -28,6 +28,17 @@ def without_gossip(host: Host) -> Iterator[None]:
 
 
 @contextlib.contextmanager
+def closed_gossip_port(host: Host) -> Iterator[None]:
+    """Inside, the node's firewall drops both UDP and TCP at the gossip's port."""
+    chain = "chain input { type filter hook input priority 0; meta l4proto { tcp, udp } th dport 7946 drop; }"
+    host.namespace.run("nft", f"table inet closed {{ {chain}; }}")
+    try:
+        yield
+    finally:
+        host.namespace.run("nft", "delete", "table", "inet", "closed")
+
+
+@contextlib.contextmanager
 def without_first_arp_replies(host: Host, address: str, count: int) -> Iterator[None]:
     """Inside, this node misses the first `count` replies to its ARP requests for `address`."""
     rules = f"""table netdev lossy {{

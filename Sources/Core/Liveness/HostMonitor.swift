@@ -160,10 +160,12 @@ package struct HostMonitor: Sendable {
         let hasReadyPeers = hosts.values.contains {
             $0.isHeard && ($0.evidence.isParticipating || $0.evidence.isMetalLBSpeaker)
         }
+        let isConnected =
+            connectivity == .connected && (hasGateways || hosts.values.contains { $0.probe.reachability == .reachable })
         var mayHaveLost = false
         for index in hosts.values.indices {
             hosts.values[index].updateTimersAndDaemonState(
-                at: now, isIsolated: isIsolated, hasReadyPeers: hasReadyPeers)
+                at: now, isIsolated: isIsolated, hasReadyPeers: hasReadyPeers, isConnected: isConnected)
             if hosts.values[index].updatePartitionAndNeedsResync(
                 hasGateways: hasGateways, gatewayRepliedAt: gatewayRepliedAt, at: now)
             {

@@ -9,19 +9,32 @@ struct LeaseVerdict {
     private static let gossipJoinTimeout = Duration.seconds(3)
     /// How long a daemon may take to get the gossip's port after a speaker of MetalLB has closed it.
     private static let portRetryInterval = Duration.seconds(3)
+    /// How long the host of a daemon that the gossip has never reached may be unreachable. Such nodes cannot hand
+    /// addresses over, so a link that renegotiates should move nothing.
+    private static let outageLimit = Duration.milliseconds(2_700)
 
-    /// `joining` or `blocked` while the Lease shows that the daemon runs; otherwise nil.
+    /// `joining` or `blocked` while the Lease shows that the daemon runs, and `silent` if the probe overrules it.
+    /// Otherwise nil.
     private(set) var daemon: HostState.Daemon?
     /// When `joining` turns into `blocked`.
-    private(set) var nextDeadline: Instant?
+    private var blockedAt: Instant?
+    /// When the present outage of the host will have lasted too long.
+    private var overruledAt: Instant?
+    /// When the outage began that has. Only a later renewal revives the daemon, since the host may have rebooted.
+    private var failedAt: Instant?
 
-    /// Updates `daemon`. `hasReadyPeers` says whether the gossip reaches another daemon that announces.
+    var nextDeadline: Instant? { [blockedAt, overruledAt].compactMap { $0 }.min() }
+
+    /// Updates `daemon`. `hasReadyPeers` says whether the gossip reaches another daemon that announces, and
+    /// `isConnected` whether something shows that this node's own link works.
     mutating func update(
-        _ evidence: NodeEvidence, _ probe: HostProbe, _ partition: Partition?, hasReadyPeers: Bool, at now: Instant
+        _ evidence: NodeEvidence, _ probe: HostProbe, _ partition: Partition?, hasReadyPeers: Bool, isConnected: Bool,
+        at now: Instant
     ) {
         let wasBlocked = daemon == .blocked
-        (daemon, nextDeadline) = (nil, nil)
-        guard evidence.leaseAttributes != nil,
+        updateOutage(evidence, probe, partition, isConnected: isConnected, at: now)
+        (daemon, blockedAt) = (failedAt == nil ? nil : .silent, nil)
+        guard failedAt == nil, evidence.leaseAttributes != nil,
             evidence.status == .unknown || Self.isRenewedAfterFailure(evidence, probe, partition)
         else { return }
         guard !evidence.hasRepliedDirectly, let seenAt = evidence.leaseRenewalSeenAt else {
@@ -34,10 +47,33 @@ struct LeaseVerdict {
         if wasBlocked || due <= now {
             daemon = .blocked
         } else {
-            nextDeadline = due
+            blockedAt = due
             // In place of a speaker, it announces nothing until it has got the port.
             if portDue == nil || !hasReadyPeers { daemon = .joining }
         }
+    }
+
+    /// Finds out whether the host of a daemon that is known by its Lease alone has been unreachable for too long.
+    private mutating func updateOutage(
+        _ evidence: NodeEvidence, _ probe: HostProbe, _ partition: Partition?, isConnected: Bool, at now: Instant
+    ) {
+        let isUnreachable = probe.reachability == .unreachable
+        // It reaches the API server by another network, but not the clients.
+        let isOffTheLAN = isUnreachable && evidence.lacksGateway && partition?.hasGateway == true
+        func counts(_ failure: Instant) -> Bool {
+            let isRenewed = evidence.leaseRenewedAt.map { failure.advanced(by: Self.renewalDelay) <= $0 } == true
+            return evidence.isKnownByLeaseAlone && (!isRenewed || isOffTheLAN)
+        }
+        if failedAt.map(counts) == false { failedAt = nil }
+        // Behind a router, the firewall that drops the gossip drops the probe too.
+        guard failedAt == nil, isUnreachable, isConnected, !probe.isStale, case .neighbour = probe.target,
+            counts(probe.failedAt)
+        else {
+            overruledAt = nil
+            return
+        }
+        let due = overruledAt ?? now.advanced(by: Self.outageLimit)
+        (failedAt, overruledAt) = due <= now ? (probe.failedAt, nil) : (nil, due)
     }
 
     /// Whether the Lease was renewed after all evidence against the daemon. A process that has left never returns.

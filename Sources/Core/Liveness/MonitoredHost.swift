@@ -87,23 +87,29 @@ struct MonitoredHost {
     }
 
     /// Handles the deadlines that have passed, and updates the daemon's state.
-    mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool, hasReadyPeers: Bool) {
+    mutating func updateTimersAndDaemonState(at now: Instant, isIsolated: Bool, hasReadyPeers: Bool, isConnected: Bool)
+    {
         probe.markUnreachableOrStaleIfDue(at: now)
         // The grace time of an unreachable host begins when this node is no longer isolated.
         if isIsolated, probe.reachability == .unreachable {
             probe.fastProbingUntil = now.advanced(by: HostState.graceTime)
         }
         grace.endIfExpired(at: now)
-        lease.update(evidence, probe, partition, hasReadyPeers: hasReadyPeers, at: now)
+        lease.update(evidence, probe, partition, hasReadyPeers: hasReadyPeers, isConnected: isConnected, at: now)
         daemon = daemonState(at: now)
         guard probe.reachability == .unreachable || daemon == .blocked || daemon == .joining else { return }
         grace.endGracePeriod()
         daemon = daemonState(at: now)
     }
 
+    /// A daemon before 0.6 would not wait for the outcome of a partition before it fetches connections.
+    private var tracksPartitions: Bool {
+        evidence.attributes?.waitsForStalledOwner == true || evidence.isKnownByLeaseAlone
+    }
+
     /// Whether the gateways are probed along with the round that is about to begin.
     var needsGatewayProbe: Bool {
-        guard evidence.attributes?.waitsForStalledOwner == true, evidence.status != .left else { return false }
+        guard tracksPartitions, evidence.status != .left else { return false }
         return daemon == .alive || probe.reachability != .reachable || probe.missCount > 0
     }
 
@@ -112,16 +118,14 @@ struct MonitoredHost {
     mutating func updatePartitionAndNeedsResync(hasGateways: Bool, gatewayRepliedAt: Instant?, at now: Instant) -> Bool
     {
         if let due = partition?.forgottenAt, due <= now { partition = nil }
-        let isMissing = evidence.status == .dead || evidence.hasMissedHeartbeats
+        let isMissing = evidence.status == .dead || evidence.hasMissedHeartbeats || evidence.isKnownByLeaseAlone
         guard isMissing, probe.reachability != .reachable else {
             partition?.markHealed(at: now)
             // A new process has no claims from before.
             guard !isMissing, let process = partition?.process.take() else { return false }
             return process == evidence.process && partition?.hasKeptGateway == false
         }
-        // An older daemon would not wait for the outcome before it fetches connections.
-        guard evidence.attributes?.waitsForStalledOwner == true, evidence.status == .dead || probe.missedRound != nil
-        else { return false }
+        guard tracksPartitions, evidence.status == .dead || probe.missedRound != nil else { return false }
         if hasGateways, partition == nil || partition?.forgottenAt != nil {
             partition = Partition(from: evidence.process, in: probe.roundStartedAt, gatewayRepliedAt: gatewayRepliedAt)
         }

@@ -62,6 +62,8 @@ package struct NodeEvidence: Hashable, Sendable {
         status == .unknown && leaseAttributes != nil && (hasRepliedDirectly || leaseRenewalSeenAt == nil)
     }
 
+    /// Whether only a Lease shows its daemon, as when a firewall has always dropped the gossip.
+    var isKnownByLeaseAlone: Bool { status == .unknown && leaseAttributes != nil && !hasRepliedDirectly }
     var isShuttingDown: Bool { attributes?.isShuttingDown == true }
     /// Whether its Lease says that its gateway does not reply.
     var lacksGateway: Bool { leaseAttributes?.lacksGateway == true }

@@ -28,6 +28,11 @@ package struct Candidates: Hashable, Sendable {
         nodes.contains { $0.name == node && $0.exchangesRecords }
     }
 
+    /// Whether `node` runs lbd and not a speaker of MetalLB, and yet exchanges no owner records with this one.
+    package func isLbdWithoutOwnerRecords(_ node: String) -> Bool {
+        nodes.contains { $0.name == node && !$0.exchangesRecords && !$0.attributes.hasUnknownNetworks }
+    }
+
     /// The nodes in the hash order of `address`. If the owner records decide, preferred nodes come first, and wired
     /// before wireless ones; among equals those with the greatest weight, and then those with a ready endpoint.
     package func rankedNodes(for address: IPAddress) -> [String] {

@@ -124,10 +124,14 @@ package struct NodeTable: Hashable, Sendable {
         live.keys.contains { $0 != name && !isMetalLBSpeaker($0) }
     }
 
-    /// Whether a node is alive, or reached by the gossip, that was not so `before`.
+    /// Whether a node is alive, or reached by the gossip, that was not so `before`. One that is `blocked` stays alive
+    /// while this node is cut off, so only its host shows that it is back.
     package func hasNewNodes(since before: NodeTable) -> Bool {
         !recordPeers.isSubset(of: before.recordPeers)
             || live.keys.contains { before.live[$0] == nil || isMetalLBSpeaker($0) && !before.isMetalLBSpeaker($0) }
+            || blocked.contains {
+                hosts[$0]?.reachability == .reachable && before.hosts[$0]?.reachability == .unreachable
+            }
     }
 
     // MARK: Owner records and open connections

@@ -91,6 +91,23 @@ import Wire
         #expect(rig.state?.daemon == verdict)
     }
 
+    @Test(arguments: [true, false]) func aLeaseAloneOutlastsItsHostOnlyIfThisNodeMayBeAtFault(hasGateway: Bool) {
+        var rig = Rig()
+        (rig.evidence.status, rig.evidence.attributes, rig.evidence.process) = (.unknown, nil, nil)
+        rig.renewLease()
+        rig.pass(.seconds(5))
+        (rig.links, rig.hasGateway) = ([], hasGateway)
+        rig.pass(.seconds(3))
+        #expect(rig.state == HostState(.blocked, .unreachable))
+        rig.pass(.seconds(2))
+        #expect(rig.state?.daemon == (hasGateway ? .silent : .blocked))
+        (rig.links, rig.hasGateway) = ([Rig.cable], true)
+        rig.pass(.seconds(2))
+        #expect(rig.state == HostState(hasGateway ? .silent : .blocked, .reachable), "it may have rebooted")
+        rig.renewLease()
+        #expect(rig.state?.isDaemonAlive == true)
+    }
+
     @Test(arguments: [true, false]) func theSideWithTheGatewayWinsAPartition(hasGateway: Bool) {
         var rig = Rig()
         (rig.links, rig.hasGateway) = ([], hasGateway)

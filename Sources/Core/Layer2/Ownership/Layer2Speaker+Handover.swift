@@ -23,7 +23,9 @@ extension Layer2Speaker {
     func connectionSource(for address: IPAddress, _ nodes: ClusterMembership, _ allocation: AddressController)
         -> Ownership.ConnectionSource?
     {
-        guard ownership.handovers.isSupported, let owner = recordedOwner(of: address), owner != nodeName,
+        // An owner without owner records can hand nothing over, so it only matters while it may come back.
+        let away = ownership.ownersByOrder[address].flatMap { nodes.table.hosts[$0]?.daemon == .silent ? $0 : nil }
+        guard ownership.handovers.isSupported, let owner = away ?? recordedOwner(of: address), owner != nodeName,
             OwnerRecord.namesRealNode(owner),
             // Their clients are spread over several nodes.
             !isShared(address), allocation.bgpPool(of: address) == nil

@@ -70,6 +70,8 @@ struct Ownership {
     private var vacantSince: [IPAddress: Instant] = [:]
     /// The addresses that this node has lost and still announces, and until when.
     private var keptUntil: [IPAddress: Instant] = [:]
+    /// The other lbd nodes to which the order alone has given addresses. No owner record says so.
+    private(set) var ownersByOrder: [IPAddress: String] = [:]
     /// When this node last took each address. Two nodes that do not see each other as alive, but receive each other's
     /// claims, would otherwise take an address from one another for ever, as fast as the network allows.
     private var claimedAt: [IPAddress: Instant] = [:]
@@ -200,8 +202,8 @@ struct Ownership {
         if let record = authoritativeRecord(of: address, among: candidates) {
             vacantSince[address] = nil
             keptUntil[address] = nil
-            // During a resync this node does not know yet whether it still owns an address that it has released.
-            if record.owner == nodeName { return isAnnouncing || !isResyncing }
+            if record.owner == nodeName { return keepOrResumeOwnAddress(address, given: input, at: now) }
+            if !ownersByOrder.isEmpty { ownersByOrder[address] = nil }
             if record.owner == OwnerRecord.conflicted { return false }
             if isAnnouncing, mutations.contains(.neverConcedes) { return true }
             return preemptIfDue(address, from: record.owner, given: input, at: now)
@@ -210,11 +212,24 @@ struct Ownership {
         guard let position = order.firstIndex(of: nodeName), candidates.usesOwnerRecords || position == 0 else {
             vacantSince[address] = nil
             handovers.forgetHandover(of: address)
+            ownersByOrder[address] = order.first.flatMap { candidates.isLbdWithoutOwnerRecords($0) ? $0 : nil }
             return shouldAnnounceUntilTakeover(address, by: order.first, given: input, at: now)
         }
         keptUntil[address] = nil
-        if records[address]?.owner == nodeName { return isAnnouncing || !isResyncing }
+        if records[address]?.owner == nodeName { return keepOrResumeOwnAddress(address, given: input, at: now) }
         return claimVacantAddressIfDue(address, position: position, notBefore: holdEnd, given: input, at: now)
+    }
+
+    /// Whether this node announces `address`, of which it is the recorded owner.
+    private mutating func keepOrResumeOwnAddress(_ address: IPAddress, given input: DecisionInput, at now: Instant)
+        -> Bool
+    {
+        // During a resync this node does not know yet whether it still owns an address that it has released.
+        guard input.isAnnouncing || !isResyncing else { return false }
+        guard ownersByOrder[address] != nil else { return true }
+        guard input.isAnnouncing || !startOrAwaitHandover(of: address, given: input, at: now) else { return false }
+        clearWaits(for: address)
+        return true
     }
 
     /// Takes `address` from an `owner` that could keep it: by failback, on its offer, or to follow the pod. Returns
@@ -279,6 +294,7 @@ struct Ownership {
         keptUntil[address] = nil
         firstSince[address] = nil
         freedUntil[address] = nil
+        ownersByOrder[address] = nil
         handovers.forgetHandover(of: address)
     }
 
