@@ -2,6 +2,7 @@ import KubeWatch
 import Wire
 
 @testable import Balancer
+@testable import Bypass
 @testable import Membership
 
 /// Faults in which the verdict about a host decides what clients experience. They hit a cluster with open connections.
@@ -27,6 +28,10 @@ enum HostFault: CaseIterable {
     case outageWithoutTheRouter
     /// A firewall has always dropped the gossip on all nodes. The owner loses power, or its cable for up to 5 s.
     case powerCutBehindAClosedPort, outageBehindAClosedPort
+    /// The owner loses power, and an access point goes on replying to ARP for it.
+    case powerCutBehindProxyARP
+    /// The owner's daemon is frozen on a host that has never replied to a TCP probe.
+    case stallWithoutTCP
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
@@ -34,6 +39,7 @@ enum HostFault: CaseIterable {
         let needsGateway = isPortClosed || [.twoOutages, .secondSwitch, .outageWithoutTheRouter].contains(self)
         var world = ShortOutage.world(seed: needsGateway ? seed * 2 : seed, mutations) {
             if isPortClosed { $0.closeGossipPort() }
+            $0.dropsTCPProbes = self == .stallWithoutTCP
         }
         world.pass(.seconds(2))
         guard let address = world.address(of: 0), let owner = world.owner(of: address) else { return "no owner" }
@@ -45,7 +51,7 @@ enum HostFault: CaseIterable {
         let others = world.daemons.indices.filter { $0 != owner }.shuffled(using: &world.rng)
         let before = world.history.tenures
         switch self {
-        case .stall:
+        case .stall, .stallWithoutTCP:
             for _ in 0..<2 {
                 let time = Duration.milliseconds(400) + world.duration(within: .milliseconds(13_600))
                 world.freeze(owner, for: time)
@@ -88,6 +94,16 @@ enum HostFault: CaseIterable {
             world.pass(.seconds(15))
             let harmed = world.connections.first { $0.resetAt != nil || world.fate(of: $0) != .answered }
             return harmed.map { "\($0) is broken" } ?? (world.owner(of: address) == owner ? nil : "it has not returned")
+        case .powerCutBehindProxyARP:
+            world.hasProxyARP = true
+            world.cutPower(owner, for: .seconds(60))
+            if let late = world.lateness(ofFailover: address, from: owner, within: .zero...(.seconds(2))) {
+                return late
+            }
+            world.pass(.milliseconds(100))
+            guard others.allSatisfy({ !world.machines[$0].table.routes.isEmpty }) else { return "it is not bypassed" }
+            world.pass(.seconds(20))
+            return world.requests.resetCount > 0 ? "connections are reset" : nil
         case .powerCutInAStall:
             world.freeze(owner, for: .seconds(60))
             world.pass(world.duration(within: .seconds(5)))

@@ -177,6 +177,9 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "a failover waits for the probe of the host", place: .host(.powerCut)) {
             $0.mutations.balancer = .waitsForProbe
         },
+        Mutant(name: "an access point passes for a dead owner", place: .host(.powerCutBehindProxyARP)) {
+            $0.mutations.balancer = .trustsProxyARP
+        },
         Mutant(name: "nodes behind a dead uplink win an address", place: .host(.secondSwitch)) {
             $0.mutations.balancer = .yieldsToAnyClaim
         },

@@ -143,7 +143,9 @@ extension World {
         guard let node = pod?.node ?? daemons.firstIndex(where: { $0.address == address.address }),
             connects(daemon.index, node), !isLost(lan), !isLost(lan)
         else { return .failed }
-        guard pod != nil || losses.carries(.streams, from: daemon.index, to: node) else { return .failed }
+        guard pod != nil || !dropsTCPProbes && losses.carries(.streams, from: daemon.index, to: node) else {
+            return .failed
+        }
         guard let pod else { return daemons[node].isAlive ? .accepted : .refused }
         if scenario.hasPolicy, node != daemon.index, address == pod.listedAddress { return .refused }
         // lbd starts before the kubelet.

@@ -145,9 +145,9 @@ extension World {
 
     /// A frame has come to a node.
     mutating func receive(_ frame: EthernetFrame, at daemon: Daemon) {
-        guard daemon.isLinkUp else { return }
+        guard daemon.isLinkUp || hasProxyARP else { return }
         answerAsKernel(frame, at: daemon)
-        guard daemon.isAlive else { return }
+        guard daemon.isLinkUp, daemon.isAlive else { return }
         var writer = ByteWriter(capacity: EthernetFrame.length)
         frame.write(to: &writer)
         guard daemon.frozenUntil == nil else {
@@ -165,8 +165,11 @@ extension World {
             operation: .reply, senderHardwareAddress: daemon.hardwareAddress,
             senderProtocolAddress: request.targetProtocolAddress, targetHardwareAddress: request.senderHardwareAddress,
             targetProtocolAddress: request.senderProtocolAddress)
-        send(
-            EthernetFrame(destination: frame.source, source: daemon.hardwareAddress, packet: reply), by: daemon)
+        let answer = EthernetFrame(destination: frame.source, source: daemon.hardwareAddress, packet: reply)
+        guard !daemon.isLinkUp else { return send(answer, by: daemon) }
+        // The access point's reply looks the same.
+        let asker = daemons.firstIndex { $0.hardwareAddress == frame.source }
+        schedule.add(.frame(asker, answer), at: now.advanced(by: delay()))
     }
 
     /// Passes a frame to each of the daemon's sockets whose filter accepts it.

@@ -78,6 +78,10 @@ struct World {
     /// The one-way losses, in the tests that have them; and when the last of them ended.
     var losses = Losses() { didSet { if losses.isEmpty { losslessSince = now } } }
     private(set) var losslessSince = Instant.zero
+    /// Whether an access point replies to ARP for the nodes that are off the LAN.
+    var hasProxyARP = false
+    /// Whether no TCP probe of a host gets a reply.
+    var dropsTCPProbes = false
     var streams: [Int: GossipStream] = [:]
     var lastStream = 0
     var clients: [Client]

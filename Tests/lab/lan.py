@@ -240,6 +240,32 @@ class Lan(Scope):
             connect("lan")
             self.switch.ip("link", "delete", "second")
 
+    @contextlib.contextmanager
+    def proxy_arp(self, node: str) -> Iterator[None]:
+        """Inside, the switch replies to ARP for the node's own address, as hostapd has a Linux bridge do."""
+        host, port = self.nodes[node], f"port{self.nodes[node].number}"
+        self.switch.ip("link", "set", port, "type", "bridge_slave", "proxy_arp_wifi", "on")
+        self.switch.ip("neighbour", "replace", host.address, "lladdr", host.mac, "nud", "permanent", "dev", "lan")
+        try:
+            yield
+        finally:
+            self.switch.ip("neighbour", "delete", host.address, "dev", "lan")
+            self.switch.ip("link", "set", port, "type", "bridge_slave", "proxy_arp_wifi", "off")
+
+    @contextlib.contextmanager
+    def out_of_range(self, node: str) -> Iterator[None]:
+        """Inside, no frame passes between the node and the LAN. Unlike after `isolate`, the switch still knows it."""
+        port = f"port{self.nodes[node].number}"
+        chains = "".join(
+            f"chain {hook} {{ type filter hook {hook} device {port} priority 0; policy drop; }};"
+            for hook in ("ingress", "egress")
+        )
+        self.switch.run("nft", f"table netdev range {{ {chains} }}")
+        try:
+            yield
+        finally:
+            self.switch.run("nft", "delete", "table", "netdev", "range")
+
     def set_gateway(self, replies: bool) -> None:
         """Whether the router replies to ARP and NDP."""
         rules = "add table bridge gateway\ndelete table bridge gateway\n"

@@ -203,7 +203,8 @@ package struct HostMonitor: Sendable {
             if hosts[name]?.needsGatewayProbe == true { requests.formUnion(usableGateways) }
             if let address = hosts[name]?.probe.startRound(at: now) { requests.insert(address) }
         }
-        var connections: [SocketAddress] = []
+        var connections = hosts.values.indices.compactMap { hosts.values[$0].popTCPLearningProbe(port: port) }.sorted()
+        if mutations.contains(.trustsProxyARP) { connections = [] }
         for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
             let pods = { [own = hosts[name]?.evidence.addresses] in
                 slices.podProbeTargets(on: name, excluding: own ?? [])

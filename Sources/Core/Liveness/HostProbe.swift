@@ -14,7 +14,7 @@ struct HostProbe {
     private enum Step: Equatable {
         case idle
         case resolving
-        /// The host is behind a router, or its reply was doubtful: see `HostLinks`.
+        /// The host is behind a router, or its reply proves too little: see `HostLinks` and `ProxyARPGuard`.
         case toConnect
         /// One of these addresses has to reply.
         case connecting(Set<SocketAddress>)
@@ -35,6 +35,7 @@ struct HostProbe {
     private(set) var target: Target?
     /// Until when a change is expected, so that the rounds follow each other closely.
     var fastProbingUntil = Instant.zero
+    var proxyGuard = ProxyARPGuard()
     private var links = HostLinks()
     private var isDaemonAlive = false
     private var step = Step.idle
@@ -63,8 +64,8 @@ struct HostProbe {
     var isPolling: Bool { !isDaemonAlive || links.isUnplugged || reachability == .unreachable }
     var isRunning: Bool { step != .idle }
 
-    /// False if the last result is old, or only pods fail to reply, which a NetworkPolicy could cause.
-    var isCertain: Bool { !isStale && (!links.isUnplugged || links.lastRepliers.isEmpty) }
+    /// False if the last result is old, or only TCP gets no reply, which a firewall or a NetworkPolicy could cause.
+    var isCertain: Bool { !isStale && !proxyGuard.suspectsProxy && (!links.isUnplugged || links.lastRepliers.isEmpty) }
 
     /// When the next round begins.
     var nextRound: Instant? { (isPolling || isRequested) && step == .idle && target != nil ? dueAt : nil }
@@ -88,6 +89,9 @@ struct HostProbe {
     /// The daemon is alive again.
     mutating func markDaemonAlive(at now: Instant) {
         (isDaemonAlive, dueAt, replyDeadline) = (true, now, nil)
+        proxyGuard.stopRequiringTCPReply()
+        // The next silence needs a request by ARP or NDP at once.
+        if case .connecting = step, !isPolling { step = .idle }
         if reachability == .unreachable { isStale = true } else { (reachability, missCount) = (.reachable, 0) }
     }
 
@@ -97,9 +101,11 @@ struct HostProbe {
         // The resolver joins a request to one that is still open, and does not report that one's reply again.
         let recent = reply.flatMap { start.advanced(by: .zero - Resolver.patience) <= $0.at ? $0 : nil }
         defer { (isDaemonAlive, dueAt) = (false, now) }
+        if isDaemonAlive { proxyGuard.recordSilentDaemon() }
         replyDeadline = nil
         guard reachability != .unreachable else { return }
         if isDaemonAlive { reachability = recent?.isDoubtful == false ? .reachable : .unknown }
+        if case .connecting = step, proxyGuard.requiresTCPReply { return }
         if isSudden, recent == nil, case .neighbour = target {
             replyDeadline = start.advanced(by: Self.confirmationTime)
         }
@@ -129,6 +135,8 @@ struct HostProbe {
         let addresses: Set<SocketAddress> =
             switch target {
             case .neighbour where links.isUnplugged: pods()
+            case .neighbour(let host) where proxyGuard.requiresTCPReply && !proxyGuard.suspectsProxy:
+                [SocketAddress(host.address, port: port)]
             case .neighbour(let host): pods().union([SocketAddress(host.address, port: port)])
             case .routed(let host) where missCount == 0 && reachability != .unreachable:
                 [SocketAddress(host, port: port)]
@@ -149,13 +157,13 @@ struct HostProbe {
         case .answered(_, by: let sender):
             let isDoubtful = links.mayHaveLostLink(repliesFrom: [sender])
             (reply, replyDeadline) = ((now, isDoubtful), nil)
-            if !isDoubtful { markReachable() }
+            if !isDoubtful, !proxyGuard.suspectsProxy { markReachable() }
         case .ended(_, answers: let list) where step == .resolving:
             let answers = Set(list)
             links.recordReplies(from: answers, isAllWell: !isPolling)
-            if isPolling,
-                answers.isEmpty ? isDaemonAlive && links.isUnplugged : links.mayHaveLostLink(repliesFrom: answers)
-            {
+            proxyGuard.recordNeighborRound(hasReply: !answers.isEmpty, isDaemonAlive: isDaemonAlive)
+            let isInconclusive = links.mayHaveLostLink(repliesFrom: answers) || proxyGuard.requiresTCPReply
+            if isPolling, answers.isEmpty ? isDaemonAlive && links.isUnplugged : isInconclusive {
                 step = .toConnect
             } else {
                 finishRound(hasReplied: !answers.isEmpty, period: period, at: now)
@@ -169,12 +177,18 @@ struct HostProbe {
     mutating func recordTCPProbeResult(
         _ outcome: ConnectOutcome, from address: SocketAddress, period: Duration, at now: Instant
     ) {
+        let isHost = if case .neighbour(let host) = target { host.address == address.address } else { false }
+        if isHost {
+            proxyGuard.recordHostOutcome(outcome, isDaemonAlive: isDaemonAlive)
+        }
         guard case .connecting(let addresses) = step, addresses.contains(address) else { return }
+        if outcome != .failed, proxyGuard.suspectsProxy, !isHost { proxyGuard.stopRequiringTCPReply() }
         guard outcome != .failed || addresses.count == 1 else {
             step = .connecting(addresses.subtracting([address]))
             return
         }
         if outcome != .failed { links.acceptLastRepliersAsUsual() }
+        proxyGuard.recordTCPRound(hasReply: outcome != .failed)
         finishRound(hasReplied: outcome != .failed, period: period, at: now)
     }
 

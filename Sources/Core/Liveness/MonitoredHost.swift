@@ -74,6 +74,14 @@ struct MonitoredHost {
         if !probe.isPolling, localNode.isClusterSmall, case .neighbour = probe.target { probe.requestRound(at: now) }
     }
 
+    /// The gossip's `port` on a healthy lbd node, if it is time to find out whether that replies by TCP.
+    mutating func popTCPLearningProbe(port: UInt16) -> SocketAddress? {
+        guard probe.proxyGuard.popLearningProbeIfDue(), evidence.attributes != nil,
+            case .neighbour(let host) = probe.target
+        else { return nil }
+        return SocketAddress(host.address, port: port)
+    }
+
     private mutating func updateProbeTarget(in localNode: HostMonitor.LocalNode, at now: Instant) {
         let isMember = evidence.status != .unknown
         guard let neighbour = evidence.addresses.lazy.compactMap(localNode.networks.scopedToInterfaceInSubnet).first
@@ -97,7 +105,10 @@ struct MonitoredHost {
         grace.endIfExpired(at: now)
         lease.update(evidence, probe, partition, hasReadyPeers: hasReadyPeers, isConnected: isConnected, at: now)
         daemon = daemonState(at: now)
-        guard probe.reachability == .unreachable || daemon == .blocked || daemon == .joining else { return }
+        let isKnownToRun = daemon == .blocked || daemon == .joining
+        // Whoever removes lbd may close its port too.
+        if isKnownToRun || daemon == .left { probe.proxyGuard.stopRequiringTCPReply() }
+        guard probe.reachability == .unreachable || isKnownToRun else { return }
         grace.endGracePeriod()
         daemon = daemonState(at: now)
     }

@@ -66,4 +66,6 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let forgetsLateOwners = Mutation(rawValue: 1 << 23)
     /// An address with session affinity does not go back after a short outage.
     package static let keepsAfterHiccup = Mutation(rawValue: 1 << 29)
+    /// A reply to ARP or NDP always proves that a host is up.
+    package static let trustsProxyARP = Mutation(rawValue: 1 << 30)
 }

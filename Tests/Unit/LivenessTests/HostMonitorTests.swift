@@ -31,6 +31,35 @@ import Wire
         #expect(rig.state?.reachability == .unreachable)
     }
 
+    @Test func aHostThatRepliedByTCPHasToDoSoAgain() {
+        var rig = Rig(tcpOutcome: .accepted)
+        #expect(rig.connectionCount == 1, "once while all is well")
+        rig.tcpOutcome = .failed
+        rig.loseHeartbeats()
+        rig.pass(.seconds(1))
+        #expect(rig.state == HostState(.silent, .unreachable, process: 1, isCertain: false))
+        rig.tcpOutcome = .refused
+        rig.pass(.seconds(1))
+        #expect(rig.state == HostState(.silent, .reachable, process: 1))
+    }
+
+    @Test func theBacklogOfAStalledDaemonIsNotFilled() {
+        var rig = Rig(tcpOutcome: .accepted)
+        rig.loseHeartbeats()
+        rig.pass(.seconds(14))
+        #expect(rig.keepsAddresses && rig.connectionCount == 2)
+    }
+
+    @Test func aDaemonThatRunsBehindANewFirewallIsReachable() {
+        var rig = Rig(tcpOutcome: .accepted)
+        rig.tcpOutcome = .failed
+        rig.loseHeartbeats()
+        rig.pass(.seconds(5))
+        rig.renewLease()
+        rig.pass(.seconds(4))
+        #expect(rig.state == HostState(.blocked, .reachable, process: 1))
+    }
+
     @Test func aReplyFromAnotherInterfaceKeepsNoAddresses() {
         var rig = Rig()
         rig.links = [Rig.radio]
@@ -71,7 +100,7 @@ import Wire
         rig.loseHeartbeats()
         rig.pass(.seconds(2))
         #expect(rig.state?.reachability == .unreachable)
-        #expect(rig.directives.count { if case .connect = $0 { true } else { false } } <= 10)
+        #expect(rig.connectionCount <= 11)
     }
 
     @Test func thereIsNoGracePeriodBesideAnOlderDaemon() {

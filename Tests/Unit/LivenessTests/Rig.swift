@@ -18,6 +18,8 @@ struct Rig: Clocked {
     }
     /// The MAC addresses from which pi2's kernel replies.
     var links = [Self.cable]
+    /// How a TCP connection to pi2 ends.
+    var tcpOutcome: ConnectOutcome
     var hasGateway = true
     var waitsForOwners = true { didSet { updateEvidence() } }
     var evidence = NodeEvidence(.alive) { didSet { updateEvidence() } }
@@ -26,7 +28,8 @@ struct Rig: Clocked {
     private var reports: [(at: Instant, report: Resolver.Report)] = []
     private let gateway = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0101)), on: 2)
 
-    init() {
+    init(tcpOutcome: ConnectOutcome = .failed) {
+        self.tcpOutcome = tcpOutcome
         (evidence.process, evidence.isParticipating, evidence.isAnnouncing) = (1, true, true)
         evidence.attributes = NodeAttributes("192.168.1.12/24,grace,*\(Self.cable)")
         evidence.addresses = [.v4(IPv4Address(rawValue: 0xC0A8_010C))]
@@ -35,6 +38,7 @@ struct Rig: Clocked {
     }
 
     var state: HostState? { hosts.states["pi2"] }
+    var connectionCount: Int { directives.count { if case .connect = $0 { true } else { false } } }
     var keepsAddresses: Bool { hosts.stalledOwners["pi2"] != nil }
 
     /// Stops pi2's heartbeats; the probe round ends without a reply.
@@ -85,7 +89,7 @@ struct Rig: Clocked {
     private mutating func runProbes() {
         let new = hosts.updateStatesAndCollectProbes(at: now, slices: EndpointSlices())
         directives += new
-        for case .connect(let address) in new { hosts.recordTCPProbeResult(.failed, from: address, at: now) }
+        for case .connect(let address) in new { hosts.recordTCPProbeResult(tcpOutcome, from: address, at: now) }
         if hosts.hasNewInputOrDueTimer(at: now) { runProbes() }
         for case .resolve(let address) in new where !reports.contains(where: { $0.report.question == address }) {
             let senders = address != gateway ? links : hasGateway ? [MACAddress(rawValue: 0x0200_0000_00FF)] : []

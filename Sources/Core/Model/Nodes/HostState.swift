@@ -38,7 +38,7 @@ package struct HostState: Hashable, Sendable {
     package var reachability: Reachability
     /// The random number of its daemon's last known process; nil if another process has been seen since.
     package var process: UInt64?
-    /// False if `unreachable` may be wrong: this node is isolated or has just been stalled, or only pods fail to reply.
+    /// False if `unreachable` may be wrong: this node is isolated or has just been stalled, or only TCP gets no reply.
     package var isCertain: Bool
 
     /// A verdict with these fields.
