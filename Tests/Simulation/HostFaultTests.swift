@@ -9,4 +9,12 @@ import Testing
             Issue.record("\(harm). Again: \(Seeds.command(for: seed, test: #function, suite: "HostFaultTests"))")
         }
     }
+
+    @Test(.slow, arguments: Seeds.batches(of: .sickNodes), SickNode.allCases)
+    func onlyASickNodeIsBypassed(seeds: Seeds, fault: SickNode) {
+        for seed in seeds.numbers {
+            guard let harm = fault.harm(seed: seed) else { continue }
+            Issue.record("\(harm). Again: \(Seeds.command(for: seed, test: #function, suite: "HostFaultTests"))")
+        }
+    }
 }

@@ -57,6 +57,10 @@ final class Replica: CustomStringConvertible {
     var listedAddress: SocketAddress
     /// From when on it accepts connections; nil until its host boots.
     var listensFrom: Instant? = .zero
+    /// Whether its program accepts nothing, while its kernel completes handshakes.
+    var isHung = false
+    /// Whether a NetworkPolicy drops what other nodes' daemons send it.
+    var dropsProbes = false
     /// What the API server says.
     var isReady = true
 

@@ -24,6 +24,8 @@ struct Mutant: CustomTestStringConvertible {
         case outage(ShortOutage)
         /// A wrong verdict about a host does harm.
         case host(HostFault)
+        /// A sick node is not bypassed, or a healthy one is.
+        case pods(SickNode)
         /// A port forward leads to the next Service at its address.
         case forwardRace
     }
@@ -180,6 +182,10 @@ struct Mutant: CustomTestStringConvertible {
         Mutant(name: "an access point passes for a dead owner", place: .host(.powerCutBehindProxyARP)) {
             $0.mutations.balancer = .trustsProxyARP
         },
+        Mutant(name: "a NetworkPolicy looks like a sick node", place: .pods(.policy)) {
+            $0.mutations.balancer = .blamesShieldedPods
+        },
+        Mutant(name: "a hung node is not bypassed", place: .pods(.hung)) { $0.mutations.installsNoTable = true },
         Mutant(name: "nodes behind a dead uplink win an address", place: .host(.secondSwitch)) {
             $0.mutations.balancer = .yieldsToAnyClaim
         },
@@ -234,6 +240,8 @@ struct Mutant: CustomTestStringConvertible {
         case .outage(let outage):
             return outage.harm(seed: seed, scenario.mutations)
         case .host(let fault):
+            return fault.harm(seed: seed, scenario.mutations)
+        case .pods(let fault):
             return fault.harm(seed: seed, scenario.mutations)
         case .forwardRace:
             return World.raceForwardWithDeletion(seed: seed, scenario.mutations)

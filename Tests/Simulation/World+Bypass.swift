@@ -147,10 +147,21 @@ extension World {
             return .failed
         }
         guard let pod else { return daemons[node].isAlive ? .accepted : .refused }
+        guard node == daemon.index || machines[node].hasPodNetwork && !pod.dropsProbes else { return .failed }
         if scenario.hasPolicy, node != daemon.index, address == pod.listedAddress { return .refused }
         // lbd starts before the kubelet.
         guard address == pod.address, node != daemon.index || pod.listens(at: now) else { return .failed }
         return pod.listens(at: now) ? .accepted : Bool.random(using: &rng) ? .refused : .failed
+    }
+
+    /// How a probe of a pod's program ends.
+    mutating func probePod(at address: SocketAddress, from daemon: Daemon) -> PodProbeOutcome {
+        requests.podProbeCount += 1
+        return switch connect(to: address, from: daemon) {
+        case .accepted: replicas.contains { $0.address == address && $0.isHung } ? .queued : .accepted
+        case .refused: .refused
+        case .failed: .failed
+        }
     }
 
     private static func text(_ values: [String: some Any]) -> String {

@@ -16,7 +16,7 @@ extension World {
     /// Sets the health of the node's kube-proxy, and plans the next change.
     mutating func setKubeProxy(_ index: Int, isHealthy: Bool) {
         guard !isPeaceful else { return }
-        put(isHealthy, at: index)
+        putKubeProxyHealth(isHealthy, at: index)
         plan(.kubeProxy(index, isHealthy: !isHealthy), within: isHealthy ? .seconds(30) : .seconds(12))
     }
 
@@ -30,10 +30,10 @@ extension World {
     mutating func finalizeKubeProxies() {
         guard !kubeProxies.isEmpty else { return }
         let sick = Bool.random(using: &rng) ? Int.random(in: daemons.indices, using: &rng) : nil
-        for index in daemons.indices { put(index != sick, at: index) }
+        for index in daemons.indices { putKubeProxyHealth(index != sick, at: index) }
     }
 
-    private mutating func put(_ isHealthy: Bool, at index: Int) {
+    mutating func putKubeProxyHealth(_ isHealthy: Bool, at index: Int) {
         guard kubeProxies[index] != isHealthy else { return }
         Log.line("kube-proxy of \(daemons[index].name) is \(isHealthy ? "healthy" : "dead")", at: now)
         kubeProxies[index] = isHealthy

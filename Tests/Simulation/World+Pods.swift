@@ -144,7 +144,7 @@ extension World {
         }
     }
 
-    private func stopPods(on index: Int) {
+    func stopPods(on index: Int) {
         for pod in replicas where pod.node == index { pod.listensFrom = nil }
     }
 

@@ -292,6 +292,12 @@ extension World {
             let end = now.advanced(by: outcome == .failed ? Self.connectTimeout : delay() + delay())
             schedule.add(
                 .tell(daemon.index, process: daemon.process, stream: nil, .connected(address, outcome)), at: end)
+        case .probePod(let address):
+            let outcome = probePod(at: address, from: daemon)
+            let time = outcome == .queued || outcome == .failed ? PodProbeOutcome.timeout : delay() + delay()
+            schedule.add(
+                .tell(daemon.index, process: daemon.process, stream: nil, .podProbed(address, outcome)),
+                at: now.advanced(by: time))
         case .probe(let probe): self.probe(.probe(probe), by: daemon)
         case .watch(on: let interfaces): probe(.watch(interfaces.isEmpty ? [] : Self.watched), by: daemon)
         case .defend(let claim): respond(to: .defend(claim.address, on: claim.interfaceIndex), by: daemon)

@@ -9,6 +9,7 @@ struct Requests {
     /// How often a node began to bypass, and how often it reset connections.
     var bypassCount = 0
     var resetCount = 0
+    var podProbeCount = 0
 }
 
 /// The rules of the bypass. A request may go to any target of its route, or else to any address that kube-proxy has

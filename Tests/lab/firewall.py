@@ -39,6 +39,16 @@ def closed_gossip_port(host: Host) -> Iterator[None]:
 
 
 @contextlib.contextmanager
+def without_forwarding(host: Host) -> Iterator[None]:
+    """Inside, the node's firewall drops all that other hosts send to its pods."""
+    host.namespace.run("nft", "table inet shut { chain forward { type filter hook forward priority -5; drop; }; }")
+    try:
+        yield
+    finally:
+        host.namespace.run("nft", "delete", "table", "inet", "shut")
+
+
+@contextlib.contextmanager
 def without_first_arp_replies(host: Host, address: str, count: int) -> Iterator[None]:
     """Inside, this node misses the first `count` replies to its ARP requests for `address`."""
     rules = f"""table netdev lossy {{

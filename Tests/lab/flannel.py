@@ -57,9 +57,13 @@ class Flannel:
 
     def forget(self, host: Host) -> None:
         """Removes what a boot takes away, except for the rules. The next device has another MAC."""
-        self._boots[host] += 1
         for key in ("ipv4.ip_forward", "ipv6.conf.all.forwarding"):
             host.namespace.sysctl(f"net.{key}", 0)
+        self.stop(host)
+
+    def stop(self, host: Host) -> None:
+        """Removes the node's devices, and its routes to the other nodes."""
+        self._boots[host] += 1
         for family, device in enumerate(_DEVICES):
             if self.has_overlay:
                 host.namespace.ip("link", "delete", device)

@@ -123,6 +123,11 @@ class Lan(Scope):
         self.clients[name] = host
         return host
 
+    def add_pod_bridge(self, host: Host) -> None:
+        """Gives a node its `cni0`, unless it has one."""
+        if " cni0:" not in host.namespace.ip("link", "show"):
+            _add_bridge(host.namespace, "cni0", f"{host.pod_network}.1/24")
+
     def add_pod(self, node: str, name: str, number: int | None = None) -> Pod:
         """A pod on a node, with an address that no pod has had, or with the one that ends in `number`."""
         host = self.nodes[node]
@@ -368,7 +373,7 @@ class Lan(Scope):
             "net.ipv4.conf.default.rp_filter": 0,
         }.items():
             namespace.sysctl(key, value)
-        _add_bridge(namespace, "cni0", f"{host.pod_network}.1/24")
+        self.add_pod_bridge(host)
         self._join(host, "mgmt0", self.control, "mgmt0", host.management_address)
         namespace.ip("link", "set", "mgmt0", "up")
         self._join_lan(host)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shutil
+import signal
 import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
@@ -236,6 +237,29 @@ class PodCluster(Cluster):
             if pod.host.name == node:
                 pod.process.kill()
 
+    def kill_k3s(self, node: str) -> None:
+        """As k3s-killall.sh: k3s and the pods end, and kube-proxy's rules, `cni0` and flannel's devices are deleted."""
+        host = self.lan.nodes[node]
+        self.stop_pods(node)
+        self.data_path.remove(node)
+        for place in list(host.pods.values()):
+            self.lan.remove_pod(place)
+        host.namespace.ip("link", "delete", "cni0")
+        self.flannel.stop(host)
+        if node == self.server:
+            self.control.stop()
+
+    @contextlib.contextmanager
+    def hung(self, node: str, with_lbd: bool) -> Iterator[None]:
+        """Inside, the node's pods and kube-proxy do not run, as after an error of its SD card. Its kernel does."""
+        processes = [pod.process for pod in self.echo_pods.values() if pod.host.name == node]
+        processes += [self.data_path.process(node), *[self.nodes[node].process] * with_lbd]
+        with contextlib.ExitStack() as undo:
+            for process in processes:
+                process.signal(signal.SIGSTOP)
+                undo.callback(process.signal, signal.SIGCONT)
+            yield
+
     def power_off(self, node: str) -> None:
         """The node leaves both networks, and then lbd and the pods end."""
         if node == self.server:
@@ -276,9 +300,10 @@ class PodCluster(Cluster):
         eventually(f"lbd on {node} is ready", self.nodes[node].status)
 
     def start_k3s(self, node: str) -> None:
-        """After `boot`: the API server if this is the server, then flannel, kube-proxy and the policies. They all
-        work with the pods that the API still lists."""
+        """After `boot` or `kill_k3s`: the API server if this is the server, then flannel, kube-proxy and the policies.
+        They all work with the pods that the API still lists."""
         host = self.lan.nodes[node]
+        self.lan.add_pod_bridge(host)
         if node == self.server:
             self.control.start()
         self.flannel.start(host)

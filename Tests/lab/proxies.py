@@ -54,6 +54,10 @@ class KubeProxies(DataPath):
         """SIGKILL to a node's kube-proxy: its rules stay."""
         self._proxies[node].kill()
 
+    def process(self, node: str) -> Process:
+        """A node's kube-proxy."""
+        return self._proxies[node]
+
     def remove(self, node: str) -> None:
         """Ends a node's kube-proxy, and its rules go with it: so a node is that has booted without Kubernetes."""
         self.kill(node)

@@ -35,6 +35,8 @@ public enum Event: Hashable, Sendable {
     case asked(ARP.Resolver.Report)
     /// The end of a `NetworkDirective.connect`.
     case connected(SocketAddress, ConnectOutcome)
+    /// The end of a `NetworkDirective.probePod`.
+    case podProbed(SocketAddress, PodProbeOutcome)
     /// The vendor of a MAC address, if it is known. Comes before anything that this host sent.
     case vendor(MACAddress, String)
     /// Results of `NetworkDirective.probe`, and claims that `NetworkDirective.watch` has shown.
@@ -49,6 +51,8 @@ public enum Event: Hashable, Sendable {
     case links([Link])
     /// Whether kube-proxy on this node reports that it is healthy: at the start, and after each change.
     case kubeProxy(isHealthy: Bool)
+    /// Whether kube-proxy's health check has had no response for seconds, after each change.
+    case kubeProxyDelay(isLate: Bool)
     /// Whether the kernel itself replies to ARP for the addresses of Services: see `NetworkDirective.checkKernel`.
     case kernel(isAnswering: Bool)
     /// The check of the entry of `hostAddresses` with this number has another result than before.

@@ -55,6 +55,8 @@ extension LoadBalancer {
         case .gossipPort(let isOpen): nodes.recordWhetherGossipPortIsBound(isOpen)
         case .posted(let bytes): handleDirectMessage(bytes, in: &turn)
         case .connected(let address, let outcome): nodes.recordTCPProbeResult(outcome, from: address, at: turn.now)
+        case .podProbed(let pod, let outcome): nodes.recordPodProbeResult(outcome, from: pod)
+        case .kubeProxyDelay(let isLate): nodes.setKubeProxyLate(isLate)
         case .kubeProxy(let isHealthy): nodes.recordKubeProxyHealth(isHealthy, in: &turn)
 
         case .pools(let new, let source, let problems):
@@ -201,6 +203,7 @@ extension LoadBalancer {
         case .forwarded(let ports): allocation.setForwardedPorts(ports, at: turn.now)
         case .listServices: allocation.markServiceListWanted(at: turn.now)
         case .diagnosis(let fault): nodes.setForwardingFault(fault)
+        case .lostPodRoutes(let areLost): nodes.setPodRoutesLost(areLost)
         case .inherited(unreachable: let addresses): nodes.loadSavedUnreachableHosts(addresses, in: &turn)
         case .justBooted(let hasJustBooted):
             nodes.setOwnHostJustBooted(hasJustBooted)

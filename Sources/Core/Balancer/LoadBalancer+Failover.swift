@@ -108,7 +108,7 @@ extension LoadBalancer {
                 pools: allocation.poolRanges, clientInterfaces: clientInterfaces, hasSpeakers: hasSpeakers, state,
                 at: turn.now)
         }
-        guard let update = nodes.updateHostStatesIfDue(state.cluster, at: turn.now) else { return }
+        guard let update = nodes.updateHostStatesIfDue(state, at: turn.now) else { return }
         // A node that was isolated is resyncing already, or has its reply.
         if update.needsResync, !nodes.hasRecordsAfterIsolation, !nodes.isHoldingAfterIsolation || !layer2.isResyncing {
             beginOwnerRecordResync(in: &turn)

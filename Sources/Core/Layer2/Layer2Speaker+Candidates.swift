@@ -119,7 +119,7 @@ extension Layer2Speaker {
     /// Whether some of the pods of `service`, but not all, are on hosts that have failed.
     private static func hasSomePodsOnFailedHosts(_ service: AddressUser, hosts: [String: HostState]) -> Bool {
         let failedCount = service.readyNodes.compactMap { hosts[$0] }
-            .count { $0.reachability == .unreachable || $0.daemon == .shuttingDown }
+            .count { $0.arePodsUnavailable || $0.daemon == .shuttingDown }
         return service.nodes == .everywhere && failedCount > 0 && failedCount < service.readyNodes.count
     }
 

@@ -1,5 +1,4 @@
 import ARP
-import KubeWatch
 import Model
 import Wire
 
@@ -13,6 +12,8 @@ package struct HostMonitor: Sendable {
         case resolve(ScopedAddress)
         /// Try a TCP connection.
         case connect(SocketAddress)
+        /// Find out whether the program in a pod accepts a connection.
+        case probePod(SocketAddress)
         /// A partition has ended in which this node had no gateway. Announce nothing until the other side has sent its
         /// owner records.
         case resynchronize
@@ -21,6 +22,8 @@ package struct HostMonitor: Sendable {
     /// What this node knows about itself.
     package struct LocalNode: Sendable {
         var networks = LocalNetworks()
+        /// The InternalIPs of its Node.
+        var addresses: [IPAddress] = []
         var port: UInt16 = 0
         /// Whether this node has lost the link with its own address, and is still on that network by another.
         package private(set) var isUnplugged = false
@@ -32,12 +35,14 @@ package struct HostMonitor: Sendable {
         package var gateways: [ScopedAddress] = []
         /// Whether all daemons wait for a stalled owner. An older one would take its addresses regardless.
         package var waitsForOwners = false
+        /// Whether the pods of a node in doubt are probed.
+        package var checksPods = false
 
         init() {}
 
         /// A node with these `networks` and own `addresses`, in a group that gossips on `port`.
         package init(_ networks: LocalNetworks, addresses: [IPAddress], port: UInt16) {
-            (self.networks, self.port) = (networks, port)
+            (self.networks, self.addresses, self.port) = (networks, addresses, port)
             let own = addresses.first { networks.scopedToInterfaceInSubnet($0) != nil }
             isUnplugged = own.map(networks.all.map(\.prefix).hasLostLink) ?? false
         }
@@ -52,6 +57,8 @@ package struct HostMonitor: Sendable {
     private static let pollGap = Duration.milliseconds(100)
     /// The most probes at a time. The resolver needs room for other requests.
     private static let probeLimit = 64
+    /// The most other nodes whose pods are probed at a time.
+    private static let podCheckLimit = 8
     /// From this many other hosts on, the cluster is not small.
     private static let smallLimit = 10
 
@@ -69,19 +76,25 @@ package struct HostMonitor: Sendable {
     /// When `updateStatesAndCollectProbes` has something to do.
     package private(set) var nextDeadline: Instant?
     private var hosts: [String: MonitoredHost] = [:]
+    private var ownPods = PodCheck()
+    private var ownDoubt: PodCheck.Doubt?
     private var hasNewInput = false
     private var gatewayRepliedAt: Instant?
+    private let nodeName: String
     private let mutations: Mutation
 
     /// A node that knows no other yet.
-    package init(mutations: Mutation = []) {
-        (self.mutations, isolation) = (mutations, IsolationDetector(mutations: mutations))
+    package init(nodeName: String, mutations: Mutation = []) {
+        (self.nodeName, self.mutations, isolation) = (nodeName, mutations, IsolationDetector(mutations: mutations))
     }
 
     /// Whether this node reaches the rest of the network.
     package var connectivity: Connectivity {
         isolation.isCutOff ? .cutOff : isolation.reachesNobody || lacksGateway ? .doubtful : .connected
     }
+
+    /// Whether none of this node's own pods accepts connections.
+    package var haveOwnPodsFailed: Bool { ownPods.hasFailed }
 
     /// What the verdict about the node `name` rests on, besides the probes.
     package func evidence(about name: String) -> NodeEvidence? { hosts[name]?.evidence }
@@ -128,6 +141,21 @@ package struct HostMonitor: Sendable {
         updateEachHost(at: now) { $0.probe.recordTCPProbeResult(outcome, from: address, period: $1, at: now) }
     }
 
+    /// Handles the outcome of a `Directive.probePod`.
+    package mutating func recordPodProbeResult(_ outcome: PodProbeOutcome, from pod: SocketAddress) {
+        ownPods.recordOutcome(outcome, from: pod)
+        let isBlamed = outcome == .failed && mutations.contains(.blamesShieldedPods)
+        for index in hosts.values.indices {
+            hosts.values[index].pods.recordOutcome(isBlamed ? .queued : outcome, from: pod)
+        }
+        hasNewInput = true
+    }
+
+    /// Has this node's own pods probed while there is a reason for `doubt`, and afterwards until one accepts.
+    package mutating func setDoubtAboutOwnPods(_ doubt: PodCheck.Doubt?) {
+        if doubt != ownDoubt { (ownDoubt, hasNewInput) = (doubt, true) }
+    }
+
     private mutating func updateEachHost(at now: Instant, _ change: (inout MonitoredHost, _ period: Duration) -> Void) {
         let period = period
         for index in hosts.values.indices {
@@ -154,8 +182,8 @@ package struct HostMonitor: Sendable {
         hasNewInput || nextDeadline.map { $0 <= now } ?? false
     }
 
-    /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `slices` list.
-    package mutating func updateStatesAndCollectProbes(at now: Instant, slices: EndpointSlices) -> [Directive] {
+    /// Starts due probes, and updates `states`. A doubtful host is probed at its pods, which the `routing` lists.
+    package mutating func updateStatesAndCollectProbes(at now: Instant, routing: Routing) -> [Directive] {
         let (isIsolated, hasGateways) = (isolation.reachesNobody, !usableGateways.isEmpty)
         let hasReadyPeers = hosts.values.contains {
             $0.isHeard && ($0.evidence.isParticipating || $0.evidence.isMetalLBSpeaker)
@@ -172,7 +200,9 @@ package struct HostMonitor: Sendable {
                 mayHaveLost = true
             }
         }
-        let directives = (mayHaveLost ? [.resynchronize] : []) + collectDueProbes(slices, at: now)
+        let directives =
+            (mayHaveLost ? [.resynchronize] : []) + collectDueProbes(routing, at: now)
+            + collectDuePodProbes(routing, at: now)
         lacksGateway = hosts.values.contains { $0.partition?.lacksGateway == true }
         stalledOwners = hosts.compactMapValues(\.grace.ownerMACAddresses)
         states = hosts.mapValues { $0.state(isIsolated: isIsolated) }
@@ -184,6 +214,7 @@ package struct HostMonitor: Sendable {
         // A round that has found no room begins when another ends.
         nextDeadline = hosts.values.flatMap { [$0.nextDeadline, $0.probe.nextRound] }.compactMap { $0 }
             .filter { now < $0 }.min()
+        if let due = ownPods.nextDeadline { nextDeadline = min(due, nextDeadline ?? due) }
         hasNewInput = false
         return directives
     }
@@ -194,7 +225,7 @@ package struct HostMonitor: Sendable {
     }
 
     /// Begins and continues the rounds that are due.
-    private mutating func collectDueProbes(_ slices: EndpointSlices, at now: Instant) -> [Directive] {
+    private mutating func collectDueProbes(_ routing: Routing, at now: Instant) -> [Directive] {
         let (period, port) = (period, localNode.port)
         var requests = Set(hosts.values.indices.flatMap { hosts.values[$0].grace.drainAddressesToProbe() })
         let due = hosts.compactMap { name, host in host.probe.nextRound.flatMap { $0 <= now ? ($0, name) : nil } }
@@ -207,10 +238,29 @@ package struct HostMonitor: Sendable {
         if mutations.contains(.trustsProxyARP) { connections = [] }
         for name in hosts.filter(\.value.probe.isRunning).keys.sorted() {
             let pods = { [own = hosts[name]?.evidence.addresses] in
-                slices.podProbeTargets(on: name, excluding: own ?? [])
+                Set(routing.podProbeTargets(on: name, excluding: own ?? [], mustAccept: false))
             }
             connections += hosts[name]?.probe.startTCPProbes(to: pods, port: port, period: period, at: now) ?? []
         }
         return requests.sorted().map(Directive.resolve) + connections.map(Directive.connect)
+    }
+
+    /// Continues the checks of the pods of the nodes in doubt, this one included.
+    private mutating func collectDuePodProbes(_ routing: Routing, at now: Instant) -> [Directive] {
+        func pods(on name: String, besides own: [IPAddress]) -> () -> [SocketAddress] {
+            { routing.podProbeTargets(on: name, excluding: own, mustAccept: true) }
+        }
+        let doubt = ownDoubt ?? (ownPods.hasFailed ? ownPods.doubt : nil)
+        var probes = ownPods.updateAndCollectProbes(
+            doubt: localNode.checksPods ? doubt : nil, pods: pods(on: nodeName, besides: localNode.addresses), at: now)
+        var room = localNode.checksPods ? Self.podCheckLimit : 0
+        for name in hosts.filter({ $1.podDoubt != nil || $1.pods.doubt != nil }).keys.sorted() {
+            let (doubt, own) = (room > 0 ? hosts[name]?.podDoubt : nil, hosts[name]?.evidence.addresses ?? [])
+            if doubt != nil { room -= 1 }
+            probes +=
+                hosts[name]?.pods.updateAndCollectProbes(doubt: doubt, pods: pods(on: name, besides: own), at: now)
+                ?? []
+        }
+        return probes.map(Directive.probePod)
     }
 }

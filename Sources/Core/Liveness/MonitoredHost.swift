@@ -9,6 +9,7 @@ struct MonitoredHost {
 
     var probe: HostProbe
     var grace = StalledOwnerGrace()
+    var pods = PodCheck()
     private var lease = LeaseVerdict()
     private(set) var partition: Partition?
     private(set) var evidence = NodeEvidence()
@@ -20,7 +21,7 @@ struct MonitoredHost {
 
     var nextDeadline: Instant? {
         [
-            probe.nextDeadline, grace.nextDeadline, lease.nextDeadline, partition?.forgottenAt,
+            probe.nextDeadline, grace.nextDeadline, lease.nextDeadline, pods.nextDeadline, partition?.forgottenAt,
             daemon == .stalled ? blockedAt : nil,
         ].compactMap { $0 }.min()
     }
@@ -34,7 +35,22 @@ struct MonitoredHost {
     /// The host's state. `isIsolated` says whether this node reaches nobody.
     func state(isIsolated: Bool) -> HostState {
         let isCertain = probe.reachability != .unreachable || probe.isCertain && !isIsolated
-        return HostState(daemon, probe.reachability, process: evidence.process, isCertain: isCertain)
+        var state = HostState(daemon, probe.reachability, process: evidence.process, isCertain: isCertain)
+        if pods.hasFailed { state.pods = .unresponsive }
+        if let report, report.defect == .noPods { state.pods = report.hasLostPodRoutes ? .gone : .unresponsive }
+        return state
+    }
+
+    /// What the daemon says about its node, while it can be heard.
+    private var report: NodeAttributes? {
+        isHeard ? evidence.attributes : daemon == .blocked ? evidence.leaseAttributes : nil
+    }
+
+    /// Why this node should probe the host's pods. The host's own verdict about them needs no probe.
+    var podDoubt: PodCheck.Doubt? {
+        guard probe.reachability == .reachable, report?.defect != .noPods else { return nil }
+        if [.suspected, .stalled, .silent].contains(daemon) { return .silentDaemon }
+        return report?.hasLostPodRoutes == true ? .reportedNetworkFault : nil
     }
 
     mutating func updateEvidence(_ new: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant) {

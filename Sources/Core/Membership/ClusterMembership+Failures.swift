@@ -115,12 +115,19 @@ extension ClusterMembership {
     package mutating func recordTCPProbeResult(_ outcome: ConnectOutcome, from address: SocketAddress, at now: Instant)
     { hosts.recordTCPProbeResult(outcome, from: address, at: now) }
 
+    /// Records the result of a probe of a pod.
+    package mutating func recordPodProbeResult(_ outcome: PodProbeOutcome, from pod: SocketAddress) {
+        hosts.recordPodProbeResult(outcome, from: pod)
+    }
+
     /// Gives the host monitor what the gossip, the Leases and the Node objects show about each other node.
     package mutating func updateHostEvidence(
         pools: [AddressRange], clientInterfaces: [UInt32], hasSpeakers: Bool, _ state: ObservedState, at now: Instant
     ) {
         var surroundings = HostMonitor.LocalNode(state.networks, addresses: state.nodeAddresses, port: memberTable.port)
         surroundings.pools = pools
+        // Only the bypass acts on the result.
+        surroundings.checksPods = state.settings.beatsAlways && dataPath.expectsKubeProxy
         for index in clientInterfaces {
             let gateways = state.gateways.byInterface[index] ?? []
             surroundings.gateways += gateways.sorted().map { ScopedAddress($0, on: index) }
@@ -172,11 +179,12 @@ extension ClusterMembership {
     }
 
     /// Updates each host's state; nil if nothing is due. Pass the result to `sendHostProbesAndLog`.
-    package mutating func updateHostStatesIfDue(_ cluster: Cluster, at now: Instant) -> HostUpdate? {
+    package mutating func updateHostStatesIfDue(_ state: ObservedState, at now: Instant) -> HostUpdate? {
+        hosts.setDoubtAboutOwnPods(dataPath.podDoubt)
         guard hosts.hasNewInputOrDueTimer(at: now) else { return nil }
         let before = (hosts.states, hosts.stalledOwners)
-        return HostUpdate(
-            directives: hosts.updateStatesAndCollectProbes(at: now, slices: cluster.slices), before: before)
+        let routing = Routing(services: state.cluster.services, slices: state.cluster.slices)
+        return HostUpdate(directives: hosts.updateStatesAndCollectProbes(at: now, routing: routing), before: before)
     }
 
     /// Sends the probes of `update`. If a host's state has changed, marks the nodes and logs the stalled owners.
@@ -185,6 +193,7 @@ extension ClusterMembership {
             switch directive {
             case .resolve(let address): turn.emit(.network(.ask(address)))
             case .connect(let address): turn.emit(.network(.connect(address)))
+            case .probePod(let address): turn.emit(.network(.probePod(address)))
             case .resynchronize: break
             }
         }

@@ -1,4 +1,5 @@
 import KubeWatch
+internal import Liveness
 import Wire
 
 /// Whether this node can deliver the traffic that it attracts: see `Defect`.
@@ -14,6 +15,12 @@ extension ClusterMembership {
         dataPath.recordKubeProxyHealth(isHealthy: isHealthy, at: turn.now)
         turn.changes.insert(.kubeProxy)
     }
+
+    /// Records whether that check has had no response for seconds.
+    package mutating func setKubeProxyLate(_ isLate: Bool) { dataPath.isLate = isLate }
+
+    /// Records whether this node has lost the routes to its own pods, or to those of all other nodes.
+    package mutating func setPodRoutesLost(_ areLost: Bool) { dataPath.hasLostPodRoutes = areLost }
 
     /// Records that this daemon has replaced another at once, so kube-proxy's rules are in place.
     package mutating func recordOwnDaemonRestart() { dataPath.isRestart = true }
@@ -46,6 +53,12 @@ extension ClusterMembership {
     }
 
     private func diagnoseOwnDefect(_ state: ObservedState) -> Diagnosis? {
+        if hosts.haveOwnPodsFailed {
+            return Diagnosis(
+                .noPods,
+                "the pods on this node accept no connections, so other nodes bypass them: check that Kubernetes runs "
+                    + "here (`systemctl status k3s k3s-agent kubelet`), and look for disk errors in `sudo dmesg`")
+        }
         if let found = dataPath.forwardingFault { return found }
         if freshness.isOutdated, !state.mutations.contains(.ignoresStaleView) {
             return Diagnosis(

@@ -10,6 +10,7 @@ extension ClusterMembership {
         attributes.isPreferred = state.settings.election.isPreferred
         attributes.isReturning = hosts.isolation.isHolding || state.lifecycle.isOffline || dataPath.hasJustBooted
         attributes.isShuttingDown = state.lifecycle.shutdown?.isHostShutdown ?? false
+        attributes.hasLostPodRoutes = dataPath.hasLostPodRoutes
         attributes.defect = dataPath.diagnosis?.defect
         if attributes.defect == nil { attributes.kubeProxy = hasRoute ? dataPath.kubeProxy : .silent }
         attributes.servesOwnPods =

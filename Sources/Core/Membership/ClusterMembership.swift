@@ -48,7 +48,7 @@ package struct ClusterMembership: Sendable {
         ownName = settings.nodeName
         daemonLeases = DaemonLeases(settings)
         memberTable = MemberTable(nodeName: settings.nodeName)
-        hosts = HostMonitor(mutations: mutations)
+        hosts = HostMonitor(nodeName: settings.nodeName, mutations: mutations)
     }
 
     /// Finds out whether this node is cut off.

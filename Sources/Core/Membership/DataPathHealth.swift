@@ -1,3 +1,4 @@
+internal import Liveness
 import Wire
 
 /// Whether the traffic that this node attracts reaches the pods, according to its kube-proxy's health check.
@@ -29,6 +30,17 @@ package struct DataPathHealth: Hashable, Sendable {
     /// That fault or any other defect of this node, as of the last check.
     package internal(set) var diagnosis: Diagnosis?
 
+    /// Whether kube-proxy's health check has had no response for seconds.
+    var isLate = false
+    /// Whether this node has lost the routes to its own pods, or to those of all other nodes.
+    var hasLostPodRoutes = false
+    private var wasHealthy = false
+
+    /// Why this node should probe its own pods. Before kube-proxy's start, the bypass deals with those from before a boot.
+    var podDoubt: PodCheck.Doubt? {
+        hasLostPodRoutes ? .ownRoutes : wasHealthy && (isLate || isHealthy == false) ? .ownKubeProxy : nil
+    }
+
     /// Whether kube-proxy has not run yet, or has missed a change of a Service that this node announces.
     var lacksRules = true
 
@@ -42,7 +54,7 @@ package struct DataPathHealth: Hashable, Sendable {
     mutating func recordKubeProxyHealth(isHealthy: Bool, at now: Instant) {
         guard isHealthy != self.isHealthy else { return }
         if self.isHealthy == nil, isRestart { lacksRules = false }
-        self.isHealthy = isHealthy
+        (self.isHealthy, wasHealthy) = (isHealthy, wasHealthy || isHealthy)
         let mayPass = isHealthy ? state == .silent : state == .healthy || state == nil && isRestart
         nextDeadline = now.advanced(by: mayPass ? isHealthy ? Self.warmUpTime : Self.unhealthyTimeout : .zero)
     }

@@ -68,4 +68,6 @@ package struct Mutation: OptionSet, Hashable, Sendable {
     package static let keepsAfterHiccup = Mutation(rawValue: 1 << 29)
     /// A reply to ARP or NDP always proves that a host is up.
     package static let trustsProxyARP = Mutation(rawValue: 1 << 30)
+    /// A pod that has never replied to this node counts as failed while its node's daemon is silent.
+    package static let blamesShieldedPods = Mutation(rawValue: 1 << 31)
 }

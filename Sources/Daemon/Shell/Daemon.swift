@@ -119,6 +119,7 @@ package final class Daemon: FeatureHost {
                 proxyHealth = try KubeProxyHealth(loop: loop, rules: rules) { [unowned self] in
                     runBalancerAndFeatures(on: .kubeProxy(isHealthy: $0))
                 }
+                proxyHealth?.onDelay = { [unowned self] in runBalancerAndFeatures(on: .kubeProxyDelay(isLate: $0)) }
             }
             try network.startPlacementAndLinkMonitor { [unowned self] links in
                 if let links { gossip.setInterfacesAndJoin(links) }

@@ -20,6 +20,9 @@ final class KubeProxyHealth {
         "GET /healthz HTTP/1.1\r\nHost: localhost\r\nUser-Agent: lbd\r\nConnection: close\r\n\r\n"
 
     let rules: KubeProxyRules?
+    /// Gets whether a request has had no response for a whole period, after each change.
+    var onDelay: (Bool) -> Void = { _ in }
+    private var isLate = false { didSet { if isLate != oldValue { onDelay(isLate) } } }
     private let loop: Loop
     private let port: UInt16
     private let onChange: (Bool) -> Void
@@ -46,6 +49,7 @@ final class KubeProxyHealth {
     private func poll() {
         timer?.arm(at: loop.now.advanced(by: Self.period))
         if pendingProbe != nil {
+            isLate = true
             guard askedAt.advanced(by: Self.responseTimeout) <= loop.now else { return }
             pendingProbe = nil
             reportHealthAndDetectRules(false)
@@ -72,6 +76,7 @@ final class KubeProxyHealth {
 
     private func reportHealthAndDetectRules(_ isHealthy: Bool) {
         if isHealthy || self.isHealthy == nil { rules?.detect() }
+        if isHealthy { isLate = false }
         guard isHealthy != self.isHealthy else { return }
         if self.isHealthy == true { timer?.arm(at: loop.now.advanced(by: Self.firstRetry)) }
         self.isHealthy = isHealthy

@@ -29,6 +29,7 @@ final class LocalNetwork {
     private let vendorLookups: VendorLookupQueue
     private let prober: ProberTransport
     private var connections: [SocketAddress: TCPProbe] = [:]
+    private var podProbes: [SocketAddress: TCPProbe] = [:]
     private var monitor: MonitorTransport?
     private var onLinks: ([Link]?) -> Void = { _ in }
     /// All interfaces; nil until they are known.
@@ -152,6 +153,7 @@ final class LocalNetwork {
         case .findGateways(on: let interfaces): reportGatewaysAndClients(on: interfaces)
         case .ask(let target): resolver.resolve(target)
         case .connect(let address): startTCPProbe(to: address)
+        case .probePod(let address): startPodProbe(to: address)
         case .probe(let probe): prober.probe(probe)
         case .watch(on: let interfaces): prober.watched = Set(interfaces)
         case .listen(for: let ranges):
@@ -161,10 +163,24 @@ final class LocalNetwork {
         }
     }
 
-    private func startTCPProbe(to address: SocketAddress) {
+    /// The bypass does not redirect connections with these.
+    private static var probeOptions: TCPOptions {
         var options = TCPOptions()
         options.priority = HostState.probePriority
-        let probe = TCPProbe(address, options: options)
+        return options
+    }
+
+    private func startPodProbe(to address: SocketAddress) {
+        let probe = TCPProbe(awaitingCloseBy: address, options: Self.probeOptions)
+        podProbes[address] = probe
+        probe.wait(on: loop, timeout: PodProbeOutcome.timeout) { [unowned self] result in
+            let isConnected = podProbes.removeValue(forKey: address)?.isConnected == true
+            deliver(.podProbed(address, PodProbeOutcome(result, isConnected: isConnected)))
+        }
+    }
+
+    private func startTCPProbe(to address: SocketAddress) {
+        let probe = TCPProbe(address, options: Self.probeOptions)
         connections[address] = probe
         probe.wait(on: loop, timeout: Self.connectTimeout) { [unowned self] result in
             connections[address] = nil

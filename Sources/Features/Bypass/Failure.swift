@@ -23,3 +23,8 @@ struct Failure: Hashable, Sendable {
     /// The endpoints that accept connections again.
     var restored: Set<SocketAddress> = []
 }
+
+extension Failure.Cause {
+    /// Whether the host is up and stays so, and only probes speak against its pods.
+    var mayHaveLivingPods: Bool { self == .recovering || self == .unresponsive }
+}

@@ -39,8 +39,10 @@ struct Handover: Hashable, Codable, Sendable {
     ) {
         (self.nodes, self.ports, self.history, leftAtNanoseconds) = (nodes, ports, history, now.nanoseconds)
         failed = failures.mapValues {
+            // 0.6 could not read `unresponsive`. The next daemon's probes decide anew.
             Node(
-                cause: $0.cause, sinceNanoseconds: $0.since.nanoseconds, isOverdue: $0.isOverdue, restored: $0.restored,
+                cause: $0.cause == .unresponsive ? .recovering : $0.cause, sinceNanoseconds: $0.since.nanoseconds,
+                isOverdue: $0.isOverdue, restored: $0.restored,
                 daemon: $0.daemon, isLagging: $0.isLagging, isPresumed: $0.isPresumed, isRouted: $0.isRouted)
         }
     }

@@ -53,7 +53,7 @@ struct History: Hashable, Codable, Sendable {
             serving[port.id, default: []].formUnion(port.servingAddresses)
             for endpoint in port.endpoints {
                 guard let node = endpoint.node, let failure = failures[node],
-                    failure.cause != .recovering || !nodes.contains(node),
+                    !failure.cause.mayHaveLivingPods || !nodes.contains(node),
                     // A daemon that starts has not seen what kube-proxy saw a moment ago.
                     endpoint.condition != .notReady || failure.isPresumed
                 else { continue }

@@ -22,6 +22,7 @@ struct Host {
     /// Applies the verdict, which is nil for this node. Until `reconnectedAt`, kube-proxy may lack the API server.
     mutating func updateState(_ new: HostState?, reconnectedAt: Instant?, at now: Instant) {
         if let new, let cause = cause(after: new) { incident.enter(cause, daemon: new.process, at: now) }
+        if new?.pods == .gone { incident.recordLostPods() }
         state = new
         if let liveProcess { incident.recordLiveDaemon(liveProcess, at: now) }
         incident.updateTimers(reconnectedAt: reconnectedAt, mayReset: new?.isCertain == true, at: now)
@@ -31,7 +32,9 @@ struct Host {
     /// The new cause of the failure; nil if it stays.
     private func cause(after new: HostState) -> Failure.Cause? {
         if new.reachability == .unreachable { return failure?.cause == .unreachable ? nil : .unreachable }
+        if new.pods != .noKnownFault { return failure?.cause == .unresponsive ? nil : .unresponsive }
         if failure?.cause == .unreachable { return .recovering }
+        if failure?.cause == .unresponsive { return new.daemon == .shuttingDown ? .shuttingDown : .recovering }
         guard new.daemon != state?.daemon else { return nil }
         if new.daemon == .shuttingDown { return .shuttingDown }
         return new.daemon == .alive && failure?.cause == .shuttingDown ? .recovering : nil

@@ -5,7 +5,8 @@ import Wire
 ///
 /// ```
 ///  up ──► shuttingDown ──► unreachable ◄──► recovering ──► up
-///   └──────────────────────────┘
+///   ├──────────────────────────┘ ▲             ▲
+///   └────────► unresponsive ◄────┴─────────────┘
 /// ```
 struct Incident {
     /// How long a host may be unreachable before connections are reset. A cable that is back by then breaks nothing.
@@ -37,7 +38,7 @@ struct Incident {
 
     init(_ failure: Failure, at now: Instant) {
         self.failure = failure
-        if !failure.isOverdue { expiresAt = now.advanced(by: Self.limit(of: failure.cause)) }
+        if !failure.isOverdue { expiresAt = Self.limit(of: failure.cause).map(now.advanced) }
     }
 
     var nextDeadline: Instant? { [expiresAt, lagEndsAt, settlesAt].compactMap { $0 }.min() }
@@ -49,7 +50,7 @@ struct Incident {
         let isLagging = cause == .recovering || failure?.isLagging == true
         failure = Failure(
             cause: cause, since: failure?.since ?? now, daemon: failure.map(\.daemon) ?? daemon, isLagging: isLagging)
-        expiresAt = now.advanced(by: Self.limit(of: cause))
+        expiresAt = Self.limit(of: cause).map(now.advanced)
         if cause == .recovering { lagEndsAt = now.advanced(by: Self.lagLimit) }
     }
 
@@ -85,6 +86,7 @@ struct Incident {
             expiresAt = now.advanced(by: Self.stallLimit * 2)
         case .unreachable: failure?.isOverdue = true
         case .shuttingDown: enter(.recovering, daemon: nil, at: now)
+        case .unresponsive: break
         case .recovering, nil: end()
         }
     }
@@ -94,6 +96,9 @@ struct Incident {
         if let due = settlesAt, now < due { return }
         if failure?.cause == .recovering, failure?.daemon == daemon { failure?.isIntact = true }
     }
+
+    /// Records that the node's pods have ended while its daemon ran on, so that this process says nothing about them.
+    mutating func recordLostPods() { failure?.daemon = nil }
 
     /// Records that no listed endpoint is avoided any more while this process runs on the node.
     mutating func confirm(daemon: UInt64) { if failure?.isRouted == true { failure?.daemon = daemon } }
@@ -119,11 +124,12 @@ struct Incident {
         if failure?.cause == .recovering { expiresAt = expiresAt.map { max($0, now.advanced(by: Self.lagLimit)) } }
     }
 
-    private static func limit(of cause: Failure.Cause) -> Duration {
+    private static func limit(of cause: Failure.Cause) -> Duration? {
         switch cause {
         case .unreachable: resetDelay
         case .shuttingDown: shutdownLimit
         case .recovering: recoveryLimit
+        case .unresponsive: nil
         }
     }
 }

@@ -75,7 +75,7 @@ struct Plan: Sendable {
         // Its pods still complete a TCP handshake, but a UDP flow would never move by itself.
         case .shuttingDown: return destination.transport == .udp ? .delete : .keep
         // The pod may live. An entry without a reply would catch the next attempt from the same port.
-        case .recovering: return isEstablished ? .keep : .delete
+        case .recovering, .unresponsive: return isEstablished ? .keep : .delete
         }
     }
 
@@ -87,7 +87,7 @@ struct Plan: Sendable {
         guard ready.isEmpty else { return ready }
         // A probe without a reply proves nothing. So no terminating pod comes before a ready one whose host is up.
         let doubtful = avoided.filter {
-            $0.cause == .recovering && $0.kind != .dropped && $0.endpoint.condition == .ready
+            $0.cause.mayHaveLivingPods && $0.kind != .dropped && $0.endpoint.condition == .ready
         }
         return doubtful.isEmpty
             ? others.filter { $0.condition == .draining } : doubtful.filter { $0.kind == .unrouted }.map(\.endpoint)
@@ -102,8 +102,8 @@ struct Plan: Sendable {
                 table.routes[Destination(transport: .tcp, address: each.endpoint.address)] = .nowhere
             }
             let unreachable = port.endpoints.filter { $0.node.flatMap { failures[$0] }?.cause == .unreachable }
-            let recovering = avoided.filter { $0.cause == .recovering && $0.kind == .suspect }.map(\.endpoint)
-            for endpoint in unreachable + recovering { recordImpact(on: port, at: endpoint) { $0.isDown = true } }
+            let doubtful = avoided.filter { $0.cause.mayHaveLivingPods && $0.kind == .suspect }.map(\.endpoint)
+            for endpoint in unreachable + doubtful { recordImpact(on: port, at: endpoint) { $0.isDown = true } }
             return
         }
         let livingAddresses = Set(living.map(\.address.address))

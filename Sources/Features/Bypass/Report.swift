@@ -78,8 +78,8 @@ struct Report: Sendable {
     /// Why a Service cannot be bypassed. What that means for its app is for `Apps` to say.
     private func reason(whyDown service: ObjectKey, _ cause: Failure.Cause) -> String {
         guard service != Outcome.apiService else { return "the only API server is there, and returns with that node" }
-        return cause == .unreachable
-            ? "its only pods are there" : "its only ready pods are there, and have not accepted a probe yet"
+        return cause == .recovering
+            ? "its only ready pods are there, and have not accepted a probe yet" : "its only pods are there"
     }
 
     /// Adds the entries to `status`.

@@ -6,14 +6,14 @@ import Wire
 struct Sweeps {
     /// One look at those connections.
     struct Sweep: Sendable {
-        /// The endpoints that are listed, on a host that is not unreachable.
+        /// The endpoints that are listed, on a node that has not failed.
         private let listed: Set<IPAddress>
         private let isOverdue: Bool
 
         init(slices: EndpointSlices, hosts: [String: HostState], isOverdue: Bool) {
             let endpoints = slices.byService.values.joined().flatMap(\.endpoints)
             listed = Set(
-                endpoints.filter { hosts[$0.nodeName ?? ""]?.reachability != .unreachable }
+                endpoints.filter { hosts[$0.nodeName ?? ""]?.arePodsUnavailable != true }
                     .compactMap { IPAddress($0.address ?? "") })
             self.isOverdue = isOverdue
         }

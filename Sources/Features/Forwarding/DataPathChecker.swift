@@ -16,6 +16,8 @@ struct DataPathChecker {
     enum Directive: Hashable {
         /// The diagnosis has changed.
         case report(Diagnosis?)
+        /// This node has lost the routes to its own pods or to those of all other nodes, or has them again.
+        case reportLostRoutes(Bool)
         /// Tell the user of this new warning.
         case warn(Symptom)
         /// Try a TCP connection, and put its outcome into the next reading.
@@ -44,6 +46,8 @@ struct DataPathChecker {
     private var rules = [Rules(family: .ipv4), Rules(family: .ipv6)]
     private var paths: Paths
     private var diagnosis: Diagnosis?
+    private var hadOwnPodRoute = false
+    private var hasLostRoutes = false
 
     init(nodeName: String, mutation: Mutation? = nil) {
         (self.nodeName, self.mutation, paths) = (nodeName, mutation, Paths(nodeName: nodeName))
@@ -74,6 +78,7 @@ struct DataPathChecker {
             }
         }
         directives += paths.evaluateAndProbe(reading, targets, at: now)
+        if let areLost = updateLostRoutes(reading) { directives.append(.reportLostRoutes(areLost)) }
         seen.formUnion(paths.failing.map(Symptom.unreachable))
 
         // Those that also hit this node's own pods come first.
@@ -93,6 +98,14 @@ struct DataPathChecker {
             }
         }
         return directives + warnings.updateSymptoms(seen: seen, refuted: refuted, at: now).map { .warn($0) }
+    }
+
+    /// Returns the new value of `hasLostRoutes` if it has changed. That only starts probes, so one reading is enough.
+    private mutating func updateLostRoutes(_ reading: Reading) -> Bool? {
+        if reading.hasOwnPodRoute == true { hadOwnPodRoute = true }
+        let areLost = hadOwnPodRoute && reading.hasOwnPodRoute == false || paths.hasLostAllRoutes(reading)
+        defer { hasLostRoutes = areLost }
+        return areLost == hasLostRoutes ? nil : areLost
     }
 
     /// What the clients' packets show in one reading, and what they rule out.

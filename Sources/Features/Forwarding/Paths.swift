@@ -47,6 +47,11 @@ struct Paths {
     /// The paths whose check fails, on either end.
     var failing: [Targets.Path] { checks.filter(\.value.isOverdue).map(\.key) }
 
+    /// Whether no route is left to the pods of other nodes, after there were some.
+    func hasLostAllRoutes(_ reading: Reading) -> Bool {
+        !lost.isEmpty && reading.routes.keys.allSatisfy { $0.node == nodeName }
+    }
+
     /// A lost route is this node's own fault unless others have lost it too, so it also counts if nobody replies.
     var diagnosis: Diagnosis? {
         let own = checks.filter { $1.isConfirmed || ($1.isOverdue && !$1.hasPeerReply && lost.contains($0)) }

@@ -20,6 +20,8 @@ struct Reading {
     var hasRules: [AddressFamily: Bool] = [:]
     /// The routes to `Targets.samples`, except for default routes.
     var routes: [Targets.Path: NextHop] = [:]
+    /// Whether such a route leads to `Targets.ownPod`; nil if that is not known.
+    var hasOwnPodRoute: Bool?
     /// The endpoints for which clients' unanswered packets have lately come in. A packet that was not translated has
     /// the Service's address here.
     var asked: Set<IPAddress> = []

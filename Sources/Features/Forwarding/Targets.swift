@@ -40,6 +40,8 @@ struct Targets: Sendable {
     var pods: [IPAddress: Pod] = [:]
     /// One pod of each path, to look its route up and to try it.
     var samples: [Path: IPAddress] = [:]
+    /// One of this node's own pods, of any Service, to look its route up.
+    var ownPod: IPAddress?
     /// ClusterIPs with a TCP port, to try kube-proxy's rules.
     var clusterIPs: [SocketAddress] = []
     /// A port that firewalls between the nodes allow, to try a path.
@@ -82,6 +84,10 @@ extension Targets {
                 }
             }
         }
+        let own = slices.byService.values.lazy.joined().flatMap(\.endpoints).filter {
+            $0.nodeName == nodeName && $0.isServing
+        }
+        ownPod = own.compactMap { $0.address.flatMap { IPAddress($0) } }.filter { !hostAddresses.contains($0) }.min()
     }
 
     private mutating func add(_ pod: IPAddress, on path: Path, for service: ObjectKey) {

@@ -13,13 +13,24 @@ public final class TCPProbe {
     private var source: IOSource?
     private var timer: Timer?
     private let request: [UInt8]
+    private let awaitsClose: Bool
     private var hasAsked = false
     private var reply: [UInt8] = []
     private var result: Result<String, Errno>?
 
     /// Begins to connect.
-    public init(_ peer: SocketAddress, request: String = "", options: TCPOptions = TCPOptions()) {
-        self.request = Array(request.utf8)
+    public convenience init(_ peer: SocketAddress, request: String = "", options: TCPOptions = TCPOptions()) {
+        self.init(peer, request: Array(request.utf8), awaitsClose: false, options: options)
+    }
+
+    /// Begins to connect, then closes this side and waits for the server to send something or close too. Only its
+    /// program can do that, while its kernel alone completes the handshake.
+    public convenience init(awaitingCloseBy peer: SocketAddress, options: TCPOptions) {
+        self.init(peer, request: [], awaitsClose: true, options: options)
+    }
+
+    private init(_ peer: SocketAddress, request: [UInt8], awaitsClose: Bool, options: TCPOptions) {
+        (self.request, self.awaitsClose) = (request, awaitsClose)
         do throws(Errno) {
             socket = try TCPSocket(connectingTo: peer, with: options)
         } catch {
@@ -34,6 +45,9 @@ public final class TCPProbe {
 
     /// This host's end of the connection; nil if the attempt could not begin.
     public var localAddress: SocketAddress? { try? socket?.localAddress() }
+
+    /// Whether the handshake is complete, and a reply is or was awaited.
+    public var isConnected: Bool { hasAsked }
 
     /// How it stands now, for a caller that does not want to be woken. One that is still under way has failed.
     public var outcome: ConnectOutcome { advance().map(ConnectOutcome.init) ?? .failed }
@@ -73,7 +87,14 @@ public final class TCPProbe {
         var writable = pollfd(fd: socket?.rawValue ?? -1, events: Int16(POLLOUT), revents: 0)
         guard poll(&writable, 1, 0) > 0 else { return }
         try socket?.finishConnecting()
-        if request.isEmpty { result = .success("") } else { hasAsked = try socket?.send(request[...]) != 0 }
+        if awaitsClose {
+            hasAsked = true
+            try socket?.finishSending()
+        } else if request.isEmpty {
+            result = .success("")
+        } else {
+            hasAsked = try socket?.send(request[...]) != 0
+        }
         if hasAsked { try source?.watch(for: .readable) }
     }
 
@@ -81,7 +102,7 @@ public final class TCPProbe {
         var buffer = [UInt8](repeating: 0, count: 1_024)
         guard let count = try socket?.receive(into: &buffer) else { return }
         reply += buffer[..<count]
-        guard count == 0 || reply.count >= Self.replyBytes else { return }
+        guard count == 0 || awaitsClose || reply.count >= Self.replyBytes else { return }
         result = .success(String(decoding: reply.prefix(Self.replyBytes), as: UTF8.self))
     }
 }

@@ -56,7 +56,7 @@ struct Rig: Clocked {
     private var isStarted = false
     private var timer: Instant?
     private(set) var probes: [HostMonitor.Directive] = []
-    private var hosts = HostMonitor()
+    private var hosts = HostMonitor(nodeName: "pi1")
     private var replies: [(at: Instant, deliver: (inout Rig) -> Void)] = []
 
     init(mayHaveBooted: Bool = false, _ change: (inout Rig) -> Void = { _ in }) {
@@ -125,7 +125,8 @@ struct Rig: Clocked {
         }
         var slice = EndpointSlice(metadata: ObjectMeta(key: key("web")), serviceName: "web", endpoints: endpoints)
         slice.ports = [EndpointSlice.Port(name: "", number: 8_080)]
-        for directive in hosts.updateStatesAndCollectProbes(at: now, slices: EndpointSlices([slice])) {
+        for directive in hosts.updateStatesAndCollectProbes(at: now, routing: Routing(slices: EndpointSlices([slice])))
+        {
             probes.append(directive)
             switch directive {
             case .resolve(let address):
@@ -141,7 +142,7 @@ struct Rig: Clocked {
                 after(outcome == .failed ? 500 : 1) {
                     $0.hosts.recordTCPProbeResult(outcome, from: address, at: $0.now)
                 }
-            case .resynchronize: break
+            case .resynchronize, .probePod: break
             }
         }
         var new = surroundings

@@ -20,6 +20,7 @@ private final class Rig {
     /// What the node "c" replies to questions.
     var peerReply: Message.Body?
     private(set) var posted: [Message] = []
+    private(set) var lostRoutes: [Bool] = []
     private(set) var warned: [Symptom] = []
     private(set) var diagnosis: Diagnosis?
     private(set) var directives: [Forwarding.DataPathChecker.Directive] = []
@@ -47,6 +48,7 @@ private final class Rig {
     private func carryOut(_ directive: Forwarding.DataPathChecker.Directive) {
         switch directive {
         case .report(let found): diagnosis = found
+        case .reportLostRoutes(let areLost): lostRoutes.append(areLost)
         case .warn(let symptom): warned.append(symptom)
         case .connect(let address), .trace(let address):
             attempts.append(address.address)
@@ -114,6 +116,19 @@ private final class Rig {
     @Test func rulesAndRoutesThatWereNeverThereAreNotMissing() {
         (rig.reading.hasRules[.ipv4], rig.reading.routes) = (false, [:])
         #expect(rig.read(10) == nil && rig.attempts.isEmpty)
+    }
+
+    @Test func lostPodRoutesAreReportedAtOnceIfTheyWereThere() {
+        let routes = rig.reading.routes
+        for hasOwnRoute in [false, true, false, true] {
+            rig.reading.hasOwnPodRoute = hasOwnRoute
+            rig.read()
+        }
+        for each in [[:], routes] {
+            rig.reading.routes = each
+            rig.read()
+        }
+        #expect(rig.lostRoutes == [true, false, true, false])
     }
 
     @Test func rulesThatTranslateAreNotMissingThoughThePodIsSilent() {

@@ -171,6 +171,7 @@ struct World {
     private mutating func carryOut(_ directive: Forwarding.DataPathChecker.Directive, on node: Int) {
         switch directive {
         case .report(let diagnosis): nodes[node].defect = diagnosis?.defect
+        case .reportLostRoutes: break
         case .connect(let end):
             let isRefused = pods.contains {
                 let isOpen = end.address == gateway($0) ? !nodes[$0].guardsGateway : nodes[$0].habit != .deniesAll

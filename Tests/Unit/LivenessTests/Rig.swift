@@ -23,7 +23,7 @@ struct Rig: Clocked {
     var hasGateway = true
     var waitsForOwners = true { didSet { updateEvidence() } }
     var evidence = NodeEvidence(.alive) { didSet { updateEvidence() } }
-    private(set) var hosts = HostMonitor()
+    private(set) var hosts = HostMonitor(nodeName: "pi1")
     private(set) var directives: [HostMonitor.Directive] = []
     private var reports: [(at: Instant, report: Resolver.Report)] = []
     private let gateway = ScopedAddress(.v4(IPv4Address(rawValue: 0xC0A8_0101)), on: 2)
@@ -87,7 +87,7 @@ struct Rig: Clocked {
     }
 
     private mutating func runProbes() {
-        let new = hosts.updateStatesAndCollectProbes(at: now, slices: EndpointSlices())
+        let new = hosts.updateStatesAndCollectProbes(at: now, routing: Routing())
         directives += new
         for case .connect(let address) in new { hosts.recordTCPProbeResult(tcpOutcome, from: address, at: now) }
         if hosts.hasNewInputOrDueTimer(at: now) { runProbes() }

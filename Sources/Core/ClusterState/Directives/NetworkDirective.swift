@@ -20,6 +20,8 @@ public enum NetworkDirective: Hashable, Sendable {
     case ask(ScopedAddress)
     /// Try a TCP connection; report its end by `Event.connected`.
     case connect(SocketAddress)
+    /// Find out whether the program in a pod accepts a TCP connection; report that by `Event.podProbed`.
+    case probePod(SocketAddress)
     /// Find out whether another host has an address; report the result by `Event.probed`.
     case probe(ScopedAddress)
     /// Report by `Event.probed` every host that claims a pool address on the interfaces with these indices, ascending;

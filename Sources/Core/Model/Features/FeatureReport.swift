@@ -17,6 +17,8 @@ public enum FeatureReport: Hashable, Sendable {
     case listServices
     /// What keeps this node from forwarding traffic to the pods, after each change; nil for nothing.
     case diagnosis(Diagnosis?)
+    /// Whether this node has lost the routes to its own pods, or to those of all other nodes, after each change.
+    case lostPodRoutes(Bool)
     /// Whether this node has just booted and lost its pods, after each change. Meanwhile other nodes come first.
     case justBooted(Bool)
     /// The hosts that the previous daemon has found unreachable, with their addresses.

@@ -11,6 +11,8 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
     case noRules = "rules"
     /// The node cannot reach pods on other nodes. Its own pods are not affected.
     case noRoute = "route"
+    /// None of its own pods accepts connections.
+    case noPods = "pods"
     /// Clients get no replies through it. Only daemons of 0.4 report this.
     case noReplies = "replies"
     /// A newer daemon has named a reason that this one does not know.
@@ -27,6 +29,7 @@ public enum Defect: String, CaseIterable, Hashable, Sendable, CustomStringConver
         case .forwardingOff: "IP forwarding is off"
         case .noRules: "kube-proxy's rules are missing"
         case .noRoute: "it cannot reach pods on other nodes"
+        case .noPods: "its pods accept no connections"
         case .noReplies: "clients get no replies through it"
         case .other: "it cannot forward traffic"
         }

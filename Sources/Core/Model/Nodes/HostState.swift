@@ -25,6 +25,16 @@ package struct HostState: Hashable, Sendable {
     /// Whether its kernel replies.
     package enum Reachability: Sendable { case unknown, reachable, unreachable }
 
+    /// Whether its pods accept connections while its kernel replies.
+    package enum Pods: Sendable {
+        /// Nothing shows that they do not.
+        case noKnownFault
+        /// They hang, or the pod network does not lead to them. They may be back with their connections.
+        case unresponsive
+        /// Their own node has lost them with the pod network, so they will return with other addresses.
+        case gone
+    }
+
     /// How long a host may be unreachable before lbd destroys a connection that depends on it.
     package static let graceTime = Duration.seconds(5)
     /// How long after a link is back each daemon's next heartbeat will have arrived.
@@ -40,6 +50,8 @@ package struct HostState: Hashable, Sendable {
     package var process: UInt64?
     /// False if `unreachable` may be wrong: this node is isolated or has just been stalled, or only TCP gets no reply.
     package var isCertain: Bool
+    /// Whether its pods accept connections.
+    package var pods = Pods.noKnownFault
 
     /// A verdict with these fields.
     package init(_ daemon: Daemon, _ reachability: Reachability, process: UInt64? = nil, isCertain: Bool = true) {
@@ -48,6 +60,9 @@ package struct HostState: Hashable, Sendable {
 
     /// Whether a daemon has run there, and is not alive now.
     package var isDaemonMissing: Bool { daemon != .alive && daemon != .absent }
+
+    /// Whether connections to its pods get no reply.
+    package var arePodsUnavailable: Bool { reachability == .unreachable || pods != .noKnownFault }
 
     /// Whether its daemon counts as running.
     package var isDaemonAlive: Bool { [.alive, .suspected, .stalled, .joining, .blocked].contains(daemon) }

@@ -10,6 +10,7 @@ import Wire
 /// - `shutdown` where its host is shutting down
 /// - `kube-proxy` where the node's kube-proxy is healthy, and `!kube-proxy` where it is not
 /// - `defect:rules` or another `Defect`. The text then also has `!kube-proxy`, which older daemons understand
+/// - `no-pod-routes` where it has lost the routes to its own pods, or to those of all other nodes
 /// - `local` where it cannot deliver in general, but still can to its own pods
 /// - in the gossip alone: `current` or `stale` for its view of the cluster, `pods` where addresses are to follow the
 ///   pods, and `handover` where it can give and take open connections
@@ -41,6 +42,7 @@ package struct NodeAttributes: Hashable, Sendable {
     private static let handoverWord = "handover"
     private static let graceWord = "grace"
     private static let noGatewayWord = "no-gateway"
+    private static let noPodRoutesWord = "no-pod-routes"
     private static let macMark: Character = "*"
     private static let defectMark = "defect:"
     private static let unhealthyMark: Character = "!"
@@ -89,6 +91,8 @@ package struct NodeAttributes: Hashable, Sendable {
     package var macAddresses: [MACAddress] = []
     /// Neither its gateway nor some other node replies, so it may be behind a dead uplink.
     package var lacksGateway = false
+    /// It has lost the routes to its own pods, or to those of all other nodes.
+    package var hasLostPodRoutes = false
     /// Whether it can be a share node for other nodes' addresses; nil while no Service asks for a share.
     package var shareOffer: ShareOffer?
     /// Nothing is known of its network: it counts as able to announce any address.
@@ -144,6 +148,7 @@ package struct NodeAttributes: Hashable, Sendable {
             case Self.handoverWord: supportsHandover = true
             case Self.graceWord: waitsForStalledOwner = true
             case Self.noGatewayWord: lacksGateway = true
+            case Self.noPodRoutesWord: hasLostPodRoutes = true
             case Self.namedWord: hasNamedInterface = true
             case Self.unnumberedWord: hasUnnumberedInterface = true
             case Self.preferredWord: isPreferred = true
@@ -175,6 +180,7 @@ package struct NodeAttributes: Hashable, Sendable {
             (defect != nil, Self.defectMark + (defect?.rawValue ?? "")), (view != nil, view?.rawValue ?? ""),
             (followsPods, Self.podsWord), (supportsHandover, Self.handoverWord), (servesOwnPods, Self.localWord),
             (waitsForStalledOwner, Self.graceWord), (lacksGateway, Self.noGatewayWord),
+            (hasLostPodRoutes, Self.noPodRoutesWord),
         ]
         let networks = prefixes.map { mark + $0.description }
         let chosen = chosenInterfaces.sorted().map { String(Self.interfaceMark) + $0 }

@@ -141,6 +141,7 @@ package final class ForwardingWatch: Feature {
         for directive in directives {
             switch directive {
             case .report(let diagnosis): host.reportToBalancer(.diagnosis(diagnosis))
+            case .reportLostRoutes(let areLost): host.reportToBalancer(.lostPodRoutes(areLost))
             case .connect(let address): attempts[address] = TCPProbe(address)
             case .trace(let address): trace(address)
             case .post(let message, let node): host.sendDatagram(message.bytes, to: node)

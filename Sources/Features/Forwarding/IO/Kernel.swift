@@ -21,12 +21,16 @@ enum Kernel {
     ) throws(Errno) -> Reading {
         var reading = Reading()
         guard !uplinks.isEmpty else { return reading }
-        let hops = try Routes.nextHops(to: Set(targets.samples.values).union(uplinks.keys.compactMap { nowhere[$0] }))
+        let pods = Set(targets.samples.values).union([targets.ownPod].compactMap { $0 })
+        let hops = try Routes.nextHops(to: pods.union(uplinks.keys.compactMap { nowhere[$0] }))
         var own: Reading.Switch?
         var far: Reading.Switch?
         for family in [AddressFamily.ipv4, .ipv6] {
             guard let near = uplinks[family] else { continue }
             let defaultHop = nowhere[family].flatMap { hops[$0] }
+            if let pod = targets.ownPod, pod.family == family {
+                reading.hasOwnPodRoute = hops[pod] != nil && hops[pod] != defaultHop
+            }
             var interfaces = Set(near.compactMap { $0 ?? defaultHop?.interfaceIndex })
             var toOtherNodes: Set<UInt32> = []
             for (path, pod) in targets.samples where path.family == family {

@@ -7,11 +7,19 @@ extension NodeStatus {
             case unreachable = "unreachable"
             /// The host has announced its shutdown.
             case shuttingDown = "shutting-down"
+            /// The host replies, but its pods accept no connections.
+            case unresponsive = "unresponsive"
             /// The host is back, but the pods do not accept connections yet.
             case recovering = "recovering"
 
             /// The cause in a sentence.
-            package var words: String { self == .shuttingDown ? "shutting down" : rawValue }
+            package var words: String {
+                switch self {
+                case .shuttingDown: "shutting down"
+                case .unresponsive: "pods not responding"
+                case .unreachable, .recovering: rawValue
+                }
+            }
         }
 
         /// The known values of `state`.

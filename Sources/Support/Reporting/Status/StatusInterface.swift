@@ -53,7 +53,8 @@ package enum StatusInterface {
           clients: int
         )
 
-        # A Service with endpoints on a failed node. cause: unreachable, shutting-down or recovering. state: bypassed,
+        # A Service with endpoints on a failed node. cause: unreachable, unresponsive, shutting-down or recovering.
+        # state: bypassed,
         # skipped or down. reason: why it is skipped or down, or which of its traffic is not redirected. seconds: how
         # long ago the node failed.
         type Bypass (
