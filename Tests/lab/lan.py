@@ -184,6 +184,15 @@ class Lan(Scope):
         if up:
             self._add_routes(self.nodes[node])
 
+    def renumber(self, node: str, address: str) -> None:
+        """Gives the node's `eth0` another IPv4 address, as its DHCP client would."""
+        host = self.nodes[node]
+        commands = [
+            f"address delete {host.address}/24 dev eth0", f"address add {address}/24 dev eth0",
+            "route replace default via 192.168.2.1",
+        ]
+        host.namespace.run("ip", "-batch", "-", stdin="\n".join(commands) + "\n")
+
     def set_cable(self, node: str, plugged: bool) -> None:
         """Pulls the node's LAN cable at the switch, or puts it back: its `eth0` stays up and loses its carrier."""
         self.switch.ip("link", "set", f"port{self.nodes[node].number}", "up" if plugged else "down")

@@ -83,7 +83,7 @@ extension Layer2Speaker {
             candidates: candidates, isAnnouncing: isAnnouncing, isCurrent: state.cluster.isWatchLive(.service),
             isHeldBack: nodes.isTakeoverBlocked, startupHoldEndedAt: ownership.sync.serviceHold.endedAt,
             connectionSource: facts.connectionSource, isFresh: nodes.freshness.isCurrent,
-            followsPods: nodes.election.followsPods)
+            followsPods: nodes.election.followsPods, arePodsIsolated: nodes.table.addressChanges[nodeName] != nil)
         if decideOwnership(of: address, input, at: now) { return true }
         if state.lifecycle.isOffline {
             conflicts.trackRemoteOwner(

@@ -25,8 +25,8 @@ package struct HostMonitor: Sendable {
         /// The InternalIPs of its Node.
         var addresses: [IPAddress] = []
         var port: UInt16 = 0
-        /// Whether this node has lost the link with its own address, and is still on that network by another.
-        package private(set) var isUnplugged = false
+        /// What has become of the first of them.
+        var address = NodeAddress()
         /// Whether the cluster is small enough to probe each host once for its MAC addresses.
         var isClusterSmall = true
         /// The ranges of the pools, which show the networks of the clients.
@@ -43,8 +43,11 @@ package struct HostMonitor: Sendable {
         /// A node with these `networks` and own `addresses`, in a group that gossips on `port`.
         package init(_ networks: LocalNetworks, addresses: [IPAddress], port: UInt16) {
             (self.networks, self.addresses, self.port) = (networks, addresses, port)
-            let own = addresses.first { networks.scopedToInterfaceInSubnet($0) != nil }
-            isUnplugged = own.map(networks.all.map(\.prefix).hasLostLink) ?? false
+        }
+
+        /// The first of a node's `addresses` that is in one of this node's networks.
+        func firstOnLink(of addresses: [IPAddress]) -> IPAddress? {
+            addresses.first { networks.scopedToInterfaceInSubnet($0) != nil }
         }
     }
 
@@ -70,7 +73,7 @@ package struct HostMonitor: Sendable {
     /// Whether this node reaches the clients' network.
     package var isolation: IsolationDetector
     /// What this node knows about itself.
-    package private(set) var localNode = LocalNode()
+    private var localNode = LocalNode()
     /// Whether neither the gateway nor some other host replies, or did until just now.
     package private(set) var lacksGateway = false
     /// When `updateStatesAndCollectProbes` has something to do.
@@ -93,6 +96,16 @@ package struct HostMonitor: Sendable {
         isolation.isCutOff ? .cutOff : isolation.reachesNobody || lacksGateway ? .doubtful : .connected
     }
 
+    /// Whether this node has lost the link with its address, and is still on that network by another.
+    package var isUnplugged: Bool { localNode.address.isUnplugged }
+
+    /// The nodes that have another address than Kubernetes knows, this one included.
+    package var addressChanges: [String: AddressChange] {
+        var changes = hosts.compactMapValues(\.address.change)
+        changes[nodeName] = localNode.address.change
+        return changes
+    }
+
     /// Whether none of this node's own pods accepts connections.
     package var haveOwnPodsFailed: Bool { ownPods.hasFailed }
 
@@ -112,7 +125,12 @@ package struct HostMonitor: Sendable {
 
     /// Replaces the evidence about all other nodes.
     package mutating func updateEvidence(_ evidence: [String: NodeEvidence], in new: LocalNode, at now: Instant) {
+        var address = localNode.address
+        address.update(
+            new.firstOnLink(of: new.addresses), among: new.networks.all.map(\.prefix),
+            isWireless: new.networks.isWirelessOnly(for: new.pools))
         localNode = new
+        localNode.address = address
         localNode.isClusterSmall = evidence.count < Self.smallLimit
         if hosts.keys.contains(where: { evidence[$0] == nil }) { hosts = hosts.filter { evidence[$0.key] != nil } }
         let firstRound = now.advanced(by: Self.pollPeriod)
@@ -247,19 +265,16 @@ package struct HostMonitor: Sendable {
 
     /// Continues the checks of the pods of the nodes in doubt, this one included.
     private mutating func collectDuePodProbes(_ routing: Routing, at now: Instant) -> [Directive] {
-        func pods(on name: String, besides own: [IPAddress]) -> () -> [SocketAddress] {
-            { routing.podProbeTargets(on: name, excluding: own, mustAccept: true) }
-        }
         let doubt = ownDoubt ?? (ownPods.hasFailed ? ownPods.doubt : nil)
         var probes = ownPods.updateAndCollectProbes(
-            doubt: localNode.checksPods ? doubt : nil, pods: pods(on: nodeName, besides: localNode.addresses), at: now)
+            doubt: localNode.checksPods ? doubt : nil,
+            pods: { [nodeName, own = localNode.addresses] in
+                routing.podProbeTargets(on: nodeName, excluding: own, mustAccept: true)
+            }, at: now)
         var room = localNode.checksPods ? Self.podCheckLimit : 0
         for name in hosts.filter({ $1.podDoubt != nil || $1.pods.doubt != nil }).keys.sorted() {
-            let (doubt, own) = (room > 0 ? hosts[name]?.podDoubt : nil, hosts[name]?.evidence.addresses ?? [])
-            if doubt != nil { room -= 1 }
-            probes +=
-                hosts[name]?.pods.updateAndCollectProbes(doubt: doubt, pods: pods(on: name, besides: own), at: now)
-                ?? []
+            probes += hosts[name]?.collectDuePodProbes(on: name, routing, isAllowed: room > 0, at: now) ?? []
+            if hosts[name]?.pods.doubt != nil { room -= 1 }
         }
         return probes.map(Directive.probePod)
     }

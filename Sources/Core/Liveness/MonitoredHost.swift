@@ -11,6 +11,7 @@ struct MonitoredHost {
     var grace = StalledOwnerGrace()
     var pods = PodCheck()
     private var lease = LeaseVerdict()
+    private(set) var address = NodeAddress()
     private(set) var partition: Partition?
     private(set) var evidence = NodeEvidence()
     /// When a daemon declared dead that replies counts as blocked. Until then it may be back from a brief outage.
@@ -50,11 +51,29 @@ struct MonitoredHost {
     var podDoubt: PodCheck.Doubt? {
         guard probe.reachability == .reachable, report?.defect != .noPods else { return nil }
         if [.suspected, .stalled, .silent].contains(daemon) { return .silentDaemon }
-        return report?.hasLostPodRoutes == true ? .reportedNetworkFault : nil
+        return report?.hasLostPodRoutes == true || report != nil && address.change != nil ? .reportedNetworkFault : nil
+    }
+
+    /// Continues the check of the pods on this host, whose node is `name`. Returns those to probe now.
+    mutating func collectDuePodProbes(on name: String, _ routing: Routing, isAllowed: Bool, at now: Instant)
+        -> [SocketAddress]
+    {
+        // A new address leaves the pod network of the other family intact.
+        let (own, family) = (evidence.addresses, address.change?.new.family)
+        let targets = {
+            routing.podProbeTargets(on: name, excluding: own, mustAccept: true)
+                .filter { family == nil || $0.address.family == family }
+        }
+        return pods.updateAndCollectProbes(doubt: isAllowed ? podDoubt : nil, pods: targets, at: now)
     }
 
     mutating func updateEvidence(_ new: NodeEvidence, in localNode: HostMonitor.LocalNode, at now: Instant) {
         let (old, wasPolling, hadTarget) = (evidence, probe.isPolling, probe.target != nil)
+        var new = new
+        address.update(
+            localNode.firstOnLink(of: new.addresses), among: new.attributes?.prefixes ?? [],
+            isWireless: new.attributes?.isWireless == true)
+        if let change = address.change { new.addresses.insert(change.new, at: 0) }
         evidence = new
         updateProbeTarget(in: localNode, at: now)
         grace.startOrEndGracePeriod(for: new, after: old, in: localNode, at: now)
@@ -105,8 +124,7 @@ struct MonitoredHost {
             let address = isMember || evidence.isProbedByTCP ? evidence.addresses.first : nil
             return probe.setTarget(address.map(HostProbe.Target.routed), isUnplugged: false, now: now)
         }
-        let isUnplugged =
-            localNode.isUnplugged || evidence.attributes?.prefixes.hasLostLink(with: neighbour.address) == true
+        let isUnplugged = localNode.address.isUnplugged || address.isUnplugged
         probe.setTarget(.neighbour(neighbour), isUnplugged: isMember && isUnplugged, now: now)
     }
 
@@ -174,12 +192,5 @@ struct MonitoredHost {
         case .dead: .silent
         case .left: .left
         }
-    }
-}
-
-extension [Prefix] {
-    /// Whether a host with these addresses has lost the link with `address`, and is still on that network by another.
-    func hasLostLink(with address: IPAddress) -> Bool {
-        contains { $0.contains(address) } && !contains { $0.address == address }
     }
 }

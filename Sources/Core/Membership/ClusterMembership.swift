@@ -224,7 +224,8 @@ package struct ClusterMembership: Sendable {
 
     /// What is wrong with this node's name, network or data path, the worst first.
     package func ownNodeProblems(_ state: ObservedState) -> [String] {
-        [duplicateNameProblem(state), hosts.isolation.problem].compactMap { $0 } + gossipProblems
+        let newAddress = table.addressChanges[ownName].map { "this node's \($0.problem)" }
+        return [duplicateNameProblem(state), hosts.isolation.problem, newAddress].compactMap { $0 } + gossipProblems
             + [state.routingProblem ?? dataPathProblem].compactMap { $0 }
     }
 
@@ -237,11 +238,12 @@ package struct ClusterMembership: Sendable {
             let isAlive = member.node == ownName ? member.isAlive : table.hosts[member.node]?.isDaemonAlive == true
             let latest = isAlive ? table.live[member.node] ?? member.attributes : nil
             let stall = table.stalledOwners[member.node] == nil ? nil : Self.stallProblem
+            let newAddress = table.addressChanges[member.node].map { "its \($0.problem)" }
             return Overview.Member(
                 name: member.node, isAlive: isAlive,
                 addresses: member.attributes.prefixes.sorted().map(\.description),
                 kubeProxy: latest?.kubeProxy?.rawValue,
-                problem: stall ?? ineligibleReason(for: cluster.nodes[member.node])?.description
+                problem: stall ?? newAddress ?? ineligibleReason(for: cluster.nodes[member.node])?.description
                     ?? latest?.defect?.description)
         }
     }

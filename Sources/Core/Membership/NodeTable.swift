@@ -43,6 +43,8 @@ package struct NodeTable: Hashable, Sendable {
     package private(set) var connectivity = Connectivity.connected
     /// Whether this node has lost the link with its address, and is still on that network by another.
     package private(set) var isUnplugged = false
+    /// The nodes that have another address than Kubernetes knows, this one included.
+    package private(set) var addressChanges: [String: AddressChange] = [:]
     /// Whether there is a Lease whose daemon the gossip does not know yet: the daemon is starting, or has died.
     package private(set) var hasUnjoinedDaemons = false
     /// The nodes whose daemons run, although their datagrams do not arrive.
@@ -60,7 +62,8 @@ package struct NodeTable: Hashable, Sendable {
     /// The table of the node `nodeName`. `own` are its attributes if it is alive itself. `previous` is the last table.
     init(_ monitor: HostMonitor, nodeName: String, own: NodeAttributes?, takesPart: Bool, after previous: NodeTable) {
         (hosts, stalledOwners) = (monitor.states, monitor.stalledOwners)
-        (connectivity, isUnplugged) = (monitor.connectivity, monitor.localNode.isUnplugged)
+        (connectivity, isUnplugged) = (monitor.connectivity, monitor.isUnplugged)
+        addressChanges = monitor.addressChanges
         if takesPart { (live[nodeName], recordPeers) = (own, [nodeName]) }
         for (name, host) in hosts {
             guard let evidence = monitor.evidence(about: name) else { continue }

@@ -99,7 +99,8 @@ struct Rig: Clocked {
     mutating func setDaemon(_ status: NodeEvidence.Status, isShuttingDown: Bool = false, isUnplugged: Bool = false) {
         var evidence = NodeEvidence(status)
         (evidence.process, evidence.hasMissedHeartbeats) = (daemons["pi2"]?.process, status == .dead)
-        evidence.attributes = NodeAttributes(isUnplugged ? "192.168.1.112/24" : "192.168.1.12/24")
+        evidence.attributes = NodeAttributes(
+            isUnplugged ? "192.168.1.112/24,wireless" : "192.168.1.12/24,192.168.1.112/24")
         evidence.attributes?.isShuttingDown = isShuttingDown
         daemons["pi2"] = evidence
     }

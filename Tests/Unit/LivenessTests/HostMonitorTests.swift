@@ -60,6 +60,17 @@ import Wire
         #expect(rig.state == HostState(.blocked, .reachable, process: 1))
     }
 
+    @Test(arguments: [true, false]) func aNewAddressIsToldFromASecondLink(wasThereBefore: Bool) {
+        var rig = Rig()
+        if wasThereBefore { rig.evidence.attributes = NodeAttributes("192.168.1.12/24,192.168.1.77/24") }
+        rig.evidence.attributes = NodeAttributes("192.168.1.77/24")
+        rig.pass(.seconds(1))
+        #expect(rig.hosts.addressChanges["pi2"]?.new.description == (wasThereBefore ? nil : "192.168.1.77"))
+        rig.loseHeartbeats()
+        let asked = rig.directives.compactMap { if case .resolve(let each) = $0 { "\(each.address)" } else { nil } }
+        #expect(asked.contains("192.168.1.77") == !wasThereBefore)
+    }
+
     @Test func aReplyFromAnotherInterfaceKeepsNoAddresses() {
         var rig = Rig()
         rig.links = [Rig.radio]

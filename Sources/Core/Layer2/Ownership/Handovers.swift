@@ -82,15 +82,19 @@ struct Handovers {
         }
     }
 
-    /// Requests the connections of `address` once this node has been its better owner for `podStableTime`. Returns when
-    /// to call this again.
-    mutating func enqueueOptionalFetchOnceStable(for address: IPAddress, from source: String, at now: Instant)
+    /// Requests the connections of `address` once this node has been its better owner for `podStableTime`, or at once if
+    /// that `isUrgent`. Returns when to call this again.
+    mutating func enqueueOptionalFetchOnceStable(
+        for address: IPAddress, from source: String, isUrgent: Bool, at now: Instant
+    )
         -> Instant
     {
+        var isDue = isUrgent
         if case .settling(let until) = states[address] {
             guard until <= now else { return until }
-            enqueueOptionalFetch(for: address, from: source)
+            isDue = true
         }
+        if isDue { enqueueOptionalFetch(for: address, from: source) }
         let until = now.advanced(by: Self.podStableTime)
         states[address] = .settling(until: until)
         return until

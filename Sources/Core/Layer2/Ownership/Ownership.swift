@@ -51,6 +51,8 @@ struct Ownership {
         var isFresh = true
         /// Whether the order changes with the pods.
         var followsPods = false
+        /// Whether other nodes probably cannot reach this node's pods, so that an address should follow them at once.
+        var arePodsIsolated = false
     }
 
     var sync: OwnerRecordSync
@@ -257,8 +259,9 @@ struct Ownership {
             if case .reachable(let source) = input.connectionSource,
                 candidates.shouldFollowPod(to: nodeName, address: address, from: owner)
             {
-                scheduleReevaluation(
-                    of: address, at: handovers.enqueueOptionalFetchOnceStable(for: address, from: source, at: now))
+                let due = handovers.enqueueOptionalFetchOnceStable(
+                    for: address, from: source, isUrgent: input.arePodsIsolated, at: now)
+                scheduleReevaluation(of: address, at: due)
                 return false
             }
         }
