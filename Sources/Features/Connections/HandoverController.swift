@@ -75,7 +75,7 @@ struct HandoverController {
     /// Handles an event and returns what to do about it, in order.
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
-        let wasDonating = responder.isDonating
+        let recipients = responder.recipients
         // A link that flaps in the middle of a handover also loses the messages that renew the rules.
         if takeovers.isInDoubt, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime) {
             releaseAt = now.advanced(by: Self.holdTime)
@@ -118,7 +118,7 @@ struct HandoverController {
         directives += changes
         receiver.act(at: now, &directives)
         responder.act(at: now)
-        if responder.isDonating != wasDonating { directives.append(.report(.donating(!wasDonating))) }
+        if responder.recipients != recipients { directives.append(.report(.donatingTo(responder.recipients))) }
         if let due = releaseAt, due <= now {
             releaseAt = nil
             directives.insert(.release, at: 0)

@@ -23,8 +23,8 @@ struct Responder {
 
     init(nodeName: String) { self.nodeName = nodeName }
 
-    /// Whether another node may ask for a further list.
-    var isDonating: Bool { callers.values.contains { $0.pages != nil } }
+    /// The nodes that may ask for a further list.
+    var recipients: Set<String> { Set(callers.filter { $0.value.pages != nil }.keys) }
 
     var nextDeadline: Instant? { callers.values.lazy.map(\.endsAt).min() }
 

@@ -150,10 +150,10 @@ private struct Group {
         group.connections.append(connection(4_000))
         group.pass(.milliseconds(100))
         group.connections.append(connection(5_000))
-        #expect(group.reports(of: "old") == [.donating(true)])
+        #expect(group.reports(of: "old") == [.donatingTo(["new"])])
         group.pass(.milliseconds(200))
         #expect(group.installed.map(\.client.port) == [1_000, 2_000, 3_000, 4_000, 5_000])
-        #expect(group.isFetched && group.reports(of: "old") == [.donating(true), .donating(false)])
+        #expect(group.isFetched && group.reports(of: "old") == [.donatingTo(["new"]), .donatingTo([])])
         #expect(group.journal == ["took over 5 open connections to 192.168.2.130 from \"old\""])
         #expect(!group.directives(of: "new").contains(.release))
         group.pass(.seconds(1))
@@ -175,7 +175,7 @@ private struct Group {
         group.fetch()
         group.pass(.seconds(5))
         #expect(group.isFetched && group.installed == group.connections && group.redirected(on: "third").count == 100)
-        #expect(group.reports(of: "old").last == .donating(false))
+        #expect(group.reports(of: "old").last == .donatingTo([]))
     }
 
     @Test func aSilentNodeOfAPodHoldsUpOnlyItsOwnConnections() {
@@ -206,7 +206,7 @@ private struct Group {
         group.pass(.seconds(5))
         #expect(group.holding.count == 3 && !group.done.contains { $0.directive == .release })
         #expect(group.directives(of: "old").count { if case .list = $0 { true } else { false } } == 1)
-        #expect(group.reports(of: "old") == [.donating(true)])
+        #expect(group.reports(of: "old") == [.donatingTo(["new"])])
         group.finishListing()
         #expect(group.isFetched && group.installed == Self.everywhere)
         group.pass(.seconds(1))
@@ -231,7 +231,7 @@ private struct Group {
         group.fetch()
         group.pass(.seconds(11))
         #expect(group.reports(of: "new").isEmpty && group.holding.isEmpty)
-        #expect(group.reports(of: "old").last == .donating(false))
+        #expect(group.reports(of: "old").last == .donatingTo([]))
     }
 
     @Test func anOptionalMoveWaitsUntilAllConnectionsCanGoAlong() {
@@ -267,7 +267,7 @@ private struct Group {
         group.fetch(isOptional: true)
         group.pass(.seconds(10))
         #expect(group.reports(of: "new").isEmpty && group.installed.isEmpty)
-        #expect(group.reports(of: "old").last == .donating(false))
+        #expect(group.reports(of: "old").last == .donatingTo([]))
     }
 
     @Test func anOpenConnectionOfAClientBehindAnotherInterfaceCutsTheList() {

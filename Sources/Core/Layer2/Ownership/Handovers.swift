@@ -34,8 +34,8 @@ struct Handovers {
 
     /// Whether this node can give and take connections.
     var isSupported = false
-    /// Whether another node is still fetching connections from this one.
-    var isSendingConnections = false
+    /// The nodes that are still fetching connections from this one.
+    var recipients: Set<String> = []
     private var states: [IPAddress: State] = [:]
     private var pendingRequests: [FetchRequest] = []
 

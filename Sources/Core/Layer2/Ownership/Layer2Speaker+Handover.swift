@@ -6,7 +6,7 @@ import Wire
 /// How an address moves without breaking connections: see `Handovers`.
 extension Layer2Speaker {
     /// Whether another node is still fetching connections from this one.
-    package var isSendingConnections: Bool { ownership.handovers.isSendingConnections }
+    package var isSendingConnections: Bool { !ownership.handovers.recipients.isEmpty }
 
     /// Whether another node is about to take an address that this one still announces, and will report it.
     package func canPeerTakeOverAnyAddress(
@@ -69,7 +69,8 @@ extension Layer2Speaker {
         case .held(let addresses):
             for address in addresses { ownership.handovers.markResetProtectionReady(for: address, at: turn.now) }
             turn.markAddressesToReconcile(addresses)
-        case .donating(let isSending): ownership.handovers.isSendingConnections = isSending
+        case .donatingTo(let nodes): ownership.handovers.recipients = nodes
+        case .donating(let isSending): ownership.handovers.recipients = isSending ? [OwnerRecord.noOwner] : []
         }
         return false
     }

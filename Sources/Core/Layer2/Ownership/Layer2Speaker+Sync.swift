@@ -58,11 +58,11 @@ extension Layer2Speaker {
         among entries: OwnerRecords.Entries, _ state: ObservedState, _ nodes: ClusterMembership,
         _ allocation: AddressController
     ) -> OwnerRecords.Entries {
-        guard !ownership.isResyncing, !ownership.handovers.isSendingConnections, !state.lifecycle.isLeaving else {
-            return []
-        }
+        guard !ownership.isResyncing, !state.lifecycle.isLeaving else { return [] }
         return entries.filter { address, record in
             nodes.shouldRejectOwnershipClaims(of: record.owner) && ownership.wouldLose(address, to: record)
+                // The connections that the claimant has fetched depend on it.
+                && !ownership.handovers.recipients.contains(record.owner)
                 && isAnnouncing(address)
                 && candidates(for: address, state, nodes, allocation)?.contains(nodeName) == true
         }

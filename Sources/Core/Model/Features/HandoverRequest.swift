@@ -36,6 +36,8 @@ public enum HandoverReport: Hashable, Sendable {
     case fetched([IPAddress], from: String)
     /// The unknown connections of these addresses are safe from resets now, until their unreachable owner returns.
     case held([IPAddress])
-    /// Whether another node is still fetching connections from this one.
+    /// The nodes that are still fetching connections from this one.
+    case donatingTo(Set<String>)
+    /// Whether there is such a node. Released; the daemon reports `donatingTo` instead.
     case donating(Bool)
 }
