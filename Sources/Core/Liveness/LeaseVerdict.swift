@@ -7,7 +7,7 @@ struct LeaseVerdict {
     private static let renewalDelay = Duration.seconds(3)
     /// How long the gossip may take to find a daemon after that has renewed its Lease.
     private static let gossipJoinTimeout = Duration.seconds(3)
-    /// How long a daemon may take to get the gossip's port after a speaker of MetalLB has closed it.
+    /// How long a daemon before 0.7 may take to get the gossip's port after a speaker of MetalLB has closed it.
     private static let portRetryInterval = Duration.seconds(3)
     /// How long the host of a daemon that the gossip has never reached may be unreachable. Such nodes cannot hand
     /// addresses over, so a link that renegotiates should move nothing.

@@ -30,11 +30,14 @@ from lab.waiting import eventually
 
 _ADDRESSES = [f"192.168.2.{number}" for number in (128, 129, 130, 131, 132, 140)]
 """One for each order that three nodes can have."""
-_STEP_SECONDS = 20
-"""From the start of lbd to the end of the speakers. A new daemon without gossip takes no address for up to 15 s."""
+_MIGRATIONS = {
+    "node by node": (True, 1), "all nodes at once, after 20 s": (False, 20), "the same after 10 s": (False, 10),
+}
+"""With the seconds from the start of lbd to the end of the speakers. A new daemon without gossip takes no address for
+up to 15 s."""
 
 
-def longest_gap(program: Path, is_node_by_node: bool) -> float:
+def longest_gap(program: Path, is_node_by_node: bool, step_seconds: float) -> float:
     """One migration. Returns the longest time for which an address had no reply, in seconds."""
     with ExitStack() as ends:
         folder = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="lbd-bench-")))
@@ -60,7 +63,7 @@ def longest_gap(program: Path, is_node_by_node: bool) -> float:
         for names in [[name] for name in NODES] if is_node_by_node else [list(NODES)]:
             for name in names:
                 site.nodes[name].start()
-            time.sleep(1 if is_node_by_node else _STEP_SECONDS)
+            time.sleep(step_seconds)
             speakers.end(*names)
             for node in (site.nodes[name] for name in names):
                 eventually(f"{node.name} is in the group", lambda: list(node.group().values()) == ["alive"] * 2)
@@ -80,9 +83,9 @@ def main() -> int:
     programs = {"lbd": lbd_binary(), released_name(): released_program()}
     lines = [[f"longest gap in {trials} trials", *programs]]
     try:
-        for title, is_node_by_node in (("node by node", True), ("all nodes at once", False)):
+        for title, migration in _MIGRATIONS.items():
             say(title)
-            rounds = [[longest_gap(each, is_node_by_node) for each in programs.values()] for _ in range(trials)]
+            rounds = [[longest_gap(each, *migration) for each in programs.values()] for _ in range(trials)]
             lines.append([title, *(f"{max(gaps):.2f} s" for gaps in zip(*rounds))])
     except KeyboardInterrupt:
         say("interrupted")

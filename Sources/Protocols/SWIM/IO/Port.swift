@@ -4,7 +4,7 @@ internal import System
 internal import Wire
 
 /// The port that members send to: UDP and TCP with the same number. While another program has it, opening is tried
-/// again every `TransportLimit.pause`.
+/// again every `TransportLimit.busyPortPause`.
 final class Port {
     /// The two sockets of an open port, and what waits for them.
     private final class Sockets {
@@ -33,6 +33,7 @@ final class Port {
     private let onError: (Errno?) -> Void
     private var sockets: Sockets?
     private var timer: Timer?
+    private var isBusy = false
     private var incoming = [UInt8](repeating: 0, count: TransportLimit.datagramBytes)
 
     /// The port at `address`, not opened yet. `onDatagram` and `onConnection` get what comes. `onError` gets the
@@ -64,10 +65,12 @@ final class Port {
                 try loop.watch(opened.listener.rawValue, for: .readable) { [unowned self] _ in accept() },
             ]
             sockets = opened
+            isBusy = false
             onError(nil)
         } catch {
-            onError(error)
-            timer?.arm(at: loop.now.advanced(by: TransportLimit.pause))
+            if !isBusy || error.code != EADDRINUSE { onError(error) }
+            isBusy = error.code == EADDRINUSE
+            timer?.arm(at: loop.now.advanced(by: isBusy ? TransportLimit.busyPortPause : TransportLimit.pause))
         }
     }
 
