@@ -34,7 +34,10 @@ from . import speakers
 _INTERVAL_SECONDS = 0.02
 _BEFORE_SECONDS = 0.5
 _TRIAL_SECONDS = 4
-_STILL_FAILING_SECONDS = _TRIAL_SECONDS - 0.5
+_HANG_SECONDS = 12
+"""The length of a trial in which the node hangs."""
+_END_SECONDS = 0.5
+"""Requests that fail so close to a trial's end count as still failing."""
 _SHUTDOWN_SECONDS = 0.5
 """At a reboot, between the end of the pods and the end of the link."""
 _OTHERS_TRIALS = 2
@@ -58,12 +61,20 @@ class Fault:
     ends_node: bool = True
     """Whether the node and its pod go away. If not, the bypass plays no part."""
     is_label: bool = False
+    is_hang: bool = False
+    """Whether its pod and its daemon stop running, while its kernel replies."""
+
+    @property
+    def seconds(self) -> float:
+        """How long a trial lasts."""
+        return _HANG_SECONDS if self.is_hang else _TRIAL_SECONDS
 
 
 FAULTS = (
     Fault("power cut: a worker", is_owner=False),
     Fault("power cut: the owner", is_owner=True),
     Fault("power cut: the control plane", is_owner=True, has_server=True),
+    Fault("hung: a worker", is_owner=False, is_hang=True),
     Fault("reboot: a worker", is_owner=False, is_planned=True),
     Fault("reboot: the owner", is_owner=True, is_planned=True),
     Fault("planned stop: the owner", is_owner=True, ends_node=False),
@@ -169,7 +180,7 @@ class Site(Scope):
         marks = [each.process.mark() for each in self._nodes]
         doomed = bed.lan.nodes[node.name].pods["web"].address if fault.ends_node else ""
         with self._open_connections(doomed) as survivors:
-            start, results = self._under_requests(lambda: self._inflict(fault, node))
+            start, results = self._under_requests(lambda: self._inflict(fault, node), fault.seconds)
         samples = [
             Sample(
                 fault.name, path, self._program, len(found),
@@ -183,9 +194,13 @@ class Site(Scope):
             f"{one.path} {len(one.lost)} lost, {len(one.late)} late, last {one.last:.2f} s, {one.survivors} survive"
             for one in samples
         ))
-        if any(one.program == "lbd" and one.last > _STILL_FAILING_SECONDS for one in samples):
+        if any(one.program == "lbd" and one.last > fault.seconds - _END_SECONDS for one in samples):
             for each, mark in zip(self._nodes, marks):
                 say("\n".join([f"log of {each.name}:", *each.process.lines(mark)]))
+        if fault.is_hang:
+            for process in (node.process, self._pods[node.name]):
+                process.signal(signal.SIGCONT)
+            return samples
         if fault.has_server:
             bed.lan.control.run("nft", "delete table ip unplugged")
         if fault.ends_node:
@@ -206,6 +221,10 @@ class Site(Scope):
         start = time.monotonic()
         if not fault.ends_node:
             (node.exclude if fault.is_label else node.stop)()
+            return start
+        if fault.is_hang:
+            for process in (node.process, self._pods[node.name]):
+                process.signal(signal.SIGSTOP)
             return start
         if fault.is_planned:
             node.process.signal(self._shutdown_signal)
@@ -250,10 +269,10 @@ class Site(Scope):
         return connection
 
     def _under_requests(
-        self, inflict: Callable[[], float]
+        self, inflict: Callable[[], float], seconds: float
     ) -> tuple[float, dict[str, list[Outcome]]]:
         """The instant of the fault, and the requests by path. They begin on time however many others hang."""
-        count = round((_BEFORE_SECONDS + _TRIAL_SECONDS) / _INTERVAL_SECONDS)
+        count = round((_BEFORE_SECONDS + seconds) / _INTERVAL_SECONDS)
         # The pool's threads inherit the client's namespace.
         with self._bed.lan.client.namespace.entered(), ThreadPoolExecutor(len(_PORTS) * count + 1) as pool:
             sent = []
@@ -338,11 +357,11 @@ def measure(trials: int) -> list[Sample]:
 def table(samples: list[Sample]) -> str:
     """A line for each fault, program and path, in Markdown. Counts of requests are means per trial."""
 
-    def last(chosen: list[Sample], share: float) -> str:
+    def last(fault: Fault, chosen: list[Sample], share: float) -> str:
         if percentile([len(one.lost + one.late) for one in chosen], share) == 0:
             return "none"
         seconds = percentile([one.last for one in chosen], share)
-        return "still failing" if seconds > _STILL_FAILING_SECONDS else f"{seconds:.2f} s"
+        return "still failing" if seconds > fault.seconds - _END_SECONDS else f"{seconds:.2f} s"
 
     lines = [["what happens", "program", "path", "trials", "lost", "late", "slowest", "last began: median", "worst"]]
     lines[0].append("connections that survive")
@@ -357,7 +376,7 @@ def table(samples: list[Sample]) -> str:
                 counts = sum(len(one.lost) for one in chosen), sum(len(one.late) for one in chosen)
                 cells = [f"{count / len(chosen):.1f}" for count in counts]
                 cells.append(f"{max(one.slowest for one in chosen):.1f} s")
-                cells += [last(chosen, 0.5), last(chosen, 1)]
+                cells += [last(fault, chosen, 0.5), last(fault, chosen, 1)]
                 cells.append(f"{sum(one.survivors for one in chosen)} of {len(chosen) * OPEN_COUNT}")
                 lines.append([name, program, path, str(len(chosen)), *cells])
                 name = ""
