@@ -2,13 +2,15 @@ import KubeWatch
 import Reporting
 import Wire
 
-/// Tracks the replacements of evicted pods until they have started. If one cannot get its image while the old node is
+/// Tracks the replacements of evicted pods until they have started. If one cannot start while the old node is
 /// back, it is evicted too: it has never run, and the scheduler may now choose the node that has the image.
 struct Recovery {
     typealias Directive = LostNodeDetector.Directive
 
     /// The most evictions of one pod's replacements.
     static let evictionLimit = 10
+    /// How long a replacement may be in ContainerCreating.
+    static let creationLimit = Duration.seconds(120)
     /// The time between two lists of the Pending pods, while an eviction may follow and otherwise. Ten short periods
     /// outlast the usual termination of the old pod, which weighs against its node.
     private static let (shortPeriod, longPeriod) = (Duration.seconds(5), Duration.seconds(15))
@@ -21,6 +23,8 @@ struct Recovery {
     private var listedAt: Instant?
     /// By record, since when every list has lacked a pod for it.
     private var quietSince: [String: Instant] = [:]
+    /// By UID, since when every list has shown a pod in ContainerCreating.
+    private var creatingSince: [String: Instant] = [:]
     /// The evictions that wait for the Lease to show their records.
     private var planned: [(record: Replacements.Record, candidate: Candidate)] = []
 
@@ -38,7 +42,7 @@ struct Recovery {
     /// Sends the next request, if one is due.
     mutating func act(_ situation: Situation, at now: Instant) -> [Directive] {
         guard let due = nextDeadline(in: situation) else {
-            if !isCalling { (quietSince, planned) = ([:], []) }
+            if !isCalling { (quietSince, creatingSince, planned) = ([:], [:], []) }
             return []
         }
         if due <= now {
@@ -64,7 +68,7 @@ struct Recovery {
         case (.evict(let candidate, _), .done):
             count += 1
             let text =
-                "pod \(candidate.name) was evicted from node \"\(candidate.node)\", which cannot get its image, "
+                "pod \(candidate.name) was evicted from node \"\(candidate.node)\", where it could not start, "
                 + "because the node of the pod that it replaces is back"
             return [
                 .log(text, .podEvicted), .tell(.warning(about: candidate.service, reason: "PodEvicted", message: text)),
@@ -79,6 +83,8 @@ struct Recovery {
     /// Brings the records up to date with the Pending `pods`, and plans the evictions.
     private mutating func review(_ pods: [AppPod], _ situation: Situation, at now: Instant) -> [Directive] {
         listedAt = now
+        let creating = pods.filter { $0.imageBeingCreated != nil }.map(\.metadata.uid)
+        creatingSince = Dictionary(creating.map { ($0, creatingSince[$0] ?? now) }) { $1 }
         var (new, quiet, directives): (_, [String: Instant], [Directive]) = (situation.replacements, [:], [])
         new.records = new.records.compactMap { record in
             var record = record
@@ -91,8 +97,9 @@ struct Recovery {
                 return since.duration(to: now) < Self.recordRetention ? record : nil
             }
             let free = own.filter { pod in !planned.contains { $0.candidate.pod.metadata.uid == pod.metadata.uid } }
-            if let pod = free.first(where: { $0.missingImage != nil }) {
-                directives += handleMissingImage(pod, &record, situation)
+            let stuck = free.first { creatingSince[$0.metadata.uid]?.duration(to: now) ?? .zero >= Self.creationLimit }
+            if let pod = free.first(where: { $0.missingImage != nil }) ?? stuck {
+                directives += handleFailedStart(of: pod, &record, situation)
             }
             return record
         }
@@ -101,26 +108,33 @@ struct Recovery {
         return [.tell(.store(new.text, inLease: Replacements.leaseName))] + directives
     }
 
-    /// Records that `pod` lacks its image, and plans its eviction or gives up.
-    private mutating func handleMissingImage(_ pod: AppPod, _ record: inout Replacements.Record, _ situation: Situation)
+    /// Records that `pod` cannot start, and plans its eviction or gives up.
+    private mutating func handleFailedStart(of pod: AppPod, _ record: inout Replacements.Record, _ situation: Situation)
         -> [Directive]
     {
-        guard let service = ObjectKey(record.service), let image = pod.missingImage else { return [] }
+        guard let service = ObjectKey(record.service), let image = pod.missingImage ?? pod.imageBeingCreated else {
+            return []
+        }
         let candidate = Candidate(node: pod.spec.nodeName ?? "", pod: pod, service: service, isReplacement: true)
-        record.failure = .init(pod: candidate.name, node: candidate.node, image: shortened(image, limit: 200))
-        if record.evictions < Self.evictionLimit {
-            guard Self.mayGoBack(pod, to: record.node, situation) else { return [] }
+        let wasStuck = record.failure?.isStuck == true
+        record.failure = .init(
+            pod: candidate.name, node: candidate.node, image: shortened(image, limit: 200),
+            isStuck: pod.missingImage == nil ? true : nil)
+        if record.evictions >= record.evictionLimit {
+            guard !record.isGivenUp else { return [] }
+            record.isGivenUp = true
+        } else if Self.mayGoBack(pod, to: record.node, situation) {
             record.evictions = max(record.evictions, 0) + 1
             planned.append((record, candidate))
-        } else if !record.isGivenUp {
-            record.isGivenUp = true
-            let text = record.status?.sentence ?? ""
-            return [
-                .log(text, .replacementFailed),
-                .tell(.warning(about: service, reason: "ReplacementFailed", message: text)),
-            ]
+            return []
+        } else if wasStuck || pod.missingImage != nil {
+            // `kubectl get pods` shows a failed pull, but nothing shows that a pod is stuck.
+            return []
         }
-        return []
+        let text = record.status?.sentence ?? ""
+        return [
+            .log(text, .replacementFailed), .tell(.warning(about: service, reason: "ReplacementFailed", message: text)),
+        ]
     }
 
     /// Whether the scheduler may choose `node` for `pod`, and no node that is unreachable. Kubernetes taints a node

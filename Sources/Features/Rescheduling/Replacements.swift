@@ -15,7 +15,7 @@ struct Replacements: Equatable {
         var owner: String
         /// How many evictions of a replacement were begun.
         var evictions = 0
-        /// The replacement that was last seen without its image; nil while none is Pending.
+        /// The replacement that was last seen unable to start; nil while none is Pending.
         var failure: Failure?
         /// Whether a replacement has failed after the last eviction that is allowed.
         var isGivenUp = false
@@ -30,8 +30,12 @@ struct Replacements: Equatable {
         var pod: String
         var node: String
         var image: String
+        /// True if no pull has failed, but the pod has been in ContainerCreating for too long. 0.6 does not write it.
+        var isStuck: Bool?
 
-        private enum CodingKeys: String, CodingKey { case pod = "pod", node = "node", image = "image" }
+        private enum CodingKeys: String, CodingKey {
+            case pod = "pod", node = "node", image = "image", isStuck = "isStuck"
+        }
     }
 
     static let leaseName = "lbd-replacements"
@@ -62,19 +66,33 @@ struct Replacements: Equatable {
 }
 
 extension Replacements.Record {
-    /// The entry for the status; nil unless a replacement lacks its image.
+    /// The most evictions of its replacements. One that is only stuck may be in a slow pull, which should get to its end.
+    var evictionLimit: Int { failure?.isStuck == true ? 1 : Recovery.evictionLimit }
+
+    /// The entry for the status; nil unless a replacement cannot start.
     var status: NodeStatus.Rescheduling? {
-        guard let failure else { return nil }
-        let cure = failure.node == node ? "" : ", or cordon the other nodes and delete the pod"
+        guard let failure, let pod = ObjectKey(failure.pod) else { return nil }
+        let (problem, remedy) =
+            failure.isStuck == true
+            ? (
+                "has been creating it for over \(Recovery.creationLimit.components.seconds / 60) minutes, and may lack "
+                    + "the pause image", "See `kubectl -n \(pod.namespace) describe pod \(pod.name)`"
+            ) : ("cannot get the image \(failure.image)", "Make the image available there")
+        // The scheduler gives free CPU and memory much more weight than an image, so it may never choose the old node.
+        let cure =
+            failure.node == node
+            ? ""
+            : ", or cordon the other nodes and delete the pod, since the scheduler prefers them: `kubectl cordon "
+                + "\(failure.node) && kubectl -n \(pod.namespace) delete pod \(pod.name)`, and uncordon them once it runs"
         let progress =
             isGivenUp
-            ? "lbd has given up after \(evictions) attempts. Make the image available there\(cure)"
+            ? "lbd has given up after \(Words.count(evictions, "attempt")). \(remedy)\(cure)"
             : evictions == 0
                 ? "lbd evicts it when node \"\(node)\" is back"
-                : "lbd evicts it to try another node (attempt \(evictions) of \(Recovery.evictionLimit))"
+                : "lbd evicts it to try another node (attempt \(evictions) of \(max(evictions, evictionLimit)))"
         var entry = NodeStatus.Rescheduling(
             node: node, state: isGivenUp ? .stuck : .failing, pod: failure.pod,
-            reason: "node \"\(failure.node)\" cannot get the image \(failure.image); \(progress)")
+            reason: "node \"\(failure.node)\" \(problem); \(progress)")
         entry.services = [service]
         return entry
     }

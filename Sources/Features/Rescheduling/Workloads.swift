@@ -56,6 +56,16 @@ struct AppPod: Decodable, Sendable {
         ((status?.initContainerStatuses ?? []) + (status?.containerStatuses ?? []))
             .first { Self.imageFailures.contains($0.state?.waiting?.reason) }?.image
     }
+
+    /// The first image of a pod for which its node has started nothing, and reports no error. That may be a slow pull,
+    /// or a sandbox that cannot be made, as without the pause image: the kubelet tells that only in an Event.
+    var imageBeingCreated: String? {
+        let all = (status?.initContainerStatuses ?? []) + (status?.containerStatuses ?? [])
+        let isCreating = all.allSatisfy {
+            ["ContainerCreating", "PodInitializing"].contains($0.state?.waiting?.reason)
+        }
+        return isCreating ? all.first?.image : nil
+    }
 }
 
 /// The part of an apps/v1 ReplicaSet or Deployment that decides whether its pods may be evicted.

@@ -77,8 +77,24 @@ extension Rig {
         #expect(rig.evictionCount == 2)
     }
 
-    @Test(arguments: [("a", ", or cordon the other nodes and delete the pod"), ("b", "")])
-    func afterTenEvictionsItSaysWhatToDo(node: String, cure: String) {
+    /// Its node cannot pull the pause image, which the pod's status does not show.
+    @Test func aReplacementThatIsStuckIsReportedAndEvictedOnce() {
+        var rig = Rig(pending: replacement("ContainerCreating"))
+        rig.pass(seconds: 90)
+        #expect(!rig.status.contains("does not start"))
+        rig.pass(seconds: 90)
+        #expect(rig.status.contains("may lack the pause image") && rig.reasons == ["PodEvicted", "ReplacementFailed"])
+        rig.bringBack(forSeconds: 300)
+        #expect(rig.evictionCount == 2 && rig.reasons.suffix(2) == ["PodEvicted", "ReplacementFailed"])
+        #expect(rig.status.contains("given up after 1 attempt. See `kubectl -n home describe pod new`, or cordon"))
+    }
+
+    @Test(arguments: ["a", "b"]) func afterTenEvictionsItSaysWhatToDo(node: String) {
+        let cure =
+            node == "b"
+            ? ""
+            : ", or cordon the other nodes and delete the pod, since the scheduler prefers them: `kubectl cordon a && "
+                + "kubectl -n home delete pod new`, and uncordon them once it runs"
         var rig = Rig(pending: replacement("ErrImagePull", on: node))
         rig.bringBack(forSeconds: 300)
         let sentence =
