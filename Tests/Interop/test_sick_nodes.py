@@ -67,25 +67,35 @@ def test_a_hung_node_is_bypassed_until_it_wakes(home: Home, with_lbd: bool) -> N
     home.wait_for_pods(home.pods)
 
 
-@pytest.mark.parametrize("obstacle", ["policy", "firewall", "slow-app"])
+@pytest.mark.parametrize("obstacle", ["policy", "firewall", "slow-app", "rollout"])
 def test_a_healthy_node_in_doubt_is_not_bypassed(home: Home, obstacle: str) -> None:
     """First its own daemon probes the pods, because kube-proxy is down, and then the others, because it is stalled."""
     cluster, marks = home.cluster, home.cluster.marks()
+
+    def wait() -> None:
+        if obstacle == "rollout":
+            cluster.stop_pods(SICK)
+            time.sleep(2)
+            for pod in (home.pods[0], home.single):
+                cluster.recreate(pod)
+                cluster.set_ready(pod, True)
+        time.sleep(LONGER_THAN_A_CHECK_SECONDS)
+
     with contextlib.ExitStack() as undo:
         if obstacle == "policy":
             cluster.set_policy(Policy(), [home.pods[0], home.single])
             undo.callback(cluster.set_policy, None, [home.pods[0], home.single])
         elif obstacle == "firewall":
             undo.enter_context(without_forwarding(home.single.host))
-        else:
+        elif obstacle == "slow-app":
             home.pods[0].process.signal(signal.SIGSTOP)
             undo.callback(home.pods[0].process.signal, signal.SIGCONT)
         cluster.data_path.kill(SICK)
         undo.callback(cluster.data_path.start, SICK)
-        time.sleep(LONGER_THAN_A_CHECK_SECONDS)
+        wait()
         cluster.nodes[SICK].freeze()
         undo.callback(cluster.nodes[SICK].thaw)
-        time.sleep(LONGER_THAN_A_CHECK_SECONDS)
+        wait()
     lines = [line for name, node in cluster.nodes.items() for line in node.process.lines(marks[name])]
     assert not [line for line in lines if "bypassing" in line or "accept no connection" in line]
 

@@ -11,8 +11,9 @@ enum SickNode: CaseIterable {
     case lostPodNetwork
     /// The pods and kube-proxy hang, as with a dead SD card. The daemon runs on, or hangs too.
     case hung, hungWithItsDaemon
-    /// kube-proxy restarts and the daemon stalls. A NetworkPolicy drops all probes, or one app is overloaded.
-    case policy, slowApp
+    /// kube-proxy restarts and the daemon stalls. A NetworkPolicy drops all probes, one app is overloaded, or all pods
+    /// are replaced again and again.
+    case policy, slowApp, rollouts
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
@@ -24,17 +25,26 @@ enum SickNode: CaseIterable {
             return "no pod"
         }
         Log.line("\(self) on pi\(node + 1)", at: world.now)
-        let harm = self == .policy || self == .slowApp ? harmOfDoubt(on: node, &world) : harmOfFault(on: node, &world)
+        let harm =
+            [.policy, .slowApp, .rollouts].contains(self)
+            ? harmOfDoubt(on: node, &world) : harmOfFault(on: node, &world)
         return harm ?? world.checker.violation
     }
 
     private func harmOfDoubt(on node: Int, _ world: inout World) -> String? {
         let pods = world.replicas.filter { $0.node == node }
-        if self == .slowApp { pods[0].isHung = true } else { for pod in pods { pod.dropsProbes = true } }
+        pods[0].isHung = self == .slowApp
+        for pod in pods { pod.dropsProbes = self == .policy }
         world.putKubeProxyHealth(false, at: node)
-        world.pass(.seconds(20))
-        world.freeze(node, for: .seconds(20))
-        world.pass(.seconds(25))
+        for number in 0..<8 {
+            if number == 4 { world.freeze(node, for: .seconds(20)) }
+            // The pods of the first node stand for the API server, which lists the new ones.
+            for pod in pods where self == .rollouts && node != world.controlPlane {
+                pod.renumber()
+                pod.listensFrom = world.now.advanced(by: world.duration(within: .seconds(5)))
+            }
+            world.pass(.seconds(6))
+        }
         guard world.requests.podProbeCount > 0 else { return "nothing was probed" }
         return world.requests.bypassCount > 0 ? "a healthy node is bypassed" : nil
     }
