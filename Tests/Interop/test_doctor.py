@@ -320,6 +320,8 @@ def test_a_firewall_before_the_gossip(pair: tuple[LbdNode, LbdNode]) -> None:
     for node in pair:
         node.host.namespace.run("nft", "-f", "-", stdin=rules.format("meta l4proto { tcp, udp } th"))
     eventually("the end of the gossip", lambda: here.group().get("blackberry") != "alive", 30)
+    # Until the next renewal, this looks like a dead node behind proxy ARP.
+    eventually("it counts as alive", lambda: all(member["alive"] for member in here.status()["members"]))
     (what,) = of(findings(here, status=1), "gossip", "error")
     assert "blackberry" in what and "renews its Lease" in what
 

@@ -32,6 +32,8 @@ enum HostFault: CaseIterable {
     case powerCutBehindProxyARP
     /// The owner's daemon is frozen on a host that has never replied to a TCP probe.
     case stallWithoutTCP
+    /// All nodes get a firewall that drops the gossip and the probes of its port. The pods still reply.
+    case newFirewall
 
     /// Runs the fault. Returns the harm that it did.
     func harm(seed: UInt64, _ mutations: Mutations = .nothing) -> String? {
@@ -104,6 +106,9 @@ enum HostFault: CaseIterable {
             guard others.allSatisfy({ !world.machines[$0].table.routes.isEmpty }) else { return "it is not bypassed" }
             world.pass(.seconds(20))
             return world.requests.resetCount > 0 ? "connections are reset" : nil
+        case .newFirewall:
+            world.closeGossipPort()
+            return world.requests.bypassCount > 0 ? "a healthy node is bypassed" : nil
         case .powerCutInAStall:
             world.freeze(owner, for: .seconds(60))
             world.pass(world.duration(within: .seconds(5)))
@@ -168,7 +173,7 @@ enum HostFault: CaseIterable {
 }
 
 extension World {
-    /// Drops the gossip from the start, and waits until the daemons go by the Leases.
+    /// Drops the gossip, and waits until the daemons go by the Leases.
     fileprivate mutating func closeGossipPort() {
         for from in daemons.indices {
             for to in daemons.indices { losses.lose([.datagrams, .streams], from: from, to: to) }

@@ -162,7 +162,10 @@ struct HostProbe {
             let answers = Set(list)
             links.recordReplies(from: answers, isAllWell: !isPolling)
             proxyGuard.recordNeighborRound(hasReply: !answers.isEmpty, isDaemonAlive: isDaemonAlive)
-            let isInconclusive = links.mayHaveLostLink(repliesFrom: answers) || proxyGuard.requiresTCPReply
+            // A reply by another link comes from the host itself.
+            let mayHaveLostLink = links.mayHaveLostLink(repliesFrom: answers)
+            if mayHaveLostLink, !answers.isEmpty { proxyGuard.stopRequiringTCPReply() }
+            let isInconclusive = mayHaveLostLink || proxyGuard.requiresTCPReply
             if isPolling, answers.isEmpty ? isDaemonAlive && links.isUnplugged : isInconclusive {
                 step = .toConnect
             } else {

@@ -43,6 +43,14 @@ import Wire
         #expect(rig.state == HostState(.silent, .reachable, process: 1))
     }
 
+    @Test func aReplyByASecondLinkIsNotTakenForAnAccessPoints() {
+        var rig = Rig(tcpOutcome: .accepted)
+        (rig.links, rig.tcpOutcome) = ([Rig.radio], .failed)
+        rig.loseHeartbeats()
+        rig.pass(.seconds(2))
+        #expect(rig.state == HostState(.silent, .unreachable, process: 1))
+    }
+
     @Test func theBacklogOfAStalledDaemonIsNotFilled() {
         var rig = Rig(tcpOutcome: .accepted)
         rig.loseHeartbeats()
