@@ -140,7 +140,7 @@ struct MonitoredHost {
         lease.update(evidence, probe, partition, hasReadyPeers: hasReadyPeers, isConnected: isConnected, at: now)
         daemon = daemonState(at: now)
         let isKnownToRun = daemon == .blocked || daemon == .joining
-        // Whoever removes lbd may close its port too.
+        // After lbd is uninstalled, a firewall may block the gossip port although the host is up.
         if isKnownToRun || daemon == .left { probe.proxyGuard.stopRequiringTCPReply() }
         guard probe.reachability == .unreachable || isKnownToRun else { return }
         grace.endGracePeriod()

@@ -3,12 +3,12 @@ import Wire
 
 /// Finds out whether the pods of a node still accept connections, although its kernel replies. It runs only in doubt.
 ///
-/// One pod that accepts clears the node, so a slow app does not look like a sick node. A NetworkPolicy or a firewall can
-/// make all probes from another node fail, so those count only as far as the `Doubt` allows.
+/// One pod that accepts clears the node, so a slow app does not look like a sick node. A NetworkPolicy or a firewall
+/// can make all probes from another node fail, so those count only as far as the `Doubt` allows.
 package struct PodCheck: Sendable {
     /// Why the pods are probed.
     package enum Doubt: Sendable {
-        /// This node's kube-proxy is unhealthy or slow. No policy keeps a node from its own pods, so all failures count.
+        /// This node's kube-proxy is unhealthy or slow. No policy blocks a node's own pods, so all failures count.
         case ownKubeProxy
         /// This node has lost routes of the pod network. The same holds.
         case ownRoutes

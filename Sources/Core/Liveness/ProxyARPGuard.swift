@@ -1,6 +1,6 @@
 import Wire
 
-/// Keeps an access point from passing for a host. With proxy ARP, it goes on replying for a station that has lost power.
+/// Tells a host from an access point with proxy ARP, which goes on replying for a station that has lost power.
 ///
 /// So a host whose daemon is silent has to reply by TCP too, if it did while all was well. A firewall may prevent that,
 /// and then ARP or NDP decides alone.

@@ -79,8 +79,8 @@ package struct ClusterMembership: Sendable {
     {
         let (before, leased) = (table, daemonLeases.alive[ownName])
         if state.lifecycle.isCurrent, leased != nil { lacksLease = false }
-        // This node is alive by its Lease, which all nodes see at the same time. The others get its attributes sooner by
-        // gossip, and its Lease may not have been written while it is cut off.
+        // This node is alive by its Lease, which all nodes see at the same time. The others get its attributes sooner
+        // by gossip, and its Lease may not have been written while it is cut off.
         let published = memberTable.hasReadyPeers || mustNotAnnounce ? memberTable.publishedMetadata?.attributes : nil
         table = NodeTable(
             hosts, nodeName: ownName, own: lacksLease ? own : leased.map { published ?? $0 },

@@ -36,7 +36,8 @@ package struct DataPathHealth: Hashable, Sendable {
     var hasLostPodRoutes = false
     private var wasHealthy = false
 
-    /// Why this node should probe its own pods. Before kube-proxy's start, the bypass deals with those from before a boot.
+    /// Why this node should probe its own pods. kube-proxy counts only once it has been healthy: after a boot, the
+    /// bypass already covers the old pods.
     var podDoubt: PodCheck.Doubt? {
         hasLostPodRoutes ? .ownRoutes : wasHealthy && (isLate || isHealthy == false) ? .ownKubeProxy : nil
     }

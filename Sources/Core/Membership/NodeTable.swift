@@ -3,8 +3,8 @@ import Wire
 
 /// What is known of each node's life. The elections, the features and the status read this, and nothing behind it.
 ///
-/// Each row follows from the verdict of `Liveness.HostMonitor`, which has the gossip, the heartbeats, the Leases and the
-/// probes as its inputs.
+/// Each row follows from the verdict of `Liveness.HostMonitor`, which has the gossip, the heartbeats, the Leases and
+/// the probes as its inputs.
 package struct NodeTable: Hashable, Sendable {
     /// What follows from the verdict about another node.
     package struct Peer: Hashable, Sendable {

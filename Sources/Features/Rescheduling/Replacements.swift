@@ -66,7 +66,7 @@ struct Replacements: Equatable {
 }
 
 extension Replacements.Record {
-    /// The most evictions of its replacements. One that is only stuck may be in a slow pull, which should get to its end.
+    /// How often its replacements may be evicted. One that is only stuck may be in a slow pull, which should finish.
     var evictionLimit: Int { failure?.isStuck == true ? 1 : Recovery.evictionLimit }
 
     /// The entry for the status; nil unless a replacement cannot start.

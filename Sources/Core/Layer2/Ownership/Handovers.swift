@@ -82,8 +82,8 @@ struct Handovers {
         }
     }
 
-    /// Requests the connections of `address` once this node has been its better owner for `podStableTime`, or at once if
-    /// that `isUrgent`. Returns when to call this again.
+    /// Requests the connections of `address` once this node has been its better owner for `podStableTime`, or at once
+    /// if that `isUrgent`. Returns when to call this again.
     mutating func enqueueOptionalFetchOnceStable(
         for address: IPAddress, from source: String, isUrgent: Bool, at now: Instant
     )

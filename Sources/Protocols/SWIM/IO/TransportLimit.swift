@@ -16,7 +16,7 @@ enum TransportLimit {
     static let chunkBytes = 16_384
     /// How long a connection may last.
     static let streamTime = Duration.seconds(10)
-    /// How often a port is tried that another program has. A speaker of MetalLB stops announcing when it closes the port,
+    /// How often to retry a port that another program uses. A MetalLB speaker stops announcing when it closes the port,
     /// and this node takes over only once it has met the others.
     static let busyPortPause = Duration.milliseconds(100)
     /// How long to wait before the next try after any other error, as when no descriptor is left for a connection.
