@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import resource
 import signal
 import time
 from collections.abc import Iterator
@@ -67,7 +68,7 @@ def test_a_hung_node_is_bypassed_until_it_wakes(home: Home, with_lbd: bool) -> N
     home.wait_for_pods(home.pods)
 
 
-@pytest.mark.parametrize("obstacle", ["policy", "firewall", "slow-app", "rollout"])
+@pytest.mark.parametrize("obstacle", ["policy", "firewall", "slow-app", "rollout", "no-descriptors"])
 def test_a_healthy_node_in_doubt_is_not_bypassed(home: Home, obstacle: str) -> None:
     """First its own daemon probes the pods, because kube-proxy is down, and then the others, because it is stalled."""
     cluster, marks = home.cluster, home.cluster.marks()
@@ -90,6 +91,11 @@ def test_a_healthy_node_in_doubt_is_not_bypassed(home: Home, obstacle: str) -> N
         elif obstacle == "slow-app":
             home.pods[0].process.signal(signal.SIGSTOP)
             undo.callback(home.pods[0].process.signal, signal.SIGCONT)
+        elif obstacle == "no-descriptors":
+            pid, limit = cluster.nodes[SICK].process.pid, resource.RLIMIT_NOFILE
+            soft, hard = resource.prlimit(pid, limit)
+            resource.prlimit(pid, limit, (0, hard))
+            undo.callback(resource.prlimit, pid, limit, (soft, hard))
         cluster.data_path.kill(SICK)
         undo.callback(cluster.data_path.start, SICK)
         wait()

@@ -8,7 +8,12 @@ public final class TCPProbe {
     private static let replyBytes = 12
     /// After the sockets, so that a reply that has arrived is read before its deadline is judged.
     private static let timerPriority: Int64 = 10
+    /// This host lacks descriptors or memory, which says nothing about the peer.
+    private static let shortages: Set<Int32> = [EMFILE, ENFILE, ENOMEM, ENOBUFS, ENOSPC]
+    private static let retryInterval = Duration.seconds(1)
 
+    private let peer: SocketAddress
+    private let options: TCPOptions
     private var socket: TCPSocket?
     private var source: IOSource?
     private var timer: Timer?
@@ -30,7 +35,12 @@ public final class TCPProbe {
     }
 
     private init(_ peer: SocketAddress, request: [UInt8], awaitsClose: Bool, options: TCPOptions) {
-        (self.request, self.awaitsClose) = (request, awaitsClose)
+        (self.peer, self.options, self.request, self.awaitsClose) = (peer, options, request, awaitsClose)
+        connect()
+    }
+
+    private func connect() {
+        (source, hasAsked, reply, result) = (nil, false, [], nil)
         do throws(Errno) {
             socket = try TCPSocket(connectingTo: peer, with: options)
         } catch {
@@ -53,14 +63,22 @@ public final class TCPProbe {
     public var outcome: ConnectOutcome { advance().map(ConnectOutcome.init) ?? .failed }
 
     /// Calls `finish` once, with the reply; that is empty without a request. After `timeout` the error is ETIMEDOUT. If
-    /// the result is known already, as it often is on loopback, the call comes before this returns.
+    /// the result is known already, as it often is on loopback, the call comes before this returns. While this host
+    /// lacks the descriptors or the memory for the attempt, it is repeated and `finish` is not called.
     public func wait(on loop: Loop, timeout: Duration? = nil, finish: @escaping (Result<String, Errno>) -> Void) {
         let end = { [unowned self] (result: Result<String, Errno>) in
             source?.end()
             timer?.disarm()
+            if case .failure(let error) = result, Self.shortages.contains(error.code) {
+                timer = try? loop.timer { [unowned self] in
+                    connect()
+                    wait(on: loop, timeout: timeout, finish: finish)
+                }
+                if let timer { return timer.arm(at: loop.now.advanced(by: Self.retryInterval)) }
+            }
             finish(result)
         }
-        if let result = advance() { return finish(result) }
+        if let result = advance() { return end(result) }
         do throws(Errno) {
             source = try loop.watch(socket?.rawValue ?? -1, for: hasAsked ? .readable : .writable) { [unowned self] _ in
                 if let result = advance() { end(result) }
