@@ -227,7 +227,7 @@ check-arm64: root packages-check $(PACKAGED) $(DEB_ARM64) ## emulated arm64 mach
 	cd Tests/Appliance && LBD_BINARY=$(CURDIR)/$(PACKAGED) LBD_PACKAGE=$(CURDIR)/$(DEB_ARM64) \
 	  $(PYTEST) --timeout=3600 arm64
 
-check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage, returns or lone_pod; needs micromamba)
+check-kubeadm: root packages-check $(DEB) ## docs/install.md on a cluster by kubeadm, with real kubelets and pods, and each node's plug pulled (ONLY=short_outage, returns, hung or lone_pod; needs micromamba)
 	@scripts/install-packages containerd=containerd runc=runc docker-registry=docker-registry containernetworking-plugins
 	cd Tests/Appliance && LBD_PACKAGE=$(CURDIR)/$(DEB) $(PYTEST) $(NAMED) --timeout=3600 kubeadm
 

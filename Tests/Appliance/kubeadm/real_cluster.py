@@ -13,7 +13,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from pathlib import Path
 
 import yaml
@@ -24,6 +24,7 @@ from lab.objects import Json
 from lab.process import Process
 from lab.scope import Scope
 from lab.waiting import HANG_SECONDS, eventually
+from rig import hang
 from rig.machine import Machine, base_root
 
 GREETING = "hello from"
@@ -153,6 +154,19 @@ class RealCluster(Scope):
         finally:
             self._run(node, f"mv {path}.kept {path}")
             machine.shell(f"mv {path}.kept {path}")
+
+    @contextmanager
+    def without_pause_image(self, node: str) -> Iterator[None]:
+        """Inside, the node can make no sandbox for a new Pod."""
+        self.ctr(node, "images remove lab.invalid/pause:1")
+        try:
+            yield
+        finally:
+            self.ctr(node, f"images import {self._folder}/images/pause")
+
+    def hung(self, name: str) -> AbstractContextManager[None]:
+        """Inside, the node's kubelet, containerd, kube-proxy and Pods do not run. Its machine does."""
+        return hang.stopped(int(self._leaders[name]))
 
     def power_off(self, name: str) -> None:
         """Kills all that runs on an isolated node. Its network namespace outlasts that, so it is emptied here."""

@@ -23,7 +23,7 @@ from lab.lan import NODES, Host, Lan
 from lab.load import Client, Load
 from lab.node import REPOSITORY
 from lab.outages import GRACE_SECONDS, Outage, matrix
-from lab.traffic import Flow
+from lab.traffic import Flow, ask
 from lab.waiting import HANG_SECONDS, eventually
 from lone_app import HOME_NODE, REGISTRY_NAME, REGISTRY_PORT, LoneApp
 from real_cluster import GREETING, WEB_IMAGE, RealCluster
@@ -36,6 +36,8 @@ _EXCLUSION = "node.kubernetes.io/exclude-from-external-load-balancers"
 _OFF_SECONDS = 10
 """Longer than lbd waits before it resets connections, and too short for Kubernetes to notice."""
 _AFTER_RETURN_SECONDS = 60
+_HUNG_SECONDS = 30
+"""Too short for Kubernetes to notice."""
 
 
 def _command(start: str) -> str:
@@ -235,6 +237,38 @@ def test_a_node_that_returns_loses_no_request(
     assert not (problems := load.losses(since) + unused), "\n".join(problems)
 
 
+@pytest.mark.parametrize("with_lbd", [False, True], ids=["lbd runs", "lbd hangs"])
+def test_a_hung_node_is_bypassed_and_its_only_pod_keeps_its_clients(
+    home: Home, services: dict[int, EchoService], with_lbd: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """A worker has the only Pod of one Service, and one of another's three."""
+    name, one, three = NODES[1], services[1], services[len(NODES)]
+    for service in (one, three):
+        service.settle()
+    lone, replicated = (Client(f"{len(each.pods)} Pods", each.flows[0], frozenset(each.pods)) for each in (one, three))
+    with one.flows[0].connect() as connection, Load([lone, replicated]) as load:
+        with ExitStack() as ends:
+            ends.enter_context(home.cluster.hung(name))
+            if with_lbd:
+                ends.enter_context(home.cluster.machines[name].hung())
+            hung = time.monotonic()
+            time.sleep(_HUNG_SECONDS)
+            assert _ready_address(home.cluster, f"echo-{name}"), "Kubernetes has noticed"
+        woken = time.monotonic()
+        unused = load.unused([lone, replicated], seconds=15)
+        time.sleep(15)
+        assert ask(connection).pod == f"echo-{name}"
+
+    def last_loss(client: Client, since: float) -> float:
+        return max([since] + [each.begin for each in load.requests if each.client == client and each.problem]) - since
+
+    with capsys.disabled():
+        print(f"\nreplicas: the last lost request began {last_loss(replicated, hung):.1f} s after the fault; ", end="")
+        print(f"one Pod: {last_loss(lone, woken):.1f} s after its end ", end="")
+    problems = load.losses(hung + 20, clients=[replicated]) + load.losses(woken + 1, clients=[lone]) + unused
+    assert not problems, "\n".join(problems)
+
+
 @pytest.mark.parametrize("is_leader", [False, True], ids=["a follower", "the leader"])
 def test_a_lone_pod_is_replaced_on_request(home: Home, is_leader: bool, capsys: pytest.CaptureFixture[str]) -> None:
     """Both Pods prefer the node that fails, so only the taint keeps the scheduler from choosing it again."""
@@ -386,6 +420,24 @@ def test_a_lone_pod_that_cannot_be_pulled_goes_back(
     with capsys.disabled():
         print(f"\nthe last request failed {last:.1f} s after the node's return ", end="")
     assert app.pods() == replacements if is_up else list(app.pods().values()) == [HOME_NODE]
+
+
+def test_a_lone_pod_without_a_sandbox_goes_back(
+    home: Home, rescheduling: ExitStack, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The other node cannot pull the pause image, which the Pod's status does not show."""
+    lan, cluster = home.lan, home.cluster
+    app = LoneApp(rescheduling, lan, cluster, "sandbox", "lab.invalid/sandbox:1")
+    rescheduling.enter_context(cluster.without_pause_image(NODES[2]))
+    cut = time.monotonic()
+    with lone_app.away(lan, cluster, reboots=False):
+        time.sleep(25)
+        assert list(app.pods().values()) == [NODES[2]]
+        assert "ContainerCreating" in cluster.admin("kubectl get pods --selector=app=sandbox")
+    eventually("the Pod is back", lambda: list(app.pods().values()) == [HOME_NODE] and app.answers(), 180, 1)
+    with capsys.disabled():
+        print(f"\nthe app answered {time.monotonic() - cut:.0f} s after the cut ", end="")
+    assert "where it could not start" in cluster.admin("kubectl describe service sandbox")
 
 
 def test_a_lone_pod_that_never_goes_back_is_reported(home: Home, rescheduling: ExitStack) -> None:

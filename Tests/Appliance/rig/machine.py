@@ -21,6 +21,8 @@ from lab.cache import cached
 from lab.lan import Host
 from lab.scope import Scope
 
+from . import hang
+
 _numbers = itertools.count(1)
 _alive: set["Machine"] = set()
 _BOOT_SECONDS = 60
@@ -134,6 +136,10 @@ class Machine:
         except subprocess.TimeoutExpired:
             raise AssertionError(f"{self.name} does not go off\n{self.console()}") from None
         self._is_off()
+
+    def hung(self) -> contextlib.AbstractContextManager[None]:
+        """Inside, nothing on it runs, so systemd's watchdog restarts nothing."""
+        return hang.stopped(self._leader)
 
     def _is_off(self) -> None:
         self._leader = 0
