@@ -43,7 +43,7 @@ struct Sample {
     static let rescheduling = Sample(first: 230_000, few: 10, many: 50)
 
     // One fault in a healthy cluster.
-    static let lostNodes = Sample(first: 231_000, few: 6, many: 25)
+    static let lostNodes = Sample(first: 231_000, few: 6, many: 25, onceFailed: [231_019])
     static let powerCuts = Sample(first: 130_000, few: 8, many: 25)
     static let reboots = Sample(first: 140_000, few: 8, many: 25, onceFailed: [140_037])
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25, onceFailed: [150_008])

@@ -158,6 +158,11 @@ struct HostProbe {
             let isDoubtful = links.mayHaveLostLink(repliesFrom: [sender])
             (reply, replyDeadline) = ((now, isDoubtful), nil)
             if !isDoubtful, !proxyGuard.suspectsProxy { markReachable() }
+        case .ended(_, answers: [])
+        where step == .resolving && roundStartedAt.duration(to: now) < Self.confirmationTime:
+            // The resolver has joined this round to an older request. The gateway, which is asked in the same round,
+            // has had no time to reply, and would count as lost.
+            (step, dueAt, isRequested) = (.idle, now, !isPolling)
         case .ended(_, answers: let list) where step == .resolving:
             let answers = Set(list)
             links.recordReplies(from: answers, isAllWell: !isPolling)
