@@ -49,7 +49,7 @@ struct Sample {
     static let restartsInABypass = Sample(first: 150_000, few: 8, many: 25, onceFailed: [150_008])
     static let briefCableFaults = Sample(first: 160_000, few: 8, many: 25)
     static let shortOutages = Sample(
-        first: 190_000, few: 10, many: 50, onceFailed: [190_012, 190_031, 190_040, 190_043, 190_114, 190_158])
+        first: 190_000, few: 10, many: 50, onceFailed: [190_012, 190_017, 190_031, 190_040, 190_043, 190_114, 190_158])
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
     static let hostFaults = Sample(
         first: 192_000, few: 10, many: 50,

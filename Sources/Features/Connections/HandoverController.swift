@@ -76,8 +76,10 @@ struct HandoverController {
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
         let recipients = responder.recipients
-        // A link that flaps in the middle of a handover also loses the messages that renew the rules.
-        if takeovers.isInDoubt, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime) {
+        // A link that flaps in the middle of a handover also loses the messages that renew the rules. An owner that
+        // has only just returned is slow to notice that, so it also keeps them until the new one says `end`.
+        if takeovers.isInDoubt || !recipients.isEmpty, releaseAt != nil, now < heldAt.advanced(by: HostState.graceTime)
+        {
             releaseAt = now.advanced(by: Self.holdTime)
         }
         switch event {
