@@ -92,9 +92,12 @@ enum HostFault: CaseIterable {
             world.cutPower(owner, for: .seconds(60))
             return world.lateness(ofFailover: address, from: owner, within: .seconds(3)...(.seconds(5)))
         case .outageBehindAClosedPort:
+            let earlier = world.connections
             world.unplug([owner], for: .seconds(2) + world.duration(within: .milliseconds(2_800)), hasCarrier: true)
             world.pass(.seconds(15))
-            let harmed = world.connections.first { $0.resetAt != nil || world.fate(of: $0) != .answered }
+            // No handover passes the firewall, so a connection opened through the replacement cannot go back.
+            let kept = earlier + world.connections.filter { $0.gateway == owner }
+            let harmed = kept.first { $0.resetAt != nil || world.fate(of: $0) != .answered }
             return harmed.map { "\($0) is broken" } ?? (world.owner(of: address) == owner ? nil : "it has not returned")
         case .powerCutBehindProxyARP:
             world.hasProxyARP = true
