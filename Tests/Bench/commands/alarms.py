@@ -1,8 +1,8 @@
 """Looks for false alarms: a busy machine, a lossy network and disks that stall, and nothing that fails.
 
 Everything is in network namespaces of this machine. Started by `sudo make soak-alarms`, and by `make check-release`;
-MINUTES is 30 unless told otherwise. Exit status 1: an address of lbd changed its owner, or a connection broke; else 0.
-keepalived, with adverts each 0.1 s beside it, is not judged.
+MINUTES is 30 unless told otherwise. Exit status 1: an address of lbd changed its owner, a node was bypassed, or a
+connection broke; else 0. keepalived, with adverts each 0.1 s beside it, is not judged.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def main() -> int:
     for one in seen:
         for line in [*one.changes[:20], *one.alarms[:20], *(one.bypasses or [])[:20], *(one.broken or [])]:
             print(f"{one.name}: {line}", file=sys.stderr)
-    return 1 if seen[0].changes or seen[0].broken else 0
+    return 1 if seen[0].changes or seen[0].bypasses or seen[0].broken else 0
 
 
 def _summary(seen: list[alarms.Alarms], minutes: float, stalls: int) -> str:
