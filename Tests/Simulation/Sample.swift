@@ -53,7 +53,7 @@ struct Sample {
     static let lastingOutages = Sample(first: 191_000, few: 12, many: 50)
     static let hostFaults = Sample(
         first: 192_000, few: 10, many: 50,
-        onceFailed: [192_007, 192_009, 192_023, 192_031, 192_033, 192_037, 192_045, 192_047, 192_053])
+        onceFailed: [192_007, 192_009, 192_023, 192_031, 192_032, 192_033, 192_037, 192_045, 192_047, 192_053])
     static let sickNodes = Sample(first: 193_000, few: 10, many: 50)
     static let lostShareNodes = Sample(first: 81_000, few: 5, many: 25)
     static let oneWayLosses = Sample(

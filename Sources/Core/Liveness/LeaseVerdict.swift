@@ -22,6 +22,9 @@ struct LeaseVerdict {
     private var overruledAt: Instant?
     /// When the outage began that has. Only a later renewal revives the daemon, since the host may have rebooted.
     private var failedAt: Instant?
+    /// A host that is back before then cannot have rebooted, so its daemon is revived at once. Otherwise two nodes
+    /// would announce until the next renewal, and by then the replacement may have reset the owner's connections.
+    private var earliestRebootAt = Instant.zero
 
     var nextDeadline: Instant? { [blockedAt, overruledAt].compactMap { $0 }.min() }
 
@@ -64,7 +67,8 @@ struct LeaseVerdict {
             let isRenewed = evidence.leaseRenewedAt.map { failure.advanced(by: Self.renewalDelay) <= $0 } == true
             return evidence.isKnownByLeaseAlone && (!isRenewed || isOffTheLAN)
         }
-        if failedAt.map(counts) == false { failedAt = nil }
+        let isBackWithoutReboot = probe.reachability == .reachable && now < earliestRebootAt
+        if isBackWithoutReboot || failedAt.map(counts) == false { failedAt = nil }
         // Behind a router, the firewall that drops the gossip drops the probe too.
         guard failedAt == nil, isUnreachable, isConnected, !probe.isStale, case .neighbour = probe.target,
             counts(probe.failedAt)
@@ -74,6 +78,7 @@ struct LeaseVerdict {
         }
         let due = overruledAt ?? now.advanced(by: Self.outageLimit)
         (failedAt, overruledAt) = due <= now ? (probe.failedAt, nil) : (nil, due)
+        earliestRebootAt = due.advanced(by: HostState.graceTime)
     }
 
     /// Whether the Lease was renewed after all evidence against the daemon. A process that has left never returns.

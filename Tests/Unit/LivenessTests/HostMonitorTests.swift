@@ -139,7 +139,8 @@ import Wire
         #expect(rig.state?.daemon == verdict)
     }
 
-    @Test(arguments: [true, false]) func aLeaseAloneOutlastsItsHostOnlyIfThisNodeMayBeAtFault(hasGateway: Bool) {
+    @Test(arguments: [true, false], [true, false])
+    func aLeaseAloneOutlastsItsHostOnlyIfThisNodeMayBeAtFault(hasGateway: Bool, mayHaveRebooted: Bool) {
         var rig = Rig()
         (rig.evidence.status, rig.evidence.attributes, rig.evidence.process) = (.unknown, nil, nil)
         rig.renewLease()
@@ -149,9 +150,10 @@ import Wire
         #expect(rig.state == HostState(.blocked, .unreachable))
         rig.pass(.seconds(2))
         #expect(rig.state?.daemon == (hasGateway ? .silent : .blocked))
+        if mayHaveRebooted { rig.pass(HostState.graceTime) }
         (rig.links, rig.hasGateway) = ([Rig.cable], true)
         rig.pass(.seconds(2))
-        #expect(rig.state == HostState(hasGateway ? .silent : .blocked, .reachable), "it may have rebooted")
+        #expect(rig.state == HostState(hasGateway && mayHaveRebooted ? .silent : .blocked, .reachable))
         rig.renewLease()
         #expect(rig.state?.isDaemonAlive == true)
     }
