@@ -9,6 +9,12 @@ package enum Words {
         return "\(parts.dropLast().joined(separator: ", ")) and \(last)"
     }
 
+    /// `a is`, `a and b are`, or for more than three `4 apps are`. `count` includes those without a name.
+    package static func appsAre(_ names: [String], count: Int? = nil) -> String {
+        let count: Int = count ?? names.count
+        return count > 3 ? "\(count) apps are" : "\(list(names)) \(count == 1 ? "is" : "are")"
+    }
+
     /// `names` in their order, each once.
     package static func distinct(_ names: [String]) -> [String] {
         var seen: Set<String> = []

@@ -32,7 +32,7 @@ import Testing
     ]
 
     /// The stored properties that are not encoded, on purpose.
-    private static let unencoded: Set = ["urlByAddress", "mark"]
+    private static let unencoded: Set = ["urlByAddress", "mark", "unansweredServices", "hungPods"]
 
     private static let declarations = SourceFile.all().flatMap(Declaration.all)
 

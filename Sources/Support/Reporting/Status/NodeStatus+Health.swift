@@ -9,6 +9,33 @@ extension NodeStatus {
         }
     }
 
+    /// Why an app or a node raises no alarm.
+    package enum Suppression: String, Codable, Hashable, Sendable {
+        /// The app has not been up yet, or the whole cluster has just booted.
+        case starting = "starting"
+        /// The node, or that of the app, was cordoned or has announced its shutdown.
+        case maintenance = "maintenance"
+        /// The app has the annotation `lbd.io/monitor: "false"`.
+        case unmonitored = "unmonitored"
+        /// A reason of a newer daemon.
+        case other = "other"
+
+        /// Reads an unknown reason as `other`.
+        package init(from decoder: any Decoder) throws {
+            self = Suppression(rawValue: try decoder.singleValueContainer().decode(String.self)) ?? .other
+        }
+
+        /// The reason as people read it.
+        package var words: String {
+            switch self {
+            case .starting: "starting"
+            case .maintenance: "in maintenance"
+            case .unmonitored: "not monitored"
+            case .other: "down as expected"
+            }
+        }
+    }
+
     /// One way to reach an app: a LoadBalancer Service, a host and backend of a route, or a host address. Entries with
     /// the same name belong to the same app.
     package struct App: Codable, Hashable, Sendable {
@@ -24,6 +51,8 @@ extension NodeStatus {
         package var reason: String?
         /// The `id` of the incident that it is down with.
         package var incident: String?
+        /// Why it raises no alarm; nil if it would. Only `unmonitored` is also set while the app is up.
+        package var suppression: Suppression?
         /// The link of its tile; nil if it has no tile, and empty while it has no address.
         package var url: String?
         /// For the page alone: the link for visitors who cannot resolve names in `.local`, if that is another.
@@ -33,13 +62,16 @@ extension NodeStatus {
 
         private enum CodingKeys: String, CodingKey {
             case name = "name", object = "object", service = "service", state = "state", reason = "reason"
-            case incident = "incident", url = "url"
+            case incident = "incident", suppression = "suppression", url = "url"
         }
 
         /// An app that is up, and has no tile.
         package init(name: String, object: String, service: String? = nil) {
             (self.name, self.object, self.service) = (name, object, service)
         }
+
+        /// Whether it is down, and that is not expected.
+        package var isAlarming: Bool { state == .down && suppression == nil }
 
         /// Whether it is reached by a Service of its own.
         package var isService: Bool { object.hasPrefix("Service ") }
@@ -53,13 +85,17 @@ extension NodeStatus {
         package var state: Health
         /// What is wrong with it or its lbd, in a few words.
         package var reason: String?
+        /// Why it raises no alarm; nil if it would.
+        package var suppression: Suppression?
 
         /// An entry with these fields.
         package init(name: String, state: Health, reason: String?) {
             (self.name, self.state, self.reason) = (name, state, reason)
         }
 
-        private enum CodingKeys: String, CodingKey { case name = "name", state = "state", reason = "reason" }
+        private enum CodingKeys: String, CodingKey {
+            case name = "name", state = "state", reason = "reason", suppression = "suppression"
+        }
     }
 
     /// Each app once, in the order of `apps`, with the entry that has its worst state.
@@ -76,12 +112,26 @@ extension NodeStatus {
         return distinct
     }
 
-    /// Which apps are down, such as "Jellyfin and Pi-hole are down"; nil if none is.
+    /// Which apps are unexpectedly down, such as "Jellyfin and Pi-hole are down"; nil if none is.
     package var appsDown: String? {
-        let names: [String] = distinctApps.filter { $0.state == .down }.map(\.name)
+        let names: [String] = distinctApps.filter(\.isAlarming).map(\.name)
         let count: Int = names.count + (moreAppsDown ?? 0)
-        guard count > 0 else { return nil }
-        return count > 3 ? "\(count) apps are down" : "\(Words.list(names)) \(count == 1 ? "is" : "are") down"
+        return count > 0 ? "\(Words.appsAre(names, count: count)) down" : nil
+    }
+
+    /// The worst state of the monitored apps, in a few words; nil if there are none.
+    package var headline: (text: String, state: Health)? {
+        if let appsDown { return (appsDown, .down) }
+        let all: [App] = distinctApps
+        let monitored: [App] = all.filter { $0.suppression != .unmonitored }
+        let unknown: [String] = monitored.filter { $0.state == .unknown && $0.suppression == nil }.map(\.name)
+        if !unknown.isEmpty { return ("\(Words.appsAre(unknown)) not known to be up", .unknown) }
+        if let reason = monitored.lazy.compactMap(\.suppression).first {
+            let names: [String] = monitored.filter { $0.suppression == reason }.map(\.name)
+            return ("\(Words.appsAre(names)) \(reason.words)", .unknown)
+        }
+        guard !monitored.isEmpty else { return nil }
+        return (all.allSatisfy { $0.state == .up } ? "All apps are up" : "All monitored apps are up", .up)
     }
 
     /// The names of the apps by the object that they are reached by.

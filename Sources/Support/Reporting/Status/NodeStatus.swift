@@ -108,6 +108,10 @@ package struct NodeStatus: Codable, Hashable {
     /// Where clients have lately got no replies through this node, which may be intended; nil if nowhere, or from an
     /// older daemon.
     package var trafficWarnings: [String]?
+    /// For the account alone: the Services, as `NAMESPACE/NAME`, that the `trafficWarnings` are about.
+    package var unansweredServices: Set<String> = []
+    /// For the account alone: the addresses of this node's pods that reply neither to clients nor to this node.
+    package var hungPods: Set<String> = []
     /// nil if there has been none.
     var lastError: LastError?
     /// nil if this node places no addresses on its interfaces.
