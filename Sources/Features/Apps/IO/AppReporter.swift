@@ -9,18 +9,6 @@ import Wire
 /// The feature that keeps the `Account`. It makes one for each status, and one after each change, for the history, the
 /// status line and the notifications.
 package final class AppReporter: Feature {
-    /// How long a change waits for the others of the same event, so that no account delays a failover.
-    private static let delay: Duration = .milliseconds(500)
-    /// The rest after an account, for each Service and route in it: about a hundred times what a PC needs for one. So
-    /// the accounts slow down no burst of changes, and no failover, in a large cluster.
-    private static let restPerObject: Duration = .milliseconds(3)
-    private static let longestRest: Duration = .seconds(30)
-    /// The pause for some minutes after a change. Some states end without an event, such as the wait for an address.
-    private static let settlingPause: Duration = .seconds(2)
-    /// How often the file says that this node is still running. After a power cut, the time since is not known.
-    private static let savePeriod: Duration = .seconds(1_800)
-    private static let parts: Set<ViewPart> = [.phase, .services, .endpoints, .routes, .nodes, .hosts, .announced]
-
     /// Gets all incidents and the time in seconds since 1970 began, after each account.
     package var onIncidents: ([Incident], Int) -> Void = { _, _ in }
 
@@ -31,13 +19,7 @@ package final class AppReporter: Feature {
     private let startedAt: Instant
     private var chronicle: Chronicle
     private var timer: Timer?
-    private var dueAt: Instant?
-    private var isBusy: Bool = false
-    private var isOutdated: Bool = false
-    /// No account begins before this.
-    private var restsUntil: Instant
-    private var changedAt: Instant
-    private var savedAt: Instant
+    private var schedule: ReviewSchedule
 
     /// A reporter on the cluster that `host` sees. `facts` makes the status of the daemon's other parts.
     package init(host: any FeatureHost, hasCluster: Bool, facts: @escaping () -> @Sendable () -> NodeStatus)
@@ -45,23 +27,24 @@ package final class AppReporter: Feature {
     {
         (self.host, self.hasCluster, self.facts) = (host, hasCluster, facts)
         let now: Instant = host.loop.now
-        (startedAt, restsUntil, changedAt, savedAt) = (now, now, now, now)
+        (startedAt, schedule) = (now, ReviewSchedule(at: now))
         worker = try Worker(loop: host.loop)
         chronicle = Chronicle(host.report.history?.readIncidents())
         timer = try host.loop.timer { [unowned self] in review() }
-        scheduleUpdate()
+        if let due = schedule.dueAt { timer?.arm(at: due) }
     }
 
     /// Has the routes watched, and follows what the account depends on.
     package func update(_ changes: Set<ViewPart>) {
         if changes.contains(.phase), host.view.phase == .current { host.watchRoutes() }
-        if !changes.isDisjoint(with: Self.parts) { scheduleUpdate() }
+        if !changes.isDisjoint(with: ReviewSchedule.parts) { scheduleUpdate() }
     }
 
     /// Has an account made soon.
     package func scheduleUpdate() {
-        (isOutdated, changedAt) = (true, host.loop.now)
-        if !isBusy { schedule(after: Self.delay) }
+        let before: Instant? = schedule.dueAt
+        schedule.markOutdated(at: host.loop.now)
+        if let due = schedule.dueAt, due != before { timer?.arm(at: due) }
     }
 
     /// Adds the present account to a status, and returns the past. It is called on another thread.
@@ -98,19 +81,10 @@ package final class AppReporter: Feature {
             isSynchronized: WallClock.isSynchronized == true)
     }
 
-    private func schedule(after pause: Duration) {
-        let due: Instant = max(host.loop.now.advanced(by: pause), restsUntil)
-        guard dueAt.map({ due < $0 }) ?? true else { return }
-        dueAt = due
-        timer?.arm(at: due)
-    }
-
     private func review() {
-        dueAt = nil
         guard host.view.phase != .leaving else { return }
-        (isBusy, isOutdated) = (true, false)
         let moment: Chronicle.Moment = moment
-        let isSaveDue: Bool = savedAt.duration(to: host.loop.now) >= Self.savePeriod
+        let isSaveDue: Bool = schedule.begin(at: host.loop.now)
         worker.run { [chronicle, situation, facts = facts()] in
             Review(after: chronicle, of: facts(), in: situation, at: moment, isSaveDue: isSaveDue)
         } completion: { [weak self] review in
@@ -119,19 +93,13 @@ package final class AppReporter: Feature {
     }
 
     private func finish(_ review: Review, at moment: Chronicle.Moment) {
-        let now: Instant = host.loop.now
-        (chronicle, isBusy) = (review.chronicle, false)
-        restsUntil = now.advanced(by: min(Self.restPerObject.scaled(Int64(review.objectCount)), Self.longestRest))
-        if review.hasNews { changedAt = now }
-        if let bytes = review.bytes {
-            host.report.history?.keep(incidents: bytes)
-            savedAt = now
-        }
+        chronicle = review.chronicle
+        if let bytes = review.bytes { host.report.history?.keep(incidents: bytes) }
         for incident in review.begun { host.report.notifyAndKeep(incident.title, .incidentBegun) }
         for incident in review.ended { host.report.notifyAndKeep(incident.text, .incidentEnded) }
         host.report.outage = review.line
         onIncidents(chronicle.incidents, moment.seconds)
-        let isSettling: Bool = !review.isCalm && changedAt.duration(to: now) < .seconds(Account.recoverySeconds + 10)
-        schedule(after: isOutdated ? Self.delay : isSettling ? Self.settlingPause : Self.savePeriod)
+        schedule.finish(review, at: host.loop.now)
+        if let due = schedule.dueAt { timer?.arm(at: due) }
     }
 }
