@@ -1,8 +1,7 @@
-import FoundationEssentials
 import Reporting
 import Wire
 
-/// What is posted. All text from the cluster is in the body, and the headers are constants.
+/// What is posted.
 struct Notification: Encodable, Hashable, Sendable {
     enum State: String, Encodable, Sendable { case down = "down", resolved = "resolved", test = "test" }
 
@@ -59,21 +58,6 @@ struct Notification: Encodable, Hashable, Sendable {
     init(testFrom node: String) {
         (state, title, sender) = (.test, "Test message", node)
         message = "This is a test message from lbd on \(node)."
-    }
-
-    /// The request's headers. ntfy shows the tag as an emoji.
-    func headers(isJSON: Bool) -> [String] {
-        guard !isJSON else { return ["Content-Type: application/json"] }
-        let tag: String = state == .down ? "warning" : "white_check_mark"
-        return ["Content-Type: text/plain; charset=utf-8", "Title: lbd", "Tags: \(tag)"]
-    }
-
-    /// The request's body.
-    func body(isJSON: Bool) -> String {
-        guard isJSON else { return message }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return String(decoding: printable(json: Array((try? encoder.encode(self)) ?? Data())), as: UTF8.self)
     }
 
     private enum CodingKeys: String, CodingKey {
