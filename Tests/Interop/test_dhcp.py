@@ -101,6 +101,16 @@ def test_the_router_gives_another_address(cluster: Cluster, router: Dnsmasq) -> 
         eventually("the page", lambda: cluster.curl(address), 10)  # noqa: B023
 
 
+def test_services_that_wait_for_a_busy_server_get_no_warning(cluster: Cluster, router: Dnsmasq) -> None:
+    """dnsmasq pings each new address for three seconds, and serves nobody else meanwhile."""
+    namespace, names = cluster.namespace(), [f"app{number}" for number in range(5)]
+    cluster.pods(namespace, "web", cluster.nodes)
+    for name in names:
+        cluster.service(namespace, name, "web")
+    assert {cluster.address(namespace, name, 3 * LEASE_SECONDS) for name in names} <= set(router.leases())
+    assert [each for each in cluster.events(namespace) if "DHCP server" in each] == []
+
+
 def test_a_full_range_is_told(cluster: Cluster, router: Dnsmasq) -> None:
     """The next Service has the address once the first is gone."""
     router.restart(FIRST, FIRST, forgets=True)

@@ -27,6 +27,9 @@ public struct Client: Sendable {
     /// How long the first question for a lease waits after that for the one before it, so that many leases make no
     /// burst.
     public static let interval = Duration.milliseconds(20)
+    /// For how long after an offer a server counts as busy, not as silent. dnsmasq serves one client after another, and
+    /// pings each new address for 3 s.
+    private static let busyTime = Duration.seconds(10)
 
     /// What happens.
     public enum Event: Hashable, Sendable {
@@ -82,6 +85,7 @@ public struct Client: Sendable {
     private var leases: [MACAddress: Lease] = [:]
     private var nextStartAt = Instant.zero
     private var wakeAt: Instant?
+    private var serverBusyUntil: Instant = .zero
 
     /// A client without leases.
     public init() {}
@@ -151,6 +155,7 @@ public struct Client: Sendable {
             frame.sourcePort == Frame.serverPort, frame.message.operation == .reply,
             let key = leases.first(where: { $0.value.concerns(frame.message, at: place) })?.key
         else { return }
+        if frame.message.kind == .offer { serverBusyUntil = now.advanced(by: Self.busyTime) }
         // A server that goes by the MAC address alone gives one address to all who ask in the node's name.
         place.addresses.formUnion(leases.filter { $0.key != key }.values.compactMap(\.given))
         let isInNodesName = frame.message.clientHardwareAddress == place.hardwareAddress
@@ -164,7 +169,7 @@ public struct Client: Sendable {
     private mutating func act(at now: Instant, using rng: inout PRNG, _ directives: inout [Directive]) {
         if let place {
             for key in leases.filter({ $0.value.dueAt <= now }).keys.sorted() {
-                leases[key]?.act(at: now, on: place, using: &rng, &directives)
+                leases[key]?.act(at: now, on: place, isServerBusy: now < serverBusyUntil, using: &rng, &directives)
             }
         }
         for key in leases.filter(\.value.isOver).keys { leases[key] = nil }

@@ -123,8 +123,11 @@ struct Lease: Hashable, Sendable {
         quietUntil = now.advanced(by: Self.verificationPause)
     }
 
-    /// Does what is due.
-    mutating func act(at now: Instant, on place: Place, using rng: inout PRNG, _ directives: inout [Client.Directive]) {
+    /// Does what is due. If a server is busy with offers for other leases, the lack of one is not reported.
+    mutating func act(
+        at now: Instant, on place: Place, isServerBusy: Bool = false, using rng: inout PRNG,
+        _ directives: inout [Client.Directive]
+    ) {
         if let verifyAt, verifyAt <= now { startOver(at: now, using: &rng) }
         guard nextAt <= now else { return }
         switch state {
@@ -159,7 +162,7 @@ struct Lease: Hashable, Sendable {
         directives.append(.send(.broadcast(question(at: now), from: place.hardwareAddress), on: place.interfaceIndex))
         attempts += 1
         nextAt = now.advanced(by: pause(at: now, using: &rng))
-        if case .selecting = state, attempts >= Self.attemptLimit, !isSilent {
+        if case .selecting = state, attempts >= Self.attemptLimit, !isSilent, !isServerBusy {
             isSilent = true
             directives.append(.report(.unanswered(identity)))
         }

@@ -181,6 +181,23 @@ private struct Talk: Clocked {
         #expect(talk.takeGranted() == [Talk.second])
     }
 
+    /// As dnsmasq does it: one offer every 3 s. The last client gets none, because the range is full.
+    @Test func aLeaseIsUnansweredOnlyOnceTheOffersForOthersHaveEnded() throws {
+        var talk = Talk()
+        let identities: [Identity] = (1...7).map { Identity(digest: Array(repeating: $0, count: 32), hostName: "") }
+        for identity in identities { talk.handle(.lease(identity, of: nil)) }
+        talk.pass(.milliseconds(500))
+        for (index, question) in talk.sent.prefix(6).enumerated() {
+            let address = IPv4Address(rawValue: Talk.first.rawValue + UInt32(index))
+            talk.pass(.seconds(3))
+            try talk.answer(.offer, address, to: question)
+            try talk.answer(.ack, address, to: question)
+        }
+        #expect(talk.reports.count == 6 && talk.takeGranted().count == 6)
+        talk.pass(.seconds(60))
+        #expect(talk.reports == [.unanswered(identities[6])])
+    }
+
     /// Off for days: the client asks at most once a minute, and has its lease as soon as the router is back.
     @Test func aRouterThatIsOffIsAskedAgainAndAgain() throws {
         var talk = try Talk.bound()
