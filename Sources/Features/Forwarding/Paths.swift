@@ -72,6 +72,7 @@ struct Paths {
         var directives: [Directive] = []
         for (path, attempt) in attempts.sorted(by: { $0.key < $1.key }) {
             let isReached = attempt.ends.contains { reading.outcomes[$0, default: .failed] != .failed }
+            guard isReached || attempt.ends.allSatisfy({ reading.outcomes[$0] != nil }) else { continue }
             let body: Message.Body = isReached ? .reached : attempt.hasRoute ? .silent : .unrouted
             directives += attempt.askers.sorted().map { .post(Message(sender: nodeName, path: path, body), to: $0) }
             if isReached {

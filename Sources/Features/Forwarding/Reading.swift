@@ -33,7 +33,7 @@ struct Reading {
     var answered: Set<IPAddress> = []
     /// The Services' addresses to which clients send on conntrack entries without translation.
     var stuck: Set<IPAddress> = []
-    /// The attempts that began after the previous reading.
+    /// The attempts that began after the previous reading. One that this node could not make has no entry.
     var outcomes: [SocketAddress: ConnectOutcome] = [:]
     /// For those that were traced, whether they were translated. One that conntrack has not seen has no entry.
     var translations: [SocketAddress: Bool] = [:]

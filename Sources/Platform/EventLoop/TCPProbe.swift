@@ -59,8 +59,18 @@ public final class TCPProbe {
     /// Whether the handshake is complete, and a reply is or was awaited.
     public var isConnected: Bool { hasAsked }
 
-    /// How it stands now, for a caller that does not want to be woken. One that is still under way has failed.
-    public var outcome: ConnectOutcome { advance().map(ConnectOutcome.init) ?? .failed }
+    /// How it stands now, for a caller that does not want to be woken. One that is still under way has failed. It is
+    /// nil if this host lacked the descriptors or the memory for the attempt.
+    public var outcome: ConnectOutcome? {
+        guard let result = advance() else { return .failed }
+        return Self.outcome(of: result)
+    }
+
+    /// What `result` says about the peer.
+    static func outcome(of result: Result<String, Errno>) -> ConnectOutcome? {
+        if case .failure(let error) = result, Self.shortages.contains(error.code) { return nil }
+        return ConnectOutcome(result)
+    }
 
     /// Calls `finish` once, with the reply; that is empty without a request. After `timeout` the error is ETIMEDOUT. If
     /// the result is known already, as it often is on loopback, the call comes before this returns. While this host

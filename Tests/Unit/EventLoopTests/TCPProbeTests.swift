@@ -1,8 +1,9 @@
-import EventLoop
 import Glibc
 import System
 import Testing
 import Wire
+
+@testable import EventLoop
 
 @Suite struct TCPProbeTests {
     private let loopback = SocketAddress(.v4(IPv4Address(rawValue: 0x7F00_0001)), port: 0)
@@ -32,6 +33,11 @@ import Wire
         let probe = TCPProbe(closed)
         #expect(ConnectOutcome(try result(of: probe)) == .refused)
         #expect(probe.outcome == .refused)
+    }
+
+    @Test func aShortageOnThisHostSaysNothingAboutThePeer() {
+        let codes: [Int32] = [EMFILE, ENOMEM, EHOSTUNREACH, ECONNREFUSED]
+        #expect(codes.map { TCPProbe.outcome(of: .failure(Errno($0, "connect"))) } == [nil, nil, .failed, .refused])
     }
 
     @Test func aServerThatDoesNotReplyTimesOut() throws {

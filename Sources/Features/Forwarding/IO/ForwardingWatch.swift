@@ -114,7 +114,7 @@ package final class ForwardingWatch: Feature {
         guard let targets = instance?.targets,
             var reading = try? Kernel.read(targets, nodeName: host.view.nodeName, uplinks: uplinks, tables)
         else { return }
-        (reading.isProxyHealthy, reading.outcomes) = (isProxyHealthy, attempts.mapValues(\.outcome))
+        (reading.isProxyHealthy, reading.outcomes) = (isProxyHealthy, attempts.compactMapValues(\.outcome))
         (reading.translations, translations, attempts) = (translations, [:], [:])
         // kube-proxy's change to IPVS can be too quick for its health check.
         if !reading.asked.isEmpty, Kernel.usesIPVS { isOutdated = true }
