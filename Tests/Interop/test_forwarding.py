@@ -325,14 +325,34 @@ def test_the_doctor_names_a_policy_that_admits_only_the_pod_network(site: PodClu
     rule = f"ip daddr {pod.addresses[0]} ip saddr != 10.244.0.0/16 drop"
     with _firewall(site, NFTABLES, hook, rule):
         _wait_for_delivery(site, IPTABLES, flow, [pod])
-        for _ in range(6):
+        for _ in range(7):
             assert not connected([flow], 2)
         found = [each for each in _findings(node) if f"default/{pod.name}" in each["what"]]
         assert [each["level"] for each in found if "NetworkPolicy" in each["what"]] == ["warning"], found
+        seen = "before they reached its pod" if hook == "forward" else "although it replies to the node itself"
+        assert _warnings(site, NFTABLES, seen)
         assert sum("ipBlock" in line for line in node.process.lines(marks[NFTABLES])) == 1
         events = "/api/v1/namespaces/default/events?fieldSelector=reason%3DNoReplies"
         eventually("the Event", lambda: pod.name in str(site.control.get(events)["items"]))
     eventually("its end", lambda: flow.ask() and not _warnings(site, NFTABLES, pod.name))
+    assert not _complaints(site, marks)
+
+
+def test_a_hung_pod_is_not_blamed_on_a_policy(site: PodCluster) -> None:
+    """Its kernel completes handshakes until the backlog is full. The warning needs no client to end."""
+    marks, pod = site.marks(), site.add_pod("stopped", NFTABLES)
+    pod.namespace.run("sysctl", "-w", "net.core.somaxconn=4")
+    pod.process.kill()
+    pod.start()
+    flow = _served(site, pod.name, [pod], NFTABLES)
+    pod.process.signal(signal.SIGSTOP)
+    try:
+        found = eventually("the warning", lambda: not connected([flow]) and _warnings(site, NFTABLES, pod.name))
+        assert len(found) == 1 and "replies neither to clients nor to the node itself" in found[0], found
+        assert not [line for line in site.nodes[NFTABLES].process.lines(marks[NFTABLES]) if "NetworkPolicy" in line]
+    finally:
+        pod.process.signal(signal.SIGCONT)
+    eventually("its end", lambda: not _warnings(site, NFTABLES, pod.name), 30)
     assert not _complaints(site, marks)
 
 

@@ -424,6 +424,8 @@ package final class Daemon: FeatureHost {
 
     package func reportToBalancer(_ report: FeatureReport) { runBalancerAndFeatures(on: .feature(report)) }
 
+    package func scheduleAppsUpdate() { apps?.scheduleUpdate() }
+
     package func sendDatagram(_ bytes: [UInt8], to node: String) { gossip?.sendDatagram(bytes, to: .member(node)) }
 
     package func isShareNode(for client: IPAddress, at address: IPAddress) -> Bool? {

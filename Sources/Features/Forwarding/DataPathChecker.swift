@@ -1,11 +1,12 @@
+import KubeWatch
 import Model
 import Wire
 
 /// Decides from periodic readings of the kernel whether this node forwards its clients' traffic to the pods.
 ///
 /// That traffic proves nothing: a packet without a reply may be denied by a NetworkPolicy, be one-way UDP, or end at a
-/// broken node. So it only starts the checks of `Rules` and `Paths`, or raises `Warnings`. Rules and routes count as
-/// missing only if they were there before, because clusters differ in which they have.
+/// broken node. So it only starts the checks of `Rules`, `Paths` and `OwnPods`, or raises `Warnings`. Rules and routes
+/// count as missing only if they were there before, because clusters differ in which they have.
 struct DataPathChecker {
     enum Event {
         case targets(Targets)
@@ -45,12 +46,21 @@ struct DataPathChecker {
     private(set) var warnings = Warnings()
     private var rules = [Rules(family: .ipv4), Rules(family: .ipv6)]
     private var paths: Paths
+    private var ownPods = OwnPods()
     private var diagnosis: Diagnosis?
     private var hadOwnPodRoute = false
     private var hasLostRoutes = false
 
     init(nodeName: String, mutation: Mutation? = nil) {
         (self.nodeName, self.mutation, paths) = (nodeName, mutation, Paths(nodeName: nodeName))
+    }
+
+    /// This node's pods that reply neither to clients nor to this node.
+    var hungPods: Set<IPAddress> { ownPods.hung }
+
+    /// The Services that the current warnings are about.
+    var unansweredServices: Set<ObjectKey> {
+        Set(warnings.current.flatMap { $0.services(in: targets, nodeName: nodeName) })
     }
 
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
@@ -67,6 +77,7 @@ struct DataPathChecker {
 
     private mutating func evaluate(_ reading: Reading, at now: Instant) -> [Directive] {
         var directives: [Directive] = reading.stuck.isEmpty ? [] : [.deleteUntranslated(reading.stuck)]
+        directives += ownPods.evaluateAndProbe(reading, targets, at: now).map { .connect($0) }
         var (seen, refuted) = symptoms(in: reading)
         for index in rules.indices {
             let family = rules[index].family
@@ -93,8 +104,11 @@ struct DataPathChecker {
         // A defect explains its symptoms better.
         if let defect = found?.defect {
             for symptom in seen {
-                if case .denied = symptom, defect == .noRoute { continue }
-                refuted.insert(symptom)
+                switch symptom {
+                case .hung: break
+                case .denied, .shielded: if defect != .noRoute { refuted.insert(symptom) }
+                case .dropped, .untranslated, .unreachable: refuted.insert(symptom)
+                }
             }
         }
         return directives + warnings.updateSymptoms(seen: seen, refuted: refuted, at: now).map { .warn($0) }
@@ -114,9 +128,10 @@ struct DataPathChecker {
         for address in reading.asked {
             guard let pod = targets.pods[address] else { continue }
             let isLocal = pod.path.node == nodeName
-            let isIgnored = isLocal && reading.opened.contains(address) && !reading.answered.contains(address)
             let symptom: Symptom = isLocal ? .denied(pod.service) : .dropped(pod.service)
-            if reading.passed.contains(address), !isIgnored { refuted.insert(symptom) } else { seen.insert(symptom) }
+            if reading.passed.contains(address) { refuted.insert(symptom) } else { seen.insert(symptom) }
+            if ownPods.shielded.contains(address) { seen.insert(.shielded(pod.service)) }
+            if isLocal, reading.answered.contains(address) { refuted.insert(.shielded(pod.service)) }
         }
         if reading.answered.isEmpty {
             let untranslated = reading.asked.intersection(targets.addresses).subtracting(targets.restricted)
@@ -124,6 +139,10 @@ struct DataPathChecker {
         } else {
             for case .untranslated(let address) in warnings.current { refuted.insert(.untranslated(address)) }
         }
-        return (reading.isProxyHealthy ? seen : [], refuted)
+        // This node's own connections show these, with or without clients and kube-proxy.
+        let hung = Set<ObjectKey>(ownPods.hung.compactMap { targets.pods[$0]?.service })
+        for case .hung(let service) in warnings.current where !hung.contains(service) { refuted.insert(.hung(service)) }
+        refuted.formUnion(hung.map(Symptom.shielded))
+        return ((reading.isProxyHealthy ? seen : []).union(hung.map(Symptom.hung)), refuted)
     }
 }

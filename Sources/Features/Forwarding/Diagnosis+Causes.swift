@@ -40,6 +40,6 @@ extension Diagnosis {
         Diagnosis(
             .noRoute,
             "this node cannot reach the pod network on \"\(path.node)\" while another can, so lbd prefers other nodes: "
-                + allowOverlay)
+                + "check that the pod network runs here; if it does, \(allowOverlay)")
     }
 }

@@ -38,6 +38,10 @@ struct Targets: Sendable {
     var frontends: Set<Frontend> = []
     /// The pods behind them.
     var pods: [IPAddress: Pod] = [:]
+    /// All Services of each of the `addresses` and the `pods`.
+    var services: [IPAddress: Set<ObjectKey>] = [:]
+    /// The TCP ports of those of the `pods` that are on this node.
+    var ownPorts: [IPAddress: Set<UInt16>] = [:]
     /// One pod of each path, to look its route up and to try it.
     var samples: [Path: IPAddress] = [:]
     /// One of this node's own pods, of any Service, to look its route up.
@@ -75,10 +79,12 @@ extension Targets {
                             hosts[nodeName]?.contains(pod) != true
                         else { continue }
                         addresses.insert(address)
+                        self.services[address, default: []].insert(service.metadata.key)
                         guard let node = endpoint.nodeName, liveNodes.contains(node) else { continue }
                         hasPod = true
                         guard !hostAddresses.contains(pod) else { continue }
                         add(pod, on: Path(node: node, family: pod.family), for: service.metadata.key)
+                        if node == nodeName { addOwnPorts(of: pod, for: service, in: slice) }
                     }
                     if hasPod { addPorts(of: service, at: address, in: slice) }
                 }
@@ -92,7 +98,15 @@ extension Targets {
 
     private mutating func add(_ pod: IPAddress, on path: Path, for service: ObjectKey) {
         pods[pod] = Pod(path: path, service: min(pods[pod]?.service ?? service, service))
+        services[pod, default: []].insert(service)
         if samples[path] != nil || samples.count < Self.pathLimit { samples[path] = min(samples[path] ?? pod, pod) }
+    }
+
+    private mutating func addOwnPorts(of pod: IPAddress, for service: Service, in slice: EndpointSlice) {
+        for port in slice.ports
+        where service.proxying.ports.contains(where: { $0.name == port.name && $0.port.transportProtocol == .tcp }) {
+            ownPorts[pod, default: []].insert(port.number)
+        }
     }
 
     private mutating func addPorts(of service: Service, at address: IPAddress, in slice: EndpointSlice) {

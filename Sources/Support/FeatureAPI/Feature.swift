@@ -56,6 +56,9 @@ package protocol FeatureHost: AnyObject {
     /// Passes `report` to the Balancer. Features may be called again before this returns.
     func reportToBalancer(_ report: FeatureReport)
 
+    /// Says that a feature's `statusPart` has changed in a way that bears on which apps are up.
+    func scheduleAppsUpdate()
+
     /// Sends one datagram to the daemon of `node`, through the gossip port. The first byte identifies the feature.
     func sendDatagram(_ bytes: [UInt8], to node: String)
 

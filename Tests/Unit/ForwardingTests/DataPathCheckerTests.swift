@@ -13,8 +13,8 @@ private final class Rig {
 
     var cluster = Cluster()
     var reading = Reading(hasRules: [.ipv4: true], routes: [far: NextHop(interfaceIndex: 4, gateway: gateway)])
-    /// How connection attempts end.
-    var outcome = ConnectOutcome.failed
+    /// How connection attempts end; nil if this node cannot make them.
+    var outcome: ConnectOutcome? = .failed
     /// What conntrack shows of those to the ClusterIP.
     var isTranslated: Bool?
     /// What the node "c" replies to questions.
@@ -30,6 +30,8 @@ private final class Rig {
 
     var service: ObjectKey { cluster.service.metadata.key }
     var warnings: [Symptom] { instance.warnings.current }
+    var hungPods: Set<IPAddress> { instance.hungPods }
+    var unansweredServices: Set<ObjectKey> { instance.unansweredServices }
 
     func hear(_ message: Message) { _ = instance.handle(.received(message), at: now) }
 
@@ -66,6 +68,12 @@ private final class Rig {
         reading.asked = asked ? [Cluster.farPod] : []
         reading.passed = passed ? [Cluster.farPod] : []
         reading.answered = answered ? [Cluster.farPod] : []
+    }
+
+    /// Clients begin TCP connections to this node's own pod, or none do.
+    func openOwnPod(_ isOpened: Bool = true, passed: Bool = true) {
+        reading.asked = isOpened ? [Cluster.ownPod] : []
+        (reading.opened, reading.passed) = (reading.asked, passed ? reading.asked : [])
     }
 }
 
@@ -160,6 +168,7 @@ private final class Rig {
         #expect(rig.read(7) == nil && rig.warned.isEmpty)
         for _ in 0..<23 { #expect(rig.read() == nil) }
         #expect(rig.warned == [.untranslated(Cluster.address)] && rig.attempts.count == 2)
+        #expect(rig.unansweredServices == [rig.service])
     }
 
     @Test func kubeProxyHasTimeToWriteTheRulesOfANewService() {
@@ -212,12 +221,63 @@ private final class Rig {
         #expect(rig.warned.count == 1)
     }
 
-    /// Some pod networks enforce a policy in the firewall, and others behind it.
-    @Test(arguments: [false, true]) func aPolicyOnThisNodeIsAWarning(passes: Bool) {
-        (rig.reading.asked, rig.reading.opened) = ([Cluster.ownPod], [Cluster.ownPod])
-        rig.reading.passed = passes ? [Cluster.ownPod] : []
-        #expect(rig.read(30) == nil && rig.attempts.isEmpty)
+    @Test func packetsThatAreDroppedBeforeThePodStartNoProbe() {
+        rig.openOwnPod(passed: false)
+        #expect(rig.read(30) == nil && rig.attempts.isEmpty && rig.hungPods.isEmpty)
         #expect(rig.warned == [.denied(rig.service)] && rig.warned.allSatisfy { $0.warning.contains("ipBlock") })
+        #expect(rig.unansweredServices == [rig.service])
+    }
+
+    /// Some pod networks enforce a policy behind the firewall.
+    @Test func aPodThatRepliesOnlyToThisNodeIsSeldomProbed() {
+        rig.openOwnPod()
+        rig.outcome = .accepted
+        #expect(rig.read(300) == nil && rig.hungPods.isEmpty && rig.attempts.count < 25)
+        #expect(rig.warnings == [.shielded(rig.service)] && rig.warned.allSatisfy { $0.warning.contains("ipBlock") })
+        rig.reading.answered = [Cluster.ownPod]
+        #expect(rig.read() == nil && rig.warnings.isEmpty && rig.unansweredServices.isEmpty)
+    }
+
+    @Test func aPodThatWasProbedBeforeKubeProxyRecoveredIsAWarningToo() {
+        rig.openOwnPod()
+        (rig.outcome, rig.reading.isProxyHealthy) = (.accepted, false)
+        #expect(rig.read(5) == nil && rig.warnings.isEmpty)
+        rig.reading.isProxyHealthy = true
+        #expect(rig.read(3) == nil && rig.warnings == [.shielded(rig.service)])
+    }
+
+    @Test func aHungPodIsProbedWithoutClientsUntilItReplies() {
+        rig.openOwnPod()
+        rig.read()
+        rig.openOwnPod(false)
+        #expect(rig.read(2) == nil && rig.hungPods.isEmpty && rig.warnings.isEmpty)
+        #expect(rig.read() == nil && rig.hungPods == [Cluster.ownPod] && rig.unansweredServices == [rig.service])
+        #expect(rig.read(300) == nil && rig.hungPods == [Cluster.ownPod] && rig.warned == [.hung(rig.service)])
+        #expect(!rig.warned.contains { $0.warning.contains("NetworkPolicy") || $0.warning.contains("firewall") })
+        rig.outcome = .accepted
+        #expect(rig.read(2) == nil && rig.hungPods.isEmpty && rig.warnings.isEmpty && rig.directives.isEmpty)
+    }
+
+    @Test func aHungPodThatIsGoneIsForgotten() {
+        rig.openOwnPod()
+        #expect(rig.read(4) == nil && rig.hungPods == [Cluster.ownPod])
+        rig.cluster.endpoints.removeFirst()
+        #expect(rig.read() == nil && rig.hungPods.isEmpty && rig.warnings.isEmpty && rig.directives.isEmpty)
+    }
+
+    @Test func aPodThatRepliesToClientsIsNeverProbed() {
+        rig.openOwnPod()
+        rig.reading.answered = [Cluster.ownPod]
+        #expect(rig.read(30) == nil && rig.attempts.isEmpty && rig.warned.isEmpty)
+    }
+
+    @Test func attemptsThatThisNodeCannotMakeAreNoEvidence() {
+        rig.openOwnPod()
+        rig.reading.asked.insert(Cluster.farPod)
+        rig.reading.passed.insert(Cluster.farPod)
+        (rig.outcome, rig.peerReply) = (nil, .reached)
+        rig.hear(Message(sender: "c", path: Rig.far, .question))
+        #expect(rig.read(30) == nil && rig.hungPods.isEmpty && rig.warned.isEmpty && rig.posted.isEmpty)
     }
 
     @Test func oneWayUDPIsNoWarning() {
@@ -250,7 +310,7 @@ private final class Rig {
         rig.traffic(passed: true)
         rig.peerReply = witness
         for _ in 0..<30 { #expect(rig.read() == nil) }
-        #expect(rig.warned == [.unreachable(Rig.far)])
+        #expect(rig.warned == [.unreachable(Rig.far)] && rig.unansweredServices == [rig.service])
         rig.traffic(asked: false)
         rig.read(15)
         #expect(rig.read() == nil && rig.directives.isEmpty)

@@ -13,6 +13,12 @@ import Wire
         #expect(Set(cluster.targets.pods.keys) == [Cluster.ownPod, Cluster.farPod])
     }
 
+    @Test mutating func onlyTCPPortsOfOwnPodsMayBeProbed() {
+        #expect(cluster.targets.ownPorts == [Cluster.ownPod: [8_080]])
+        cluster.service.proxying.ports[0].port = .init(.udp, 53)
+        #expect(cluster.targets.ownPorts.isEmpty)
+    }
+
     @Test mutating func anAddressWithoutEndpointsOfItsFamilyNeedsNoForwarding() {
         cluster.service.ingress.append(.ip("fd00::1"))
         #expect(cluster.targets.addresses == [Cluster.address])

@@ -34,6 +34,8 @@ package final class ForwardingWatch: Feature {
     private var tracing: Set<SocketAddress> = []
     private var isDeleting = false
     private var hasComplained = false
+    /// For the status.
+    private var silent: (services: Set<String>, pods: Set<String>) = ([], [])
 
     /// Does nothing until kube-proxy is healthy.
     package init(host: any FeatureHost) throws(Errno) {
@@ -61,7 +63,8 @@ package final class ForwardingWatch: Feature {
 
     /// Adds the warnings from the clients' traffic.
     package var statusPart: @Sendable (inout NodeStatus) -> Void {
-        { [symptoms = instance?.warnings.current ?? []] status in
+        { [symptoms = instance?.warnings.current ?? [], silent] status in
+            (status.unansweredServices, status.hungPods) = silent
             status.trafficWarnings = symptoms.isEmpty ? nil : symptoms.map(\.warning)
         }
     }
@@ -132,12 +135,21 @@ package final class ForwardingWatch: Feature {
         }
     }
 
+    private func updateSilent() {
+        guard let instance else { return }
+        let fresh = (Set(instance.unansweredServices.map(\.description)), Set(instance.hungPods.map(\.description)))
+        guard fresh != silent else { return }
+        silent = fresh
+        host.scheduleAppsUpdate()
+    }
+
     private func handle(_ event: DataPathChecker.Event) {
         let before = instance?.warnings.current ?? []
         let directives = instance?.handle(event, at: host.loop.now) ?? []
         for symptom in before where instance?.warnings.current.contains(symptom) != true {
             host.report.dismiss(symptom.warning)
         }
+        updateSilent()
         for directive in directives {
             switch directive {
             case .report(let diagnosis): host.reportToBalancer(.diagnosis(diagnosis))
