@@ -19,6 +19,12 @@ package enum Sandbox {
         return "lbd.service cannot access \(folder) (\(setting)): put the file into /etc/lbd"
     }
 
+    /// Why the unit or the file's permissions keep the daemon from reading `path`, after the `key` that names it.
+    static func objection(toReading path: String, namedBy key: String, resolving resolve: (String) -> String) -> String?
+    {
+        (objection(toReading: resolve(path)) ?? DaemonUser.objection(toReading: path)).map { "\(key): \($0)" }
+    }
+
     /// Why the daemon cannot write to the folder `path`; nil if it can. The unit lets it write to `own`.
     static func objection(toWriting path: String, own: String) -> String? {
         guard !isInside(path, own) else { return nil }
@@ -37,16 +43,23 @@ extension Configuration {
     package func objections(resolving resolve: (String) -> String) -> [String] {
         let files = [
             ("kubernetes.kubeconfig", kubernetes.kubeconfig), ("pools", pools),
-            ("gossip.secretFile", gossip.secretFile), ("notifications.urlFile", notifications?.urlFile),
+            ("gossip.secretFile", gossip.secretFile),
         ]
         let folders = [("state", state, "/var/lib/lbd"), ("runtime", runtime, "/run/lbd")]
-        return files.compactMap { key, path in
-            path.flatMap { Sandbox.objection(toReading: resolve($0)) ?? DaemonUser.objection(toReading: $0) }
-                .map { "\(key): \($0)" }
+        let ofFiles: [String?] = files.map { key, path in
+            path.flatMap { Sandbox.objection(toReading: $0, namedBy: key, resolving: resolve) }
         }
-            + folders.compactMap { key, path, own in
-                Sandbox.objection(toWriting: resolve(path), own: own).map { "\(key): \($0)" }
-            }
+        let ofFolders: [String?] = folders.map { key, path, own in
+            Sandbox.objection(toWriting: resolve(path), own: own).map { "\(key): \($0)" }
+        }
+        return (ofFiles + [notifications?.objection(resolving: resolve)] + ofFolders).compactMap { $0 }
+    }
+}
+
+extension Configuration.Notifications {
+    /// Why the daemon cannot read the file with the URL; nil if it can. `resolve` follows symbolic links.
+    package func objection(resolving resolve: (String) -> String) -> String? {
+        Sandbox.objection(toReading: urlFile, namedBy: "notifications.urlFile", resolving: resolve)
     }
 }
 
@@ -67,10 +80,6 @@ extension Credentials {
 
     /// Why the daemon cannot read these files, each with its key.
     package func objections(resolving resolve: (String) -> String) -> [String] {
-        files.compactMap { key, path in
-            (Sandbox.objection(toReading: resolve(path)) ?? DaemonUser.objection(toReading: path)).map {
-                "\(key): \($0)"
-            }
-        }
+        files.compactMap { key, path in Sandbox.objection(toReading: path, namedBy: key, resolving: resolve) }
     }
 }

@@ -14,9 +14,7 @@ enum Notify {
             return Console.fail("cannot send the test message: \(failure)")
         }
         Console.print("The server has accepted the test message.")
-        for objection in configuration.objections(resolving: File.resolved) where objection.hasPrefix("notifications") {
-            Console.error("lbd: warning: \(objection)")
-        }
+        if let objection = settings.objection(resolving: File.resolved) { Console.error("lbd: warning: \(objection)") }
         return ExitStatus.done
     }
 }
