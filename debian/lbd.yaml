@@ -122,5 +122,5 @@
 #notifications:
 # A file with the URL, such as that of an ntfy topic. Example; by default lbd sends nothing.
 #  urlFile: /etc/lbd/notification-url
-# text for ntfy, or json for a webhook.
+# text for ntfy, json for a webhook, slack, discord or telegram. Example; by default the URL's host decides.
 #  format: text

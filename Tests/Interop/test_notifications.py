@@ -138,7 +138,7 @@ def test_the_test_message_says_what_went_wrong(single, tmp_path):
 
         assert notify().startswith("1 lbd: notifications are off")
         file = phone.switch_on(single, server.url)
-        assert notify().startswith("0 The server has accepted")
+        assert notify().startswith("0 The server has replied")
         assert server.messages() == ["This is a test message from lbd on gooseberry."]
         file.write_bytes(f"# ntfy\r\n{server.url.replace('//', '//me:word@')}\r\n".encode("utf-16"))
         assert notify().startswith("0 ") and server.requests[-1].headers["Authorization"] == "Basic bWU6d29yZA=="

@@ -1,4 +1,5 @@
-"""Servers that take lbd's notifications: a small receiver, and the real ntfy. Both run on the LAN's client."""
+"""Servers that take lbd's notifications: a small receiver, imitations of chat services, and the real ntfy. All run on
+the LAN's client."""
 
 from __future__ import annotations
 
@@ -8,6 +9,8 @@ import threading
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import Any
+from urllib.parse import parse_qsl, urlsplit
 
 from .cache import cached
 from .lan import Host
@@ -19,6 +22,8 @@ from .waiting import eventually
 NAME = "push.example.org"
 TOPIC = "shelf-7f3a9c"
 """Both are parts of the secret."""
+CHAT_HOSTS = {"slack": "hooks.slack.com", "discord": "discord.com", "telegram": "api.telegram.org"}
+"""The `Resolver` gives its own address for them."""
 
 
 @dataclass
@@ -38,6 +43,7 @@ class Receiver(Scope):
         self.url = f"http://{NAME}:{self.PORT}/{TOPIC}"
         self.requests: list[Request] = []
         self.status = 200
+        self.reply_headers: dict[str, str] = {}
         self.attempt_count = 0
         self.answers = threading.Event()
         """While it is clear, the server hangs and accepts nothing."""
@@ -53,13 +59,16 @@ class Receiver(Scope):
                 if not receiver.answers.is_set():
                     receiver.answers.wait(60)
                     return
-                if receiver.status == 200:
-                    receiver.requests.append(Request(self.path, dict(self.headers), body))
+                request = Request(self.path, dict(self.headers), body)
+                status = receiver.judge(request)
+                if status < 300:
+                    receiver.requests.append(request)
                 with contextlib.suppress(ConnectionError):
-                    self.send_response(receiver.status)
-                    self.send_header("Location", receiver.url)
+                    self.send_response(status)
+                    for name, value in {"Location": receiver.url, **receiver.reply_headers}.items():
+                        self.send_header(name, value)
                     self.end_headers()
-                    self.wfile.write(receiver.url.encode())
+                    self.wfile.write(b"" if status == 204 else receiver.url.encode())
 
             def log_message(self, format: str, *args: object) -> None:
                 """Says nothing."""
@@ -69,8 +78,44 @@ class Receiver(Scope):
         self._open.enter_context(in_background(server.serve_forever, server.shutdown))
         self._open.callback(self.answers.set)
 
+    def judge(self, request: Request) -> int:
+        """The status of the reply."""
+        return self.status
+
     def messages(self) -> list[str]:
         return [request.body for request in self.requests]
+
+
+class Chat(Receiver):
+    """Refuses what the `service`, a key of `CHAT_HOSTS`, refuses according to its documentation."""
+
+    _RULES = {
+        # The path, the field with the text, its greatest length, and the status of a success.
+        "slack": (f"/services/T1/B1/{TOPIC}", "text", 40_000, 200),
+        "discord": (f"/api/webhooks/1/{TOPIC}", "content", 2_000, 204),
+        "telegram": (f"/bot1:{TOPIC}/sendMessage", "text", 4_096, 200),
+    }
+
+    def __init__(self, host: Host, service: str) -> None:
+        super().__init__(host)
+        self._path, self._field, self._limit, self.status = self._RULES[service]
+        self._needs_chat = service == "telegram"
+        self.url = f"http://{CHAT_HOSTS[service]}:{self.PORT}{self._path}{'?chat_id=-42' * self._needs_chat}"
+
+    def judge(self, request: Request) -> int:
+        url = urlsplit(request.path)
+        if url.path != self._path:
+            return 404
+        fields: dict[str, Any] = dict(parse_qsl(url.query))
+        if request.headers.get("Content-Type", "").partition(";")[0] == "application/json":
+            with contextlib.suppress(ValueError):
+                fields |= json.loads(request.body)
+        text = fields.get(self._field)
+        fits = isinstance(text, str) and 0 < len(text.strip()) <= self._limit
+        return self.status if fits and ("chat_id" in fields or not self._needs_chat) else 400
+
+    def messages(self) -> list[str]:
+        return [json.loads(request.body)[self._field] for request in self.requests]
 
 
 class Ntfy(Scope):
@@ -108,14 +153,14 @@ class Ntfy(Scope):
 
 
 class Resolver(Scope):
-    """The home's DNS server, which knows `NAME`."""
+    """The home's DNS server, which knows `NAME` and the `CHAT_HOSTS`."""
 
     def __init__(self, host: Host, folder: Path) -> None:
         self.host = host
         argv = [
             "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--pid-file=",
             "--log-facility=-", f"--listen-address={host.address}", "--bind-interfaces", "--local=/example.org/",
-            f"--host-record={NAME},{host.address}",
+            *(f"--host-record={name},{host.address}" for name in (NAME, *CHAT_HOSTS.values())),
         ]
         self.process = Process("dnsmasq", host.namespace, argv, folder / "resolver.log")
         self._file = folder / "resolv.conf"

@@ -11,6 +11,10 @@ struct NotificationScheduler {
         case received(Message)
         /// The end of a `Directive.send`.
         case finished(isSent: Bool)
+        /// Its end if the server has refused, and is to be left alone for some time.
+        case refused(pause: Duration)
+        /// The file with the URL has changed, so earlier failures no longer count.
+        case urlChanged
         case timer
     }
 
@@ -33,9 +37,8 @@ struct NotificationScheduler {
     private static let claimTime: Duration = .seconds(1)
     /// How long another node's turn may take: longer than a request, and shorter than the wait after a failure.
     private static let turnTime: Duration = .seconds(15)
-    /// After so many notifications within an hour, further news is collected for `busyPause`.
-    private static let busyCount: Int = 12
-    private static let busyPause: Duration = .seconds(300)
+    /// The row of the `HourlyLimit` in the ledger's table. lbd 0.6 skips it.
+    private static let limitKey: String = "sent"
 
     private let nodeName: String
     private var table: [String: [String]]
@@ -47,12 +50,14 @@ struct NotificationScheduler {
     private var state: State = .idle
     private var waitsUntil: Instant?
     private var backoff = Backoff(first: .seconds(20), longest: .seconds(120))
-    private var sentAt: [Instant] = []
+    private var limit: HourlyLimit
     /// Whether there is something to tell, now or soon.
     private(set) var hasNews: Bool = false
 
     /// Continues with the `table` of the last `Directive.save`.
-    init(nodeName: String, table: [String: [String]]) { (self.nodeName, self.table) = (nodeName, table) }
+    init(nodeName: String, table: [String: [String]]) {
+        (self.nodeName, self.table, limit) = (nodeName, table, HourlyLimit(table[Self.limitKey] ?? []))
+    }
 
     mutating func handle(_ event: Event, at now: Instant) -> [Directive] {
         var directives: [Directive] = []
@@ -60,11 +65,19 @@ struct NotificationScheduler {
         case .incidents(let fresh, let nowSeconds): updateIncidents(fresh, nowSeconds: nowSeconds, at: now)
         case .received(let message): directives = handleMessage(message, at: now)
         case .finished(let isSent): directives = finish(isSent: isSent, at: now)
-        case .timer: break
+        case .refused(let pause):
+            directives = finish(isSent: false, at: now)
+            wait(pause, from: now)
+        case .urlChanged where backoff.hasFailed:
+            backoff.reset()
+            waitsUntil = nil
+        case .urlChanged, .timer: break
         }
         let nowSeconds: Int = seconds(at: now)
         ledger?.prune(incidents, at: nowSeconds)
-        if let fresh = ledger?.table, fresh != table {
+        var fresh: [String: [String]]? = ledger?.table
+        fresh?[Self.limitKey] = limit.row
+        if let fresh, fresh != table {
             table = fresh
             directives.append(.save(fresh))
         }
@@ -76,11 +89,12 @@ struct NotificationScheduler {
     private mutating func updateIncidents(_ fresh: [Incident], nowSeconds: Int, at now: Instant) {
         let step: Int = nowSeconds - seconds(at: now)
         if ledger == nil {
-            (ledger, firstSeconds) = (Ledger(table, now: nowSeconds), nowSeconds)
+            (ledger, firstSeconds) = (Ledger(table.filter { $0.key != Self.limitKey }, now: nowSeconds), nowSeconds)
         } else if abs(step) > 60 {
             ledger?.shift(by: step, from: firstSeconds)
             firstSeconds += step
         }
+        limit.clamp(to: nowSeconds)
         (incidents, clock) = (fresh, (nowSeconds, now))
     }
 
@@ -120,8 +134,8 @@ struct NotificationScheduler {
 
     /// Records that some node has sent a notification, so its turn is over.
     private mutating func count(at now: Instant) {
-        sentAt = (sentAt.filter { $0.duration(to: now) < .seconds(3_600) } + [now]).suffix(Self.busyCount)
-        waitsUntil = sentAt.count >= Self.busyCount ? now.advanced(by: Self.busyPause) : nil
+        limit.record(at: seconds(at: now))
+        waitsUntil = nil
     }
 
     private mutating func wait(_ time: Duration, from now: Instant) {
@@ -136,7 +150,10 @@ struct NotificationScheduler {
     }
 
     private mutating func act(at now: Instant) -> [Directive] {
-        let (pending, seconds) = (ledger?.pending(incidents) ?? [], seconds(at: now))
+        let seconds: Int = seconds(at: now)
+        let pending = (ledger?.pending(incidents) ?? []).map {
+            (notice: $0.notice, dueAt: max($0.dueAt, limit.pausesUntil))
+        }
         let directives: [Directive] = !hasNews && !pending.isEmpty ? [.lookUp] : []
         hasNews = !pending.isEmpty
         let due: [Ledger.Notice] = pending.filter { $0.dueAt <= seconds }.map(\.notice)

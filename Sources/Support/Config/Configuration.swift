@@ -89,10 +89,15 @@ package struct Configuration: Hashable, Sendable {
 
     /// `notifications`: where incidents are posted.
     package struct Notifications: Hashable, Sendable {
+        /// What the server expects.
+        package enum Format: String, CaseIterable, Sendable {
+            case text = "text", json = "json", slack = "slack", discord = "discord", telegram = "telegram"
+        }
+
         /// `urlFile`: the absolute path of a file with the URL.
         package var urlFile: String
-        /// `format`: whether it is `json`, and not `text`.
-        package var isJSON: Bool = false
+        /// `format`; nil if the URL's host decides.
+        package var format: Format?
     }
 
     /// `node`: this node's name in Kubernetes.

@@ -127,10 +127,12 @@ struct ConfigurationReader {
             return nil
         }
         guard let section = subsection("notifications", of: root) else { return nil }
-        var (file, format) = ("", "text")
-        set(&format, "format", in: section, { $0 == "text" || $0 == "json" }, "text or json")
+        let format = section.value("format", "text, json, slack, discord or telegram", &diagnostics) {
+            Configuration.Notifications.Format(rawValue: $0)
+        }
+        var file: String = ""
         setPath(&file, "urlFile", in: section)
-        return file.isEmpty ? nil : Configuration.Notifications(urlFile: file, isJSON: format == "json")
+        return file.isEmpty ? nil : Configuration.Notifications(urlFile: file, format: format)
     }
 
     private mutating func top(of documents: inout YAML.Documents, _ bytes: [UInt8]) -> Section? {

@@ -13,7 +13,10 @@ enum Notify {
         if let failure = TestNotification.sendAndReturnError(settings, from: configuration.node) {
             return Console.fail("cannot send the test message: \(failure)")
         }
-        Console.print("The server has accepted the test message.")
+        Console.print("The server has replied without an error. Check that the test message has arrived.")
+        if settings.format == .json {
+            Console.print("Home Assistant replies like that even if the webhook ID is wrong or this node is not local.")
+        }
         if let objection = settings.objection(resolving: File.resolved) { Console.error("lbd: warning: \(objection)") }
         return ExitStatus.done
     }

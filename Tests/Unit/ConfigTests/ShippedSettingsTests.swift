@@ -31,7 +31,7 @@ import Wire
         expected.kubernetes.isNamespaceGiven = true
         expected.kubernetes.loadBalancerClass = "example.org/lbd"
         expected.gossip.secretFile = "/etc/lbd/gossip-secret"
-        expected.notifications = .init(urlFile: "/etc/lbd/notification-url")
+        expected.notifications = .init(urlFile: "/etc/lbd/notification-url", format: .text)
         expected.bgpListen = SocketAddress("0.0.0.0:179")
         expected.hostAddresses = try read("hostAddresses: [{address: 192.168.2.10, check: kubernetes}]").hostAddresses
         expected.metrics = .init(

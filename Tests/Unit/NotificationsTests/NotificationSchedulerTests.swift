@@ -210,6 +210,6 @@ private struct Shelf {
         incident.effects = String(repeating: "é", count: 9_000)
         let notification = Notification(Array(repeating: .init(incident: incident), count: 12), from: "a") { _ in "" }
         #expect(notification.message.utf8.count <= 4_096 && notification.message.split(separator: "\n").count == 11)
-        #expect(!notification.headers(isJSON: false).joined().contains("evil"))
+        #expect(!notification.headers(in: .text).joined().utf8.contains(0x0a))
     }
 }

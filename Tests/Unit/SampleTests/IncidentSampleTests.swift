@@ -42,7 +42,7 @@ import Testing
         let sample = try leaves(ofJSON: release.bytes("notifications/webhook.json"))
         let notice = Ledger.Notice(incident: try outage(in: release))
         let notification = Notifications.Notification([notice], from: "gooseberry", time: { "\($0)" })
-        let written = try leaves(ofJSON: notification.body(isJSON: true).utf8)
+        let written = try leaves(ofJSON: notification.body(in: .json).utf8)
         #expect(Set(sample.keys).isSubset(of: Set(written.keys)))
         for key in [".state", ".title", ".incidents[0].id", ".incidents[0].node"] {
             #expect(written[key] == sample[key])

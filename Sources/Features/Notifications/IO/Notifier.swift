@@ -22,14 +22,14 @@ package final class Notifier: Feature {
     private var events = Mailbox<NotificationScheduler.Event>()
     private var timer: Timer?
     private var lookupTimer: Timer?
+    private var watch: FolderSource?
     private var isLookingUp: Bool = false
     /// Why the file is of no use, and why the last notification was not sent.
     private var problems: (file: String?, sending: String?) {
-        didSet {
-            let cause: String? = problems.file ?? problems.sending
-            host.report.problem(.notifications, cause.map { "cannot send notifications: \($0)" })
-        }
+        didSet { host.report.problem(.notifications, problem) }
     }
+
+    private var problem: String? { (problems.file ?? problems.sending).map { "cannot send notifications: \($0)" } }
 
     /// A notifier with these settings; nil without any.
     package init?(host: any FeatureHost, _ settings: Configuration.Notifications?) throws(Errno) {
@@ -48,7 +48,7 @@ package final class Notifier: Feature {
     /// Sends a test message from `node`, and waits for the answer. Returns why that failed; nil if it did not.
     package static func sendTest(_ settings: Configuration.Notifications, from node: String) -> String? {
         do throws(Server.Failure) {
-            try Server(settings).send(Notification(testFrom: node), to: [])
+            try Server(settings, isForDaemon: false).send(Notification(testFrom: node), to: [])
             return nil
         } catch {
             return error.text
@@ -111,12 +111,24 @@ package final class Notifier: Feature {
                 self?.host.report.notifyAndKeep(
                     "sent a notification: \(notices.first?.incident.title ?? "")", .notified)
             }
-            self?.handle(.finished(isSent: failure == nil))
+            self?.handle(failure?.pause.map { .refused(pause: $0) } ?? .finished(isSent: failure == nil))
+        }
+    }
+
+    /// A folder that is missing now is tried again with the next lookup.
+    private func watchFile() {
+        let (folder, name) = FilePath.split(settings.urlFile)
+        watch = try? host.loop.watch(folder: folder) { [unowned self] changed in
+            guard changed == name else { return }
+            // A file is often replaced in several steps.
+            lookupTimer?.arm(at: host.loop.now.advanced(by: .seconds(1)))
+            handle(.urlChanged)
         }
     }
 
     /// Remembers the server's addresses: the home's DNS server may be among the apps that are down.
     private func lookUp() {
+        if watch == nil { watchFile() }
         guard !isLookingUp else { return }
         isLookingUp = true
         resolver.run { [settings] () -> Result<[String: [String]], Server.Failure> in

@@ -10,6 +10,8 @@ struct Server: Sendable {
     /// The cause and the cure. It never has a part of the URL, or of the server's reply.
     struct Failure: Error, Sendable {
         var text: String
+        /// How long the server is to be left alone; nil if it may be tried again soon.
+        var pause: Duration?
     }
 
     private static let (limitBytes, timeoutSeconds): (Int, Int) = (8_192, 10)
@@ -20,15 +22,17 @@ struct Server: Sendable {
     private let url: String
     private let host: String
     private let port: String
+    private let format: Format
 
-    /// Reads the URL.
-    init(_ settings: Configuration.Notifications) throws(Failure) {
+    /// Reads the URL, for the daemon or else for `lbd notify`.
+    init(_ settings: Configuration.Notifications, isForDaemon: Bool = true) throws(Failure) {
         self.settings = settings
         let bytes: [UInt8]
         let path: String = settings.urlFile
         do throws(Errno) {
             bytes = try File.read(path, limit: Self.limitBytes)
         } catch {
+            guard isForDaemon || error.code != EACCES else { throw Failure(text: "\(error): run `sudo lbd notify`") }
             throw Failure(text: "\(error): put the URL into that file, and let the group lbd read it")
         }
         let text: String = ByteOrderMark.decode(bytes) ?? String(decoding: bytes, as: UTF8.self)
@@ -41,7 +45,7 @@ struct Server: Sendable {
         else {
             throw Failure(text: "\(path) has no valid URL: it needs one line, which begins with https:// or http://")
         }
-        (self.host, self.port) = (host, port)
+        (self.host, self.port, format) = (host, port, settings.format ?? Format(host: host))
     }
 
     private static func part(_ part: CURLUPart, of url: String) -> String? {
@@ -86,7 +90,7 @@ struct Server: Sendable {
             lines.reduce(nil) { curl_slist_append($0, $1) ?? $0 }
         }
         let known: String = addresses.map { $0.family == .ipv6 ? "[\($0)]" : "\($0)" }.joined(separator: ",")
-        let headers = list(notification.headers(isJSON: settings.isJSON) + ["Expect:"])
+        let headers = list(notification.headers(in: format) + ["Expect:"])
         let hosts = list(known.isEmpty ? [] : ["\(host):\(port):\(known)"])
         defer {
             curl_easy_cleanup(easy)
@@ -101,7 +105,7 @@ struct Server: Sendable {
             lbd_curl_set_long(easy, CURLOPT_TIMEOUT, Self.timeoutSeconds),
             lbd_curl_set_list(easy, CURLOPT_HTTPHEADER, headers),
             lbd_curl_set_list(easy, CURLOPT_RESOLVE, hosts),
-            lbd_curl_set_string(easy, CURLOPT_COPYPOSTFIELDS, notification.body(isJSON: settings.isJSON)),
+            lbd_curl_set_string(easy, CURLOPT_COPYPOSTFIELDS, notification.body(in: format)),
             // The status is all that counts, so the transfer ends with the first byte of the reply's body.
             lbd_curl_set_data_function(easy, CURLOPT_WRITEFUNCTION) { _, _, _, _ in 0 },
         ]
@@ -109,16 +113,23 @@ struct Server: Sendable {
         var status: Int = 0
         _ = lbd_curl_get_long(easy, CURLINFO_RESPONSE_CODE, &status)
         guard !(200..<300).contains(status) else { return }
-        throw Failure(text: status >= 300 ? explanation(ofStatus: status) : explanation(of: code))
+        guard status >= 300 else { throw Failure(text: explanation(of: code)) }
+        var retryAfterSeconds: curl_off_t = 0
+        _ = lbd_curl_get_offset(easy, CURLINFO_RETRY_AFTER, &retryAfterSeconds)
+        throw Failure(
+            text: explanation(ofStatus: status),
+            pause: format.pause(afterStatus: status, retryAfterSeconds: Int(retryAfterSeconds)))
     }
 
     private func explanation(ofStatus status: Int) -> String {
         let cure: String =
             switch status {
             case ..<400: "lbd follows no redirect, so put the final URL into \(settings.urlFile)"
+            case 400 where format == .telegram, 403 where format == .telegram:
+                "end the URL in \(settings.urlFile) with /sendMessage?chat_id=ID, for a chat that the bot may write to"
             case 401, 403: "check the user, password or token in \(settings.urlFile)"
             case 404, 405: "check the path of the URL in \(settings.urlFile)"
-            case 429: "it limits the rate of messages"
+            case 429: "it limits the rate of messages or of failed logins, so wait a while"
             case ..<500: "check the URL in \(settings.urlFile), and `notifications.format` in lbd.yaml"
             default: "see the server's log"
             }
