@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 from lab import phone
 from lab.cluster import Cluster
-from lab.node import LbdNode, lbd_binary
+from lab.node import UNPROBED, LbdNode, lbd_binary
 from lab.phone import CHAT_HOSTS, Chat, Ntfy, Receiver, Resolver
+from lab.pools import POOL
 from lab.waiting import eventually
 
 TITLE = "Küche <!channel> @everyone *x*"
@@ -73,6 +74,26 @@ def test_a_user_who_may_not_read_the_url_is_told_to_use_sudo(single: LbdNode) ->
         nobody = ("setpriv", "--reuid=65534", "--regid=65534", "--clear-groups")
         done = single.host.namespace.run(*nobody, program, "notify", "--config", f"{folder}/lbd.yaml", check=False)
     assert done.returncode == 1 and done.stderr.endswith("Permission denied: run `sudo lbd notify`\n"), done.stderr
+
+
+def test_the_doctor_says_whether_notifications_are_on(single: LbdNode) -> None:
+    def finding() -> str:
+        (found,) = single.findings("notifications")
+        return f"{found['level']}: {found['what']}"
+
+    single.pools.write_text(POOL)
+    single.write_settings(**UNPROBED)
+    single.start()
+    eventually("the daemon", single.status)
+    assert finding().startswith("hint: switched off")
+    file = phone.switch_on(single, f"http://{single.lan.client.address}:9/")
+    assert finding() == "warning: switched on in lbd.yaml, but still off in the daemon"
+    single.restart()
+    eventually("the daemon", single.status)
+    assert finding().startswith("fine: switched on")
+    file.unlink()
+    eventually("the problem", lambda: "notificationProblem" in single.status(), 20)
+    assert finding().startswith("warning: cannot send notifications: cannot open")
 
 
 def break_an_app(cluster: Cluster, url: str, **settings: str) -> list[Path]:

@@ -185,6 +185,8 @@ package final class Daemon: FeatureHost {
                 node: node, hasCluster: hasCluster, overview: balancer.overview(at: now, loads: loads),
                 shellProblems: problems, lastError: lastError, placement: placement, gossipTraffic: traffic,
                 peers: peers, page: page)
+            // Without the setting there is no feature to say so.
+            status.notifies = false
             for part in parts { part(&status) }
             return status
         }

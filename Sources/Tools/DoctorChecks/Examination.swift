@@ -111,6 +111,7 @@ package final class Examination {
             first += targetPorts.findings(refused: Set(contacts.outcomes.filter { $0.value == .refused }.keys))
             first += AppsCheck.findings(status, mayReschedule: visit.way.isOpen && !visit.reschedules)
         }
+        first += NotificationsCheck.findings(status, isEnabled: configuration.notifications != nil)
         let nameServers = NameServers { try? File.read($0, limit: NameServers.fileLimit) }
         let ofCluster =
             !hasCluster

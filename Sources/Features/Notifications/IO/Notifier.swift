@@ -65,6 +65,11 @@ package final class Notifier: Feature {
         if changes.contains(.networks) { lookUp() }
     }
 
+    /// Says that notifications are on, and why they fail.
+    package var statusPart: @Sendable (inout NodeStatus) -> Void {
+        { [problem] status in (status.notifies, status.notificationProblem) = (true, problem) }
+    }
+
     /// Handles what another node says about its notifications.
     package func receive(_ bytes: [UInt8]) -> Bool {
         guard bytes.first == Message.kind, let message = try? Message(bytes) else { return false }

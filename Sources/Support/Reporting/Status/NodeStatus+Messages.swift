@@ -17,6 +17,7 @@ extension NodeStatus {
         status.trafficWarnings?.update { $0.shorten() }
         status.lastError?.message.shorten()
         status.bypassProblem?.shorten()
+        status.notificationProblem?.shorten()
         status.bypasses?.update { $0.reason?.shorten() }
         status.forwards?.update { $0.reason?.shorten() }
         status.routes?.update { route in

@@ -130,6 +130,10 @@ package struct NodeStatus: Codable, Hashable {
     package var bypasses: [Bypass]?
     /// Why this node cannot bypass failed nodes; nil if it can, if that is switched off, or from an older daemon.
     package var bypassProblem: String?
+    /// Whether the daemon has notifications switched on; nil from an older daemon.
+    package var notifies: Bool?
+    /// The one of the `problems` that says why it cannot send them; nil if there is none, or from an older daemon.
+    package var notificationProblem: String?
     /// The port forwards of all Services, ascending; nil if there are none, or from an older daemon.
     package var forwards: [Forward]?
     /// Those that are down first, then ascending; nil if there are none, or from an older daemon.
@@ -189,7 +193,7 @@ package struct NodeStatus: Codable, Hashable {
         case others = "others", bypasses = "bypasses", bypassProblem = "bypassProblem", forwards = "forwards"
         case routes = "routes", forbiddenRoutes = "forbiddenRoutes", risks = "risks", rescheduling = "rescheduling"
         case pools = "pools", members = "members", gossip = "gossip", gossipTraffic = "gossipTraffic", peers = "peers"
-        case page = "page"
+        case page = "page", notifies = "notifies", notificationProblem = "notificationProblem"
     }
 }
 

@@ -307,6 +307,7 @@ package enum StatusInterface {
         # others: unset where there are none. gossipTraffic: unset while this node does not gossip.
         # servicesCurrent: false while this node cannot reach the API server or its network.
         # trafficWarnings: where clients have lately got no replies through this node, which may be intended.
+        # notifies: whether notifications are on. notificationProblem: the problem that says why they fail.
         # forbiddenRoutes: the kinds of routes that RBAC does not let lbd read.
         # incidents: those that are not over. apps: at most 1,000 of Services and 1,000 of routes. moreAppsDown: how
         # many Services are down besides.
@@ -330,6 +331,8 @@ package enum StatusInterface {
           others: ?[]Other,
           bypasses: ?[]Bypass,
           bypassProblem: ?string,
+          notifies: ?bool,
+          notificationProblem: ?string,
           forwards: ?[]Forward,
           routes: ?[]Route,
           forbiddenRoutes: ?[]string,

@@ -52,7 +52,7 @@ enum DaemonCheck {
                     advice: "Restart the daemon, which causes no failover:", command: "sudo systemctl restart lbd"))
         }
         return findings
-            + status.problems.map {
+            + status.problems.filter { $0 != status.notificationProblem }.map {
                 .warning(
                     .daemon, $0, advice: "The journal has details and explanations:", command: "journalctl -x -u lbd")
             }
