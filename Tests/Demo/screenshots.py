@@ -41,11 +41,16 @@ def invent_week(node: LbdNode) -> None:
         incident |= {"start": start, "causeEnd": start + seconds, "end": start + seconds}
     availability["past"] = [crash, outage]
     down = {"app/Jellyfin": crash, "app/Photos": outage, "node/raspberry": outage}
+    # An outage without an incident would be drawn as planned.
+    anchor = "invented"
     for key in availability["tracks"]:
         changes = [(now - 8 * day, "up"), (now - 4 * day, "unknown"), (now - 4 * day + 25_000, "up")]
         if key in down:
             changes += [(down[key]["start"], "down"), (down[key]["end"], "up")]
-        availability["tracks"][key] = [{"time": at, "state": state} for at, state in sorted(changes)]
+        availability["tracks"][key] = [
+            {"time": at, "state": state} | ({"incident": anchor} if state == "down" else {})
+            for at, state in sorted(changes)
+        ]
     path.write_text(json.dumps(record))
 
 
@@ -64,22 +69,22 @@ def take(cluster: Cluster, browser: Browser, folder: Path, readme: Path) -> None
             print(path, flush=True)
 
     browser.open(f"http://{node.host.address}:7472/")
-    shoot("empty", 0, "All is well")
+    shoot("empty", 0, "No apps yet")
     household.install(cluster)
-    shoot("six", 6, "All is well", "grafana.local", *household.TITLES)
+    shoot("six", 6, "All apps are up", "grafana.local", *household.TITLES)
     cluster.lan.isolate("raspberry")
     shoot("dead-node", 6, "Photos is down", "raspberry is unreachable since")
     cluster.lan.rejoin("raspberry")
-    shoot("node-back", 6, "All is well", "raspberry was unreachable")
+    shoot("node-back", 6, "All apps are up", "raspberry was unreachable")
     node.stop()
     invent_week(node)
     node.start()
-    shoot("week", 6, "All is well", "Jellyfin was down")
+    shoot("week", 6, "All apps are up", "Jellyfin was down")
     cluster.lan.isolate("raspberry")
     shoot("week-and-dead-node", 6, "Photos is down", "raspberry is unreachable since")
     browser.picture(readme, until="#nodes")
     cluster.lan.rejoin("raspberry")
-    eventually("the return", lambda: "All is well" in browser.text())
+    eventually("the return", lambda: "All apps are up" in browser.text())
     cluster.lan.isolate(node.name)
     eventually("the incident", lambda: "is cut off" in node.page())
     (folder / "cut-off.html").write_text(node.page())
@@ -95,7 +100,7 @@ def take(cluster: Cluster, browser: Browser, folder: Path, readme: Path) -> None
     )
     cluster.pods(cluster.namespace("lab"), "web", cluster.nodes)
     cluster.services("lab", [*_LONG_NAMES, *(f"camera-{number}" for number in range(291))])
-    shoot("three-hundred", 300, "All is well", "300 Services")
+    shoot("three-hundred", 300, "All apps are up", "300 Services")
 
 
 def main(folder: Path, readme: Path) -> None:

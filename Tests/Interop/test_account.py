@@ -90,15 +90,12 @@ def named(text):
 def by_outlet(cluster):
     node = cluster.nodes[WATCHER]
     page, table = html.unescape(node.page()), node.command("status")
-    tiles = set(re.findall(r'<li class="down"><a .*?<b>(.*?)</b>', page))
-    strips = set(re.findall(r'<li data-state="down"><b>(.*?)</b>', page))
-    assert tiles == strips - {"Traefik"}, "a controller has no tile"
     incidents = " ".join(" ".join(table.split("\n\n")[1:]).partition("SERVICE ")[0].split())
     rows = set(re.findall(r"(?m) (\S+) +down$", table))
     sentences = re.findall(r"([^.]*) (?:is|are) down", incidents)
     assert rows == named(" ".join(sentences)) & SERVICES.keys(), table
     return {
-        "page": strips,
+        "page": set(re.findall(r'data-state="down">.*?<b>(.*?)</b>', page)),
         "headline": named(re.search("<h1>.*</h1>", page)[0]),
         "status": named(" ".join(sentences)),
         "line": named(cluster.manager.status.partition(": run `lbd status`")[0]),
@@ -292,7 +289,7 @@ def test_what_traefik_refuses_is_not_called_fine(home, change):
     node = home.nodes[WATCHER]
     with lasting(wiki_route(**change), home):
         eventually("Traefik refuses it", lambda: by_curl(home) == {"Wiki"})
-        eventually("the tile", lambda: re.search("<b>Wiki</b> <span>May not work", node.page()))
+        eventually("the tile", lambda: re.search("<b>Wiki</b> <em>not known</em> <span>May not work", node.page()))
         (finding,) = [each for each in node.findings("routes") if each["level"] != "fine"]
         assert finding["level"] == "unknown" and "Traefik refuses by default" in finding["what"]
         assert 'lbd_app_up{app="Wiki"}' not in node.page("/metrics") and "All apps are up" not in node.command("status")

@@ -62,8 +62,8 @@ def test_a_failover_shows_while_the_page_is_open(home: Cluster, tmp_path: Path) 
     watched = next(node for node in home.nodes.values() if node is not owner)
     with Browser(home.lan.client, tmp_path) as browser:
         browser.open(url(watched))
-        assert browser.title == f"All is well – lbd on {watched.name}"
-        assert browser.text("#summary h1") == "✓ All is well"
+        assert browser.title == f"All apps are up – lbd on {watched.name}"
+        assert browser.text("#summary h1") == "✓\nAll apps are up"
         assert address in browser.text("#nodes")
         browser.picture(tmp_path / "well.png")
         home.lan.isolate(owner.name)
@@ -97,8 +97,9 @@ def test_a_strip_leads_to_its_incident_and_outlives_the_daemon(home: Cluster, tm
     with Browser(home.lan.client, tmp_path, (390, 800)) as browser:
         browser.open(url(node))
         assert browser.evaluate("document.documentElement.scrollWidth <= window.innerWidth") is True
-        heights = "[...document.querySelectorAll('.legend svg > *')].map((one) => getComputedStyle(one).strokeWidth)"
-        assert len(set(browser.evaluate(heights))) == 3, "the states differ in more than their colours"  # type: ignore
+        height = "one.getAttribute('height') || getComputedStyle(one).strokeWidth"
+        heights = f"new Set([...document.querySelectorAll('.legend svg > *')].map((one) => {height})).size"
+        assert browser.evaluate(heights) == 3, "the states differ in more than their colours"
         is_mark = "document.activeElement.matches('#nodes .strip a')"
         eventually("the mark", lambda: browser.press("TAB") or browser.evaluate(is_mark), pause=0)
         browser.press("ENTER")
@@ -176,8 +177,8 @@ def test_prometheus_reads_three_nodes(home: Cluster, tmp_path: Path) -> None:
         known = {str(one["metric"]["__name__"]) for one in ask('{job="lbd"}')}  # type: ignore[index]
         rules = (MONITORING / "alerts.yaml").read_text() + (MONITORING / "dashboard.json").read_text()
         used = set(re.findall(r"\b(?:lbd|metallb)_[a-z0-9_]+\b", rules))
-        # There are no routers here.
-        assert {name for name in used - known if "bgp" not in name} == set()
+        # There are no routers here, and nothing is in maintenance.
+        assert {name for name in used - known if "bgp" not in name and not name.endswith("_suppressed")} == set()
 
 
 def test_the_alert_rules_fire_when_they_should() -> None:

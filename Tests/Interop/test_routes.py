@@ -2,13 +2,13 @@
 
 import contextlib
 import html
-import re
 
 import pytest
 import yaml
 from lab import mdns, traefik
 from lab.fixtures import folder_of, use
 from lab.lan import NODES
+from lab.page import tiles
 from lab.pod_cluster import load_balancer_addresses, pod_cluster
 from lab.waiting import eventually
 
@@ -55,8 +55,7 @@ def home(request, shared):
 
 def wait_for_tiles(node, expected):
     def are_shown():
-        found = re.findall(r'<li class="(\w+)"><a href="(.*?)".*?<b>(.*?)</b> <span>(.*?)</span>', node.page())
-        assert {title: link if state == "up" else line for state, link, title, line in found} == expected
+        assert tiles(node.page()) == expected
         return True
 
     eventually(f"the tiles on {node.name}", are_shown, pause=0.5)

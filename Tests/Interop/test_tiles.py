@@ -1,6 +1,5 @@
 """The page's first screen, as the household sees it."""
 
-import html
 import re
 import time
 
@@ -11,6 +10,7 @@ from lab.household import ports
 from lab.lan import Host
 from lab.namespace import Namespace
 from lab.node import UNPROBED
+from lab.page import cards, tiles
 from lab.pools import POOL
 from lab.standin.health import healthy_proxies
 from lab.waiting import eventually
@@ -28,8 +28,7 @@ def wait_for_tiles(host, expected, url=PAGE):
     """`expected` has the link of each tile that is up, and the words on any other, by title."""
 
     def are_shown():
-        found = re.findall(r'<li class="(\w+)"><a href="(.*?)".*?<b>(.*?)</b> <span>(.*?)</span>', page(host, url))
-        assert {html.unescape(title): link if state == "up" else line for state, link, title, line in found} == expected
+        assert tiles(page(host, url)) == expected
         return True
 
     eventually("the tiles", are_shown, 60)
@@ -63,16 +62,16 @@ def test_an_ingress_is_as_well_as_its_backend(cluster):
     cluster.service(namespace, "nas", type="ExternalName", externalName="nas.example.org", selector=None)
     for name in ("photos", "nas"):
         cluster.route(namespace, name, [f"{name}.home.arpa"], cluster.address(namespace, "traefik"))
-    wait_for_tiles(cluster.lan.client, {"Photos": "Down: not running", "Nas": "May not work"})
+    wait_for_tiles(cluster.lan.client, {"Photos": "down: Not running", "Nas": "not known: May not work"})
     text = page(cluster.lan.client)
     assert "Photos is down</h1>" in text and "its Service photos has no ready pods" in text
     cluster.pods(namespace, "photos", ["raspberry"])
-    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "May not work"})
+    wait_for_tiles(cluster.lan.client, {"Photos": "http://photos.home.arpa/", "Nas": "not known: May not work"})
 
 
 def test_a_tile_is_down_with_its_node_while_kubernetes_calls_the_pod_ready(home):
     home.lan.isolate("raspberry")
-    wait_for_tiles(home.lan.client, TILES | {"Photos": "Down: its node is offline"})
+    wait_for_tiles(home.lan.client, TILES | {"Photos": "down: Its node is offline"})
 
 
 def test_ports_and_annotations(standin_cluster):
@@ -92,6 +91,7 @@ def test_ports_and_annotations(standin_cluster):
         "Films & <TV>": "http://plex.local:32400/", "Typo": "http://typo.local/",
     })
     text = page(cluster.lan.client)
+    assert cards(text).keys() - tiles(text).keys() == {"Hidden", "Mosquitto"} and "hidden.local" not in text
     assert "lbd.io/web-port: htpp&quot; is ignored" in text and "lbd.io/tile: no&quot; is ignored" in text
 
 
@@ -117,9 +117,9 @@ def test_visitors_in_other_networks_get_links_that_resolve(single):
     wait_for_tiles(router, {"Web": f"http://{address}/"})
 
 
-def test_the_tiles_fit_the_first_screen(home, tmp_path):
+def test_the_cause_and_what_is_down_fit_the_first_screen(home, tmp_path):
     home.service("home", "z" * 63)
-    wait_for_tiles(home.lan.client, TILES | {"Z" + "z" * 62: "Down: not running"})
+    wait_for_tiles(home.lan.client, TILES | {"Z" + "z" * 62: "down: Not running"})
     with Browser(home.lan.client, tmp_path) as browser:
         browser.open(PAGE)
 
@@ -129,11 +129,12 @@ def test_the_tiles_fit_the_first_screen(home, tmp_path):
         for width in (1280, 390):
             browser.show_as(width)
             assert browser.evaluate("document.documentElement.scrollWidth") == width
-            assert max(each("#open .up", "one.getBoundingClientRect().bottom")) < 800
-            assert max(each("#open .up b, #open span", "one.offsetHeight")) < 36, "one line each"
+            cause, down = each("#problems, [data-state=down]", "one.getBoundingClientRect().bottom")
+            assert cause < down < 800 and down <= min(each("[data-state=up]", "one.getBoundingClientRect().bottom"))
+            assert max(each(".well .head b, .head span", "one.offsetHeight")) < 36, "one line each"
             assert max(each(".pool", "one.offsetHeight")) < 100
-        assert each("#open .up b", "one.textContent") == household.TITLES
-        assert len(set(each("#open .up i", "getComputedStyle(one).backgroundColor"))) == len(TILES)
+        assert each(".well a.head b", "one.textContent") == household.TITLES
+        assert len(set(each(".well .head i", "getComputedStyle(one).backgroundColor"))) == len(TILES)
         assert "kubectl -n home get pods" in browser.text("#problems code")
         assert not re.search('gossip|"', browser.text("#past"))
         for addresses in each(".card", "[...one.querySelectorAll('b')].map((b) => b.textContent)"):
@@ -153,7 +154,7 @@ def test_the_keyboard_keeps_its_place(home, tmp_path, has_script):
         # It has no pod, so a section with problems appears above the pools.
         home.service("home", "new")
         if has_script:
-            eventually("the change", lambda: "7 used" in browser.text("#pools") and "Problems" in browser.text())
+            eventually("the change", lambda: "7 used" in browser.text("#pools") and "1 problem" in browser.text())
         else:
             time.sleep(3)
         assert "used" in browser.text(":focus") and "home/pihole" in browser.text("#pools")

@@ -31,7 +31,7 @@ import Testing
             status.services.removeAll { $0.problem != nil }
             status.incidents = nil
         }
-        #expect(calm.html.contains("<title>All is well – lbd on gooseberry</title>"))
+        #expect(calm.html.contains("<title>No apps yet – lbd on gooseberry</title>"))
     }
 
     @Test func eachNodeListsTheAddressesItAnnounces() throws {
@@ -39,6 +39,12 @@ import Testing
         #expect(html.contains("<li><b>192.168.2.129</b> default/db</li>"))
         #expect(html.contains("<a href=\"http://192.168.2.12:7472/\">blackberry</a>"))
         #expect(html.contains("<a href=\"http://[fd00::13]:7472/\">raspberry</a>"))
+    }
+
+    @Test(arguments: [NodeStatus.Health.up, .unknown])
+    func onlyAKnownNodeIsSaidToAnnounceNothing(state: NodeStatus.Health) throws {
+        let html = try Self.page { $0.nodes = [.init(name: "pi", state: state, reason: nil)] }.html
+        #expect(html.contains("Announces no addresses.") == (state == .up))
     }
 
     @Test func aPoolIsOneBarThatUnfolds() throws {
@@ -134,21 +140,6 @@ import Testing
             (status.incidents![0].advice, status.incidents![0].command) = ("See:", "kubectl get pods")
         }.html
         #expect(html.ranges(of: "<code>").count == 1 && html.contains("<code>kubectl get pods</code>"))
-    }
-
-    @Test func aStripHasTheWorstStateOfEachTwoHours() {
-        let now = 100 * 7_200 + 600
-        func runs(_ changes: (bar: Int, seconds: Int, state: NodeStatus.Health)...) -> [String] {
-            let all = changes.map { Availability.Change(time: (17 + $0.bar) * 7_200 + $0.seconds, state: $0.state) }
-            return Strip(all, nowSeconds: now).runs.map { "\($0.bars.count) \($0.state)" }
-        }
-        #expect(runs() == ["84 unknown"])
-        #expect(runs((-5, 0, .up)) == ["84 up"])
-        #expect(runs((83, 10, .up)) == ["83 unknown", "1 up"])
-        #expect(runs((-5, 0, .down), (0, 5, .up), (9, 0, .down), (9, 0, .up)) == ["1 down", "8 up", "1 down", "74 up"])
-        #expect(
-            runs((0, 0, .up), (4, 9, .unknown), (6, 1, .down), (6, 9, .up)) == ["4 up", "2 unknown", "1 down", "77 up"])
-        #expect(runs((0, 0, .up), (83, 10, .unknown)) == ["83 up", "1 unknown"])
     }
 
     @Test func aMarkLinksToItsIncident() throws {

@@ -14,13 +14,18 @@ struct NodeCards {
     var section: Markup {
         let served = served
         let cards = (status.nodes ?? []).map { node -> Markup in
-            let role = node.name == status.leader && node.state == .up ? ", leader" : ""
-            let state = node.state == .up ? "online" + role + (node.reason.map { ", \($0)" } ?? "") : node.reason ?? ""
+            let isUp: Bool = node.state == .up
+            let words: [String?] = [
+                isUp ? "online" : nil, isUp && node.name == status.leader ? "leader" : nil, node.suppression?.words,
+                node.reason,
+            ]
+            let state: String = Words.distinct(words.compactMap { $0 }).joined(separator: ", ")
+            let tone = Tone(node.state, node.suppression)
             let problem = status.members.first { $0.name == node.name }?.problem
             return """
-                <li class="card \(node.state.rawValue)"><h4>\(node.name) <small>\(state)</small></h4>\
+                <li class="card \(tone.rawValue)"><h4>\(node.name) <small>\(state)</small></h4>\
                 \(week.strip(ofNode: node.name))\(problem.map { "<p>Cannot announce: \($0)</p>" } ?? Markup.none)\
-                \(list(served[node.name] ?? [], of: node.name))\(risk(of: node.name))</li>
+                \(list(served[node.name] ?? [], of: node))\(risk(of: node.name))</li>
                 """
         }
         return "<section id=\"nodes\"><h3>Nodes and their addresses</h3><ul class=\"cards\">\(cards)</ul></section>"
@@ -55,13 +60,13 @@ struct NodeCards {
         return served
     }
 
-    private func list(_ served: [(address: String, owner: String)], of node: String) -> Markup {
-        guard !served.isEmpty else { return "<p>Announces no addresses.</p>" }
+    private func list(_ served: [(address: String, owner: String)], of node: NodeStatus.NodeHealth) -> Markup {
+        guard !served.isEmpty else { return node.state == .unknown ? .none : "<p>Announces no addresses.</p>" }
         let shown = served.prefix(Self.addressLimit).compactMap { line in
             IPAddress(line.address).map { ($0, line.owner) }
         }
         let lines = shown.sorted(by: <).map { "<li><b>\($0.description)</b> \($1)</li>" as Markup }
-        let list = Markup.list(lines, few: Self.fewAddresses, id: "more-of-\(node)")
+        let list = Markup.list(lines, few: Self.fewAddresses, id: "more-of-\(node.name)")
         return "\(list)\(Markup.omitted(served.count - Self.addressLimit))"
     }
 }

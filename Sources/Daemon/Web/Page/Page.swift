@@ -2,11 +2,13 @@ import Model
 import Reporting
 import Wire
 
-/// The web page: what the household can open, and below that the cluster for its admin. All facts are in its HTML; the
+/// The web page: what is wrong, the apps, and below them the cluster for its admin. All facts are in its HTML; the
 /// script only asks for it again.
 struct Page {
     /// How many lines of a list are shown at once, and how many at all.
     private static let (fewLines, lineLimit) = (6, 100)
+    /// How many problems are shown at once, since they stand above the apps.
+    private static let fewProblems: Int = 3
 
     /// The state as people see it.
     var status: NodeStatus
@@ -26,13 +28,15 @@ struct Page {
     /// The whole document.
     var html: String {
         let (problems, week) = (problems, Week(status, availability, nowSeconds: now))
-        let door = FrontDoor(
-            status: status, tiles: Tile.all(in: status, usesNames: usesNames), problemCount: problems.count)
+        let headline = Headline(status, hasProblems: !problems.isEmpty)
+        let count: Markup = "<h2>\(Words.count(problems.count, "problem")) for the admin</h2>"
         let sections = [
-            door.sections, list(problems, "Problems", id: "problems"), week.section, heading,
+            headline.section, list(problems, count, id: "problems", few: Self.fewProblems),
+            AppCards(status: status, week: week, usesNames: usesNames).section, week.section, heading,
             NodeCards(status: status, week: week).section,
-            list(forwards(failing: false), "Port forwards on the router", id: "forwards"),
-            PoolBars(status: status).section, routers, list(status.allNotes.map(Self.line), "Notes", id: "notes"),
+            list(forwards(failing: false), "<h3>Port forwards on the router</h3>", id: "forwards"),
+            PoolBars(status: status).section, routers,
+            list(status.allNotes.map(Self.line), "<h3>Notes</h3>", id: "notes"),
             Timeline(history: history, now: now, nodes: Set((status.nodes ?? []).map(\.name))).section,
         ]
         let page: Markup = """
@@ -42,7 +46,7 @@ struct Page {
             <meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
             <meta name="color-scheme" content="light dark">
-            <title>\(door.headline) – lbd on \(status.node)</title>
+            <title>\(headline.text) – lbd on \(status.node)</title>
             <link rel="icon" href="\(PageAssets.icon)">
             <style>\(PageAssets.style)</style>
             </head>
@@ -69,11 +73,12 @@ struct Page {
             """
     }
 
-    /// What needs a person: the incidents first.
+    /// What needs a person: the incidents first, and of them those with which apps are down.
     private var problems: [Markup] {
         // The leader also counts the Services that wait for an address.
         let others = status.otherProblems.filter { $0 != shortage } + status.otherFailures
-        return (status.incidents ?? []).map(\.markup) + ServiceProblems(status: status).lines.map { "<li>\($0)</li>" }
+        let incidents: [Incident] = (status.incidents ?? []).sorted { !$0.apps.isEmpty && $1.apps.isEmpty }
+        return incidents.map(\.markup) + ServiceProblems(status: status).lines.map { "<li>\($0)</li>" }
             + others.map(Self.line) + forwards(failing: true)
     }
 
@@ -81,11 +86,11 @@ struct Page {
         (status.forwards ?? []).filter { $0.isFailing == failing }.map { Self.line($0.sentence) }
     }
 
-    private func list(_ lines: [Markup], _ title: String, id: String) -> Markup {
+    private func list(_ lines: [Markup], _ title: Markup, id: String, few: Int = Self.fewLines) -> Markup {
         guard !lines.isEmpty else { return .none }
         let items = Array(lines.prefix(Self.lineLimit))
         return """
-            <section id="\(id)"><h3>\(title)</h3>\(Markup.list(items, few: Self.fewLines, id: "more-\(id)"))\
+            <section id="\(id)">\(title)\(Markup.list(items, few: few, id: "more-\(id)"))\
             \(Markup.omitted(lines.count - Self.lineLimit))</section>
             """
     }

@@ -1,12 +1,13 @@
 import Model
 import Reporting
 
-/// The problems of Services that are in no incident.
+/// The problems of Services that are in no incident, and not expected.
 struct ServiceProblems {
     var status: NodeStatus
 
     /// Each with the name of its app. Alike ones are one line.
     var lines: [Markup] {
+        let expected = Set<String>((status.apps ?? []).filter { Tone($0.state, $0.suppression) == .calm }.map(\.object))
         let found: [(object: String, cause: String)] =
             status.services.compactMap { service in
                 guard
@@ -15,7 +16,7 @@ struct ServiceProblems {
                     let cause = service.problem ?? service.outage?.cause
                 else { return nil }
                 return ("Service \(service.namespace)/\(service.name)", cause)
-            }
+            }.filter { !expected.contains($0.object) }
         guard !found.isEmpty else { return [] }
         let names: [String: [String]] = status.appNames
         return Dictionary(grouping: found) { Likeness.pattern(of: $0.cause) }.sorted { $0.key < $1.key }.map {
