@@ -119,3 +119,67 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, instance: pi1}
       exp_annotations: {summary: "lbd status on pi1 lists a problem, and what to do about it."}
+
+- name: one alert for each app that is down unexpectedly
+  interval: 30s
+  input_series:
+  - {series: 'lbd_app_up{job="lbd",instance="pi1",app="Photos"}', values: "1 0x30"}
+  - {series: 'lbd_app_up{job="lbd",instance="pi2",app="Photos"}', values: "1 0x30"}
+  - {series: 'lbd_app_up{job="lbd",instance="pi3",app="Photos"}', values: "1x31"}
+  # A node that has just booted does not silence the others.
+  - {series: 'lbd_app_up{job="lbd",instance="pi4",app="Photos"}', values: "0x31"}
+  - {series: 'lbd_app_suppressed{job="lbd",instance="pi4",app="Photos",reason="starting"}', values: "1x31"}
+  - {series: 'lbd_app_up{job="lbd",instance="pi1",app="Wiki"}', values: "1x31"}
+  - {series: 'lbd_app_up{job="lbd",instance="pi1",app="Game"}', values: "0x31"}
+  - {series: 'lbd_app_suppressed{job="lbd",instance="pi1",app="Game",reason="unmonitored"}', values: "1x31"}
+  - {series: 'lbd_app_up{job="lbd",instance="pi1",app="New"}', values: "0x31"}
+  - {series: 'lbd_app_suppressed{job="lbd",instance="pi1",app="New",reason="starting"}', values: "1x19 stale"}
+  alert_rule_test:
+  - {alertname: LbdAppDown, eval_time: 1m, exp_alerts: []}
+  - alertname: LbdAppDown
+    eval_time: 9m
+    exp_alerts:
+    - &photos
+      exp_labels: {severity: critical, job: lbd, app: Photos}
+      exp_annotations: {summary: Photos is down. Run lbd status for the cause.}
+  - alertname: LbdAppDown
+    eval_time: 11m
+    exp_alerts:
+    - *photos
+    - exp_labels: {severity: critical, job: lbd, app: New}
+      exp_annotations: {summary: New is down. Run lbd status for the cause.}
+
+- name: an unmonitored app is scaled to zero, and back
+  interval: 30s
+  input_series:
+  - {series: 'lbd_unanswered_addresses{instance="pi1"}', values: "1x20"}
+  - {series: 'lbd_app_up{instance="pi1",app="Game"}', values: "0x9 1x10"}
+  - {series: 'lbd_app_suppressed{instance="pi1",app="Game",reason="unmonitored"}', values: "1x20"}
+  alert_rule_test:
+  - {alertname: LbdAddressUnanswered, eval_time: 4m, exp_alerts: []}
+  - alertname: LbdAddressUnanswered
+    eval_time: 7m
+    exp_alerts:
+    - exp_labels: {severity: critical, instance: pi1}
+      exp_annotations: {summary: "No node announces 1 of the Services' addresses. Run lbd status for the cause."}
+
+- name: a node does not return from its maintenance
+  interval: 30s
+  input_series:
+  - {series: 'up{job="lbd",instance="10.0.0.2:7472"}', values: "1 0x30"}
+  - {series: 'lbd_nodes_alive{job="lbd",instance="10.0.0.2:7472"}', values: "3 stale"}
+  - {series: 'lbd_node_info{job="lbd",instance="10.0.0.2:7472",node="pi2"}', values: "1 stale"}
+  - series: 'lbd_node_suppressed{job="lbd",instance="10.0.0.1:7472",node="pi2",reason="maintenance"}'
+    values: "1x19 stale"
+  - series: 'lbd_node_suppressed{job="lbd",instance="10.0.0.1:7472",node="pi3",reason="maintenance"}'
+    values: "1x31"
+  alert_rule_test:
+  - {alertname: LbdNodeDown, eval_time: 9m, exp_alerts: []}
+  - alertname: LbdNodeDown
+    eval_time: 12m
+    exp_alerts:
+    - exp_labels: {severity: warning, job: lbd, instance: "10.0.0.2:7472"}
+      exp_annotations:
+        summary: >-
+          10.0.0.2:7472 is unreachable: the node is down, or its lbd has stopped. Its addresses fail over to other
+          nodes.

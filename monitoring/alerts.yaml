@@ -45,8 +45,18 @@ groups:
 
 - name: lbd
   rules:
+  # One alert for the cluster, if any node knows that the app is down and does not expect that.
+  - alert: LbdAppDown
+    expr: min by (job, app) (lbd_app_up unless on (instance, app) lbd_app_suppressed) == 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.app }} is down. Run lbd status for the cause."
+  # No node announces an app without pods. While that is expected of some app, LbdAppDown covers the others.
   - alert: LbdAddressUnanswered
-    expr: lbd_unanswered_addresses > 0
+    expr: >-
+      lbd_unanswered_addresses > 0
+      unless on (instance) (lbd_app_suppressed unless on (instance, app) lbd_app_up == 1)
     for: 1m
     labels: {severity: critical}
     annotations:
@@ -57,8 +67,12 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: "Services without an address: {{ $value }}. Run lbd status for the cause."
+  # The other nodes report that this one is in maintenance.
   - alert: LbdNodeDown
-    expr: up == 0 and on (instance) max_over_time(lbd_nodes_alive[1d])
+    expr: >-
+      up == 0 and on (instance) max_over_time(lbd_nodes_alive[1d])
+      unless on (instance)
+      (max_over_time(lbd_node_info[1d]) and on (job, node) lbd_node_suppressed{reason="maintenance"})
     for: 2m
     labels: {severity: warning}
     annotations:

@@ -75,6 +75,21 @@ import Wire
         #expect(lines(figures).contains("lbd_services_without_address 1"))
     }
 
+    @Test func aSuppressedAppOrNodeIsStillDown() throws {
+        var figures = try Self.figures()
+        var (app, node) = (
+            NodeStatus.App(name: "A", object: ""), NodeStatus.NodeHealth(name: "pi", state: .down, reason: nil)
+        )
+        (app.state, app.suppression, node.suppression) = (.down, .starting, .maintenance)
+        (figures.status.apps, figures.status.nodes) = ([app, .init(name: "B", object: "")], [node])
+        #expect(
+            lines(figures).filter { $0.hasPrefix("lbd_app_") || $0.hasPrefix("lbd_node_") } == [
+                #"lbd_app_up{app="A"} 0"#, #"lbd_app_up{app="B"} 1"#,
+                #"lbd_app_suppressed{app="A",reason="starting"} 1"#, #"lbd_node_up{node="pi"} 0"#,
+                #"lbd_node_suppressed{node="pi",reason="maintenance"} 1"#, #"lbd_node_info{node="gooseberry"} 1"#,
+            ])
+    }
+
     @Test func whatIsDroppedIsCounted() throws {
         var figures = try Self.figures()
         figures.dropped = ["arp": 3]

@@ -28,12 +28,23 @@ extension Figures {
         func samples(_ label: String, _ all: [(name: String, state: NodeStatus.Health)]) -> [Sample] {
             all.filter { $0.state != .unknown }.map { ([(label, $0.name)], $0.state == .up ? 1 : 0) }
         }
+        func reasons(_ label: String, _ all: [(name: String, reason: NodeStatus.Suppression?)]) -> [Sample] {
+            all.compactMap { name, reason in reason.map { ([(label, name), ("reason", $0.rawValue)], 1) } }
+        }
+        let apps: [NodeStatus.App] = status.distinctApps
         metrics.add(
             "lbd_app_up", .gauge, "1 if the app is up and 0 if it is down; absent while that is not known.",
-            samples("app", status.distinctApps.map { ($0.name, $0.state) }))
+            samples("app", apps.map { ($0.name, $0.state) }))
+        metrics.add(
+            "lbd_app_suppressed", .gauge, "1 for each app that raises no alarm: starting, maintenance or unmonitored.",
+            reasons("app", apps.map { ($0.name, $0.suppression) }))
         metrics.add(
             "lbd_node_up", .gauge, "1 if the node is up and 0 if it is down; absent while that is not known.",
             samples("node", (status.nodes ?? []).map { ($0.name, $0.state) }))
+        metrics.add(
+            "lbd_node_suppressed", .gauge, "1 for each node that raises no alarm: starting or maintenance.",
+            reasons("node", (status.nodes ?? []).map { ($0.name, $0.suppression) }))
+        metrics.add("lbd_node_info", .gauge, "The name of this node, as a label.", [([("node", status.node)], 1)])
         metrics.add("lbd_incidents", .gauge, "Incidents that are not over.", Double(status.incidents?.count ?? 0))
     }
 
