@@ -245,6 +245,8 @@ def test_all_outlets_agree_with_curl(home, kind):
         findings = doctor(home)
         errors = [each["what"] for each in findings if each["level"] == "error" and each["topic"] in TOPICS]
         assert {what.partition(" (")[0] for what in errors} == down
+        (cause,) = [each for each in findings if each["topic"] == "incidents"]
+        assert {each.get("incident") for each in findings if each["level"] == "error"} == {cause["incident"]}, findings
         assert ("Check that its pods exist" in json.dumps(findings)) == kind.startswith("endpoint")
         page = home.nodes[WATCHER].page()
         assert "sudo reboot" not in "".join(re.findall("<code>.*?</code>", page))

@@ -20,10 +20,13 @@ package struct Diagnosis: Codable, Hashable {
     /// Whether something is wrong. A check that was not possible does not count.
     package var isWrong: Bool { findings.contains { $0.level.isWrong } }
 
-    /// What is printed for people: plain text of at most 100 columns, where the words allow.
+    /// What is printed for people: plain text of at most 100 columns, where the words allow. Consequences stand
+    /// below their incident, and are not counted.
     package var text: String {
         let topics = Finding.Topic.allCases.compactMap { topic -> [String]? in
-            let lines = findings.filter { $0.topic == topic }.flatMap(Self.lines)
+            let lines = findings.filter { $0.topic == topic && !$0.isConsequence }.flatMap {
+                Self.lines(of: $0) + consequences(of: $0)
+            }
             return lines.isEmpty ? nil : [topic.title] + lines
         }
         return ([["lbd \(version) on \(printable(node)): \(summary)"]] + topics)
@@ -39,9 +42,16 @@ package struct Diagnosis: Codable, Hashable {
     }
 
     private func count(_ level: Finding.Level, _ noun: String, _ rest: String? = nil) -> String? {
-        let number = findings.count { $0.level == level }
+        let number = findings.count { $0.level == level && !$0.isConsequence }
         guard number > 0 else { return nil }
         return Words.count(number, noun) + (rest.map { " \($0)" } ?? "")
+    }
+
+    private func consequences(of cause: Finding) -> [String] {
+        guard let id = cause.incident else { return [] }
+        return findings.filter { $0.isConsequence && $0.incident == id }.flatMap {
+            TextTable.wrapped("- \($0.what)", firstIndent: 5, otherIndent: 7)
+        }
     }
 
     private static func lines(of finding: Finding) -> [String] {

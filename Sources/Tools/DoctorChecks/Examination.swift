@@ -141,7 +141,7 @@ package final class Examination {
                     hasCluster: visit.way.isOpen || !hasCluster,
                     strangers: status?.gossipTraffic?.strangers ?? [],
                     unreached: status?.gossipTraffic?.unreached ?? [],
-                    areStale: isStale && !(knowsNodes && visit.way.isOpen))
+                    areStale: isStale && !(knowsNodes && visit.way.isOpen), causes: Causes(status))
                 + ClockCheck.findings(
                     isSynchronized: WallClock.isSynchronized, differenceSeconds: visit.clockDifferenceSeconds))
     }

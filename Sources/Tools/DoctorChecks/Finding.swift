@@ -1,3 +1,4 @@
+import Reporting
 import Wire
 
 /// A result of `lbd doctor`. One that reports a problem must have advice; the initializer is private to ensure that.
@@ -49,7 +50,7 @@ package struct Finding: Codable, Hashable {
         /// The heading for people.
         var title: String {
             switch self {
-            case .incidents: "Failed nodes"
+            case .incidents: "Incidents"
             case .services: "LoadBalancer Services"
             case .routes: "Ingresses and other routes"
             case .risks: "What if I pull this plug?"
@@ -84,6 +85,11 @@ package struct Finding: Codable, Hashable {
     /// What to do; nil only for `fine`. A second line is a command, which is printed without wrapping. Both lines are
     /// `printable`, so that a line break in a name cannot pass for a command.
     package let advice: String?
+    /// The `id` of the incident that this finding is, or follows from; nil if there is none.
+    private(set) var incident: String?
+
+    /// Whether it follows from an incident, which has a finding of its own.
+    var isConsequence: Bool { incident != nil && topic != .incidents }
 
     /// The lines of `advice`.
     package var adviceLines: [String] { (advice ?? "").split(separator: "\n").map(String.init) }
@@ -121,7 +127,27 @@ package struct Finding: Codable, Hashable {
         Finding(topic, .error, what, advice, command)
     }
 
+    /// The same as a part of `incident`.
+    func belonging(to incident: Incident?) -> Finding {
+        var finding: Finding = self
+        finding.incident = incident?.id
+        return finding
+    }
+
+    /// The same as a hint, because its `subject` is in a `state` such as "in maintenance".
+    func expected(as state: String, subject: String = "The app") -> Finding {
+        .hint(topic, what, advice: "\(subject) is \(state), so this raises no alarm.")
+    }
+
+    /// The line for `rest`, which are not listed and have one level. It is a consequence only if all of them are.
+    static func summary(of rest: ArraySlice<Finding>, _ what: String, advice: String) -> Finding? {
+        guard let first = rest.first else { return nil }
+        var finding = Finding(first.topic, first.level, what, first.level == .fine ? nil : advice)
+        finding.incident = rest.allSatisfy(\.isConsequence) ? first.incident : nil
+        return finding
+    }
+
     private enum CodingKeys: String, CodingKey {
-        case topic = "topic", level = "level", what = "what", advice = "advice"
+        case topic = "topic", level = "level", what = "what", advice = "advice", incident = "incident"
     }
 }

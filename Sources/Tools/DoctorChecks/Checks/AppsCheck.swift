@@ -1,15 +1,19 @@
 import Model
 import Reporting
 
-/// Shows the daemon's account: the failed nodes, the routes that are down, and what depends on each node.
+/// Shows the daemon's account: the incidents, the routes that are down, and what depends on each node.
 enum AppsCheck {
-    /// The incidents of nodes. The others have a line for each Service or route.
+    /// One finding for each incident.
     static func incidents(_ status: NodeStatus?) -> [Finding] {
-        (status?.incidents ?? []).filter { $0.node != nil }.map { incident in
-            let (what, advice) = (String(incident.text.dropLast()), incident.advice ?? "Wait until its pods are ready.")
-            return incident.apps.isEmpty
+        (status?.incidents ?? []).map { incident in
+            let what = String(incident.text.dropLast())
+            let advice: String =
+                incident.advice ?? (incident.causeEnd == nil ? "See lbd status." : "Wait until the pods are ready.")
+            let finding: Finding =
+                incident.apps.isEmpty
                 ? .warning(.incidents, what, advice: advice, command: incident.command)
                 : .error(.incidents, what, advice: advice, command: incident.command)
+            return finding.belonging(to: incident)
         }
     }
 
@@ -36,23 +40,20 @@ enum AppsCheck {
     private static func routes(_ status: NodeStatus) -> [Finding] {
         let apps = Dictionary<String, [NodeStatus.App]>(grouping: status.apps ?? [], by: \.object)
         let routes: [NodeStatus.Route] = status.routes ?? []
+        let causes = Causes(status)
         let failing: [Finding] = routes.compactMap { route in
             guard let outage = route.outage else { return nil }
             let state: NodeStatus.Health = outage.isDown ? .down : .unknown
             let names: [String] = (apps[route.title] ?? []).filter { $0.state == state }.map(\.name)
             let title: String = names.isEmpty ? route.title : "\(Words.list(names)) (\(route.title))"
-            return outage.isDown
+            let finding: Finding =
+                outage.isDown
                 ? .error(.routes, "\(title) is down: \(outage.cause)", advice: outage.advice, command: outage.command)
                 : .unknown(
                     .routes, "\(title) may be down: \(outage.cause)", advice: outage.advice, command: outage.command)
+            return causes.trace(finding, object: route.title, failed: outage.nodes)
         }
-        let ranked: [Finding] = failing.filter { $0.level == .error } + failing.filter { $0.level != .error }
-        var findings = Array(ranked.prefix(ServicesCheck.listLimit))
-        if let next = ranked.dropFirst(findings.count).first {
-            let (what, advice) = ("and \(ranked.count - findings.count) more", "lbd status --all lists them.")
-            findings.append(
-                next.level == .error ? .error(.routes, what, advice: advice) : .unknown(.routes, what, advice: advice))
-        }
+        var findings: [Finding] = ServicesCheck.bounded(failing, noun: "route")
         let working: Int = routes.count - failing.count
         if working > 0 {
             findings.append(.fine(.routes, "\(working) \(working == 1 ? "route has" : "routes have") ready backends"))

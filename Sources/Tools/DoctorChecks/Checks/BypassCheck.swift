@@ -30,12 +30,13 @@ enum BypassCheck {
                 ? !explained.contains($0.node) : $0.state != NodeStatus.Bypass.State.bypassed.rawValue
         }
         let working = bypasses.filter { $0.state == NodeStatus.Bypass.State.bypassed.rawValue }
+        let causes = Causes(status)
         return (failing + working).prefix(limit).map { entry in
             let advice =
                 entry.cause == NodeStatus.Bypass.Cause.recovering.rawValue
                 ? "Node \"\(entry.node)\" is back. Wait for its pods; if they do not start, check its kubelet."
                 : "Check the power and network of node \"\(entry.node)\"."
-            return .warning(.bypass, entry.sentence, advice: advice)
+            return causes.trace(.warning(.bypass, entry.sentence, advice: advice), node: entry.node)
         }
     }
 }

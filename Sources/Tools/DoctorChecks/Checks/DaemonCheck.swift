@@ -51,10 +51,10 @@ enum DaemonCheck {
                     .daemon, "the daemon is lbd \(status.version), but this program is lbd \(version)",
                     advice: "Restart the daemon, which causes no failover:", command: "sudo systemctl restart lbd"))
         }
+        let (causes, advice) = (Causes(status), "The journal has details and explanations:")
         return findings
             + status.problems.filter { $0 != status.notificationProblem }.map {
-                .warning(
-                    .daemon, $0, advice: "The journal has details and explanations:", command: "journalctl -x -u lbd")
+                causes.trace(.warning(.daemon, $0, advice: advice, command: "journalctl -x -u lbd"), problem: $0)
             }
             + (status.trafficWarnings ?? []).map {
                 .warning(

@@ -43,7 +43,7 @@ enum GossipCheck {
     /// nothing about a node.
     static func findings(
         _ peers: [Peer], port: UInt16, from node: Node, hasCluster: Bool, strangers: [String] = [],
-        unreached: [String] = [], areStale: Bool = false
+        unreached: [String] = [], areStale: Bool = false, causes: Causes = Causes(nil)
     ) -> [Finding] {
         if case .silent(let hasSpeaker) = node {
             // All that it does not hear has this one cause.
@@ -56,10 +56,13 @@ enum GossipCheck {
             ]
         }
         let hasDaemon = node == .gossiping
-        var findings = peers.flatMap { peer in
+        var findings = peers.flatMap { peer -> [Finding] in
             var peer = peer
             if areStale { peer.isAlive = peer.isHeard || peer.outcome == .connected && peer.isAlive == true }
-            return self.findings(peer, port, hasDaemon)
+            let found: [Finding] = self.findings(peer, port, hasDaemon)
+            // A dead node's Lease outlives it. On a node that lives, a closed port is a cause of its own.
+            guard !peer.isHeard, peer.outcome != .connected, causes.isDown(peer.name) else { return found }
+            return found.map { causes.trace($0, node: peer.name) }
         }
         findings += strangers.map { host in
             Finding.fine(

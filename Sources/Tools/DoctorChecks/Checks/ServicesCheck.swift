@@ -31,7 +31,7 @@ enum ServicesCheck {
     static func findings(_ status: NodeStatus, _ seen: Observations) -> [Finding] {
         var findings: [Finding] = []
         var announced = 0
-        let names = status.appNames
+        let (names, causes) = (status.appNames, Causes(status))
         func title(_ namespace: String, _ name: String) -> String {
             names["Service \(namespace)/\(name)"]?.first.map { "\($0) (\(namespace)/\(name))" }
                 ?? "\(namespace)/\(name)"
@@ -40,7 +40,8 @@ enum ServicesCheck {
             let key = title(service.namespace, service.name)
             let outage = status.servicesCurrent == nil ? outage(ofOlderDaemon: service) : service.outage
             if let finding = outage.map({ finding(key, $0, seen) }) ?? silentOwner(key, service, seen) {
-                findings.append(finding)
+                let object: String = "Service \(service.namespace)/\(service.name)"
+                findings.append(causes.trace(finding, object: object, failed: outage?.nodes))
                 continue
             }
             if isAnnounced(service) { announced += 1 }
@@ -50,8 +51,9 @@ enum ServicesCheck {
         for other in status.others ?? [] {
             let key = title(other.namespace, other.name)
             let isUnserved = status.servicesCurrent == nil && other.addresses.isEmpty
+            let object: String = "Service \(other.namespace)/\(other.name)"
             findings.append(
-                other.outage.map { finding(key, $0, seen) }
+                other.outage.map { causes.trace(finding(key, $0, seen), object: object) }
                     ?? (isUnserved
                         ? hint(key, other.reason, describe(other.namespace, other.name))
                         : .fine(.services, "\(key) is left to another load balancer: \(other.reason)")))
@@ -161,20 +163,18 @@ enum ServicesCheck {
         "kubectl -n \(namespace) describe service \(name)"
     }
 
-    /// The errors first, and at most `listLimit` findings of each level.
-    private static func bounded(_ findings: [Finding]) -> [Finding] {
-        [Finding.Level.error, .unknown, .hint, .fine].flatMap { level -> [Finding] in
-            let all = findings.filter { $0.level == level }
-            guard all.count > listLimit else { return all }
-            let (more, advice) = ("and \(all.count - listLimit) more", "lbd status --all lists every Service.")
-            let rest: Finding =
-                switch level {
-                case .error: .error(.services, "\(more) unreachable", advice: advice)
-                case .hint: .hint(.services, "\(more) with a hint", advice: advice)
-                case .unknown: .unknown(.services, "\(more) that may be unreachable", advice: advice)
-                default: .fine(.services, "\(more) left to other load balancers")
-                }
-            return all.prefix(listLimit) + [rest]
+    /// The errors first, and at most `listLimit` findings of each level. Consequences make room first.
+    static func bounded(_ findings: [Finding], noun: String = "Service") -> [Finding] {
+        let levels: [(Finding.Level, String)] = [
+            (.error, "unreachable"), (.unknown, "that may be unreachable"), (.hint, "with a hint"),
+            (.fine, "left to other load balancers"),
+        ]
+        return levels.flatMap { level, words -> [Finding] in
+            let all: [Finding] = findings.filter { $0.level == level }.sorted { !$0.isConsequence && $1.isConsequence }
+            let rest: ArraySlice<Finding> = all.dropFirst(listLimit)
+            let more: Finding? = .summary(
+                of: rest, "and \(rest.count) more \(words)", advice: "lbd status --all lists every \(noun).")
+            return Array(all.prefix(listLimit)) + (more.map { [$0] } ?? [])
         }
     }
 }
