@@ -85,6 +85,17 @@ def test_their_names_lead_to_traefik(home):
         eventually(name, lambda: set(mdns.answers(home.lan.client, name).values()) == {address(home)})
 
 
+def test_a_child_route_links_to_the_host_of_its_parent(home):
+    parent = traefik.ingress_route("gate", "Host(`gate.local`)", "wiki")
+    del parent["spec"]["routes"][0]["services"]
+    child = traefik.ingress_route("notes", "PathPrefix(`/notes`)", "wiki")
+    child["spec"] = {"parentRefs": [{"name": "gate"}], "routes": child["spec"]["routes"]}
+    curl = ("curl", "-sf", "--max-time", "5", "--header", "Host: gate.local", f"http://{address(home)}/notes")
+    with applied(home, parent, child):
+        wait_for_tiles(home.nodes[NEAR], LINKS | {"Notes": "http://gate.local/notes"})
+        eventually("the link opens", lambda: home.lan.client.namespace.run(*curl, check=False).returncode == 0)
+
+
 def test_the_doctor_and_the_page_say_what_each_plug_would_take_down(home):
     near = home.nodes[NEAR]
     loss = "would take down the ingress controller Traefik, and with it Photos and Wiki"

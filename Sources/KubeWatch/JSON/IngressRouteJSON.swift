@@ -2,8 +2,14 @@ private struct IngressRoute: Decodable {
     struct Spec: Decodable {
         let ingressClassName: String?
         let entryPoints: [String]?
+        let parentRefs: [Reference]?
         let routes: [Route]?
         let tls: TLS?
+    }
+
+    struct Reference: Decodable {
+        let namespace: String?
+        let name: String
     }
 
     struct Route: Decodable {
@@ -36,6 +42,10 @@ extension WebRoute {
             kind: .ingressRoute, metadata: metadata.identity, createdAt: metadata.createdAt,
             annotations: metadata.annotations, hosts: [], addresses: [], ports: spec?.entryPoints ?? [])
         className = spec?.ingressClassName ?? annotations[Self.classAnnotation]
+        parentRoutes = (spec?.parentRefs ?? []).prefix(Self.ruleLimit).map { parent in
+            let namespace: String? = parent.namespace?.isEmpty == false ? parent.namespace : nil
+            return ObjectKey(namespace: namespace ?? metadata.identity.key.namespace, name: parent.name)
+        }
         // Traefik's chart switches TLS on for that entry point.
         if spec?.tls != nil || ports == ["websecure"] { tlsHosts = ["*"] }
         for route in spec?.routes?.prefix(Self.ruleLimit) ?? [] {

@@ -60,6 +60,8 @@ public struct WebRoute: Hashable, Sendable {
     /// Why its controller does not serve it, in the controller's words.
     public var rejection: String?
     var parents: [Parent] = []
+    /// The IngressRoutes that pass their requests on to this one.
+    var parentRoutes: [ObjectKey] = []
     /// The class of an IngressRoute.
     var className: String?
 

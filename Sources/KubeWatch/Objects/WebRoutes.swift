@@ -1,5 +1,8 @@
 /// The routes of all kinds, and the Gateways that HTTPRoutes refer to.
 public struct WebRoutes: Hashable, Sendable {
+    /// The most layers of IngressRoutes below one without parents.
+    private static let depthLimit: Int = 8
+
     private var byKind: [Kind: [ObjectKey: WebRoute]] = [:]
     private var gateways: [ObjectKey: WebGateway] = [:]
 
@@ -24,12 +27,36 @@ public struct WebRoutes: Hashable, Sendable {
     /// their Gateways or from Traefik's among the `services`.
     public func resolved(among services: some Sequence<Service>) -> [WebRoute] {
         let traefiks = byKind[.ingressRoute]?.isEmpty == false ? services.filter(\.isTraefik) : []
+        let layered: [ObjectKey: WebRoute] = reachableIngressRoutes
+        let parents = Set<ObjectKey>(layered.values.flatMap(\.parentRoutes))
         return byKind.values.flatMap(\.values).map { route in
             var route = route
             if route.kind == .httpRoute { route.attach(to: gateways) }
-            if route.kind == .ingressRoute { route.attach(toOneOf: traefiks) }
+            if route.kind == .ingressRoute, let reachable = layered[route.metadata.key] {
+                route = reachable
+                route.attach(toOneOf: traefiks)
+                // A parent serves only what its children match.
+                if parents.contains(route.metadata.key) { route.rules.removeAll { $0.backend == nil } }
+            }
             return route
         }.sorted { ($0.metadata.key, $0.kind) < ($1.metadata.key, $1.kind) }
+    }
+
+    /// The IngressRoutes that requests can reach, each with what it inherits. Traefik refuses a child with a missing
+    /// parent, and one with entry points or TLS of its own.
+    private var reachableIngressRoutes: [ObjectKey: WebRoute] {
+        let all: [ObjectKey: WebRoute] = byKind[.ingressRoute] ?? [:]
+        var reached: [ObjectKey: WebRoute] = all.filter { $0.value.parentRoutes.isEmpty }
+        for _ in 0..<Self.depthLimit where reached.count < all.count {
+            let above: [ObjectKey: WebRoute] = reached
+            for (key, var child) in all where above[key] == nil && child.ports.isEmpty && child.tlsHosts.isEmpty {
+                let parents: [WebRoute] = child.parentRoutes.compactMap { above[$0] }
+                guard parents.count == child.parentRoutes.count else { continue }
+                child.inherit(from: parents)
+                reached[key] = child
+            }
+        }
+        return reached
     }
 }
 
@@ -58,6 +85,23 @@ extension WebRoute {
         rules = Array(pairs.prefix(Self.ruleLimit))
     }
 
+    /// A request has to match a rule of a parent, and then one of the child.
+    fileprivate mutating func inherit(from parents: [WebRoute]) {
+        let own: [Rule] = rules
+        rules = []
+        for parent in parents {
+            for outer in parent.rules where rules.count < Self.ruleLimit {
+                let joined: [Rule] = own.compactMap { $0.nested(in: outer) }
+                tlsHosts += joined.map { $0.host ?? "*" }.filter(parent.hasTLS)
+                rules += joined
+            }
+            ports += parent.ports.filter { !ports.contains($0) }
+            className = className ?? parent.className
+            annotations.merge(parent.annotations) { own, _ in own }
+        }
+        hosts = Set(rules.compactMap(\.host)).sorted()
+    }
+
     /// An IngressRoute has no status. Traefik's chart names its Service after the class, and the ports after the entry
     /// points.
     fileprivate mutating func attach(toOneOf traefiks: [Service]) {
@@ -75,6 +119,22 @@ extension WebRoute {
             addresses.append(address)
         }
         hasStatus = !addresses.isEmpty
+    }
+}
+
+extension WebRoute.Rule {
+    /// The rule for the requests that match `outer` and then this one; nil if none can.
+    fileprivate func nested(in outer: WebRoute.Rule) -> WebRoute.Rule? {
+        guard host == nil || outer.host == nil || host == outer.host else { return nil }
+        var rule: WebRoute.Rule = self
+        (rule.host, rule.hasOldSyntax) = (host ?? outer.host, hasOldSyntax || outer.hasOldSyntax)
+        if outer.path.hasPrefix(path) {
+            rule.path = outer.path
+        } else if !path.hasPrefix(outer.path) {
+            // Both match only if a middleware of the parent strips its prefix.
+            rule.path = outer.path.dropLast(outer.path.hasSuffix("/") ? 1 : 0) + path
+        }
+        return rule
     }
 }
 

@@ -10,14 +10,14 @@ import Testing
         "apiVersion kind name uid controller", "conditions addresses", "config", "defaultBackend rules tls",
         "holderIdentity leaseDurationSeconds acquireTime renewTime leaseTransitions", "host http", "hostPort", "hosts",
         "image imagePullPolicy ports resources", "image state", "images", "ingress",
-        "ingressClassName entryPoints routes tls", "ip ipMode hostname", "ip nodeName", "items",
+        "ingressClassName entryPoints parentRefs routes tls", "ip ipMode hostname", "ip nodeName", "items",
         "key operator value effect tolerationSeconds", "key value effect timeAdded", "kind metadata",
         "kind namespace name port weight", "kind namespace name sectionName port weight", "limits claims", "listeners",
         "loadBalancer", "match syntax services", "matches backendRefs",
         "maxSkew minDomains topologyKey whenUnsatisfiable labelSelector matchLabelKeys nodeAffinityPolicy "
             + "nodeTaintsPolicy",
         "metadata spec", "metadata spec status", "metadata status", "method parameters oneway more upgrade", "name",
-        "name hostname port protocol", "name number", "name port", "names",
+        "name hostname port protocol", "name number", "name port", "names", "namespace name",
         "namespace name uid resourceVersion labels annotations ownerReferences deletionTimestamp",
         "node interfaces peers", "nodeName",
         "nodeName nodeSelector affinity topologySpreadConstraints tolerations hostNetwork containers "

@@ -5,8 +5,8 @@ import Testing
 @Suite struct WebRouteTests {
     private var routes = WebRoutes()
 
-    private mutating func add(_ schema: Schema, _ members: String) throws {
-        let json = #"{"metadata":{"namespace":"home","name":"door"},\#(members)}"#
+    private mutating func add(_ schema: Schema, _ members: String, name: String = "door") throws {
+        let json = #"{"metadata":{"namespace":"home","name":"\#(name)"},\#(members)}"#
         switch try schema.decode(Item.self, from: Array(json.utf8)) {
         case .object(.route(let route)): routes.update(route)
         case .object(.gateway(let gateway)): routes.update(gateway)
@@ -89,6 +89,54 @@ import Testing
         let route = try #require(routes.resolved(among: services).first)
         #expect(route.addresses.first == address && route.hasTLS(for: "a.lan") == hasTLS)
         #expect(route.rules.isEmpty == (address == nil) && route.backends.map(\.port) == ["80", "http"])
+    }
+
+    /// Adds an IngressRoute. One with a `parent` has a backend, unless it `isLayer` between two others.
+    private mutating func layer(
+        _ name: String, _ match: String, parent: String? = nil, isLayer: Bool = false, _ more: String = ""
+    ) throws {
+        let reference: String = parent.map { #""parentRefs":[{"name":"\#($0)"}],"# } ?? ""
+        let services: String = parent == nil || isLayer ? "" : #","services":[{"name":"a","port":80}]"#
+        try add(
+            .ingressRoute, #""spec":{\#(reference)\#(more)"routes":[{"match":"\#(match)"\#(services)}]}"#, name: name)
+    }
+
+    private func resolved(_ name: String) throws -> WebRoute {
+        let key = ObjectKey(namespace: "edge", name: "traefik")
+        let traefik = Service(metadata: ObjectMeta(key: key), ingress: [.ip("10.0.0.1")])
+        return try #require(routes.resolved(among: [traefik]).first { $0.metadata.key.name == name })
+    }
+
+    @Test(arguments: [
+        ("Host(`a.lan`)", "Header(`Role`, `admin`)", "a.lan/"), ("Host(`a.lan`)", "PathPrefix(`/x`)", "a.lan/x"),
+        ("PathPrefix(`/x`)", "Host(`a.lan`)", "a.lan/x"), ("Host(`a.lan`) || Host(`b.lan`)", "Host(`a.lan`)", "a.lan/"),
+        ("Host(`a.lan`) && PathPrefix(`/x`)", "PathPrefix(`/x/y`)", "a.lan/x/y"),
+        ("Host(`a.lan`) && PathPrefix(`/x/`)", "PathPrefix(`/y`)", "a.lan/x/y"),
+    ])
+    mutating func aChildInheritsFromItsParents(outer: String, inner: String, expected: String) throws {
+        try layer("root", outer, #""entryPoints":["lan"],"tls":{},"#)
+        try layer("middle", "Method(`GET`)", parent: "root", isLayer: true)
+        try layer("leaf", inner, parent: "middle")
+        let leaf = try resolved("leaf")
+        #expect(leaf.rules.map { ($0.host ?? "") + $0.path } == [expected] && leaf.hosts == ["a.lan"])
+        #expect(leaf.hasTLS(for: "a.lan") && leaf.ports == ["lan"] && leaf.addresses == ["10.0.0.1"])
+        #expect(try resolved("root").rules.isEmpty && resolved("middle").rules.isEmpty)
+    }
+
+    @Test mutating func aChildInheritsAnnotations() throws {
+        try layer("root", "Host(`a.lan`)")
+        try layer("leaf", "PathPrefix(`/x`)", parent: "root")
+        var root = try #require(routes.resolved(among: []).last)
+        (root.annotations, root.rules) = (["lbd.io/names": "false"], [.init(host: "a.lan", path: "/")])
+        routes.update(root)
+        #expect(try resolved("leaf").annotations == ["lbd.io/names": "false"])
+    }
+
+    @Test(arguments: [("missing", ""), ("leaf", ""), ("root", #""tls":{},"#), ("root", #""entryPoints":["web"],"#)])
+    mutating func aChildThatTraefikRefusesHasNoAddress(parent: String, more: String) throws {
+        try layer("root", "Host(`a.lan`)")
+        try layer("leaf", "PathPrefix(`/x`)", parent: parent, more)
+        #expect(try resolved("leaf").addresses.isEmpty && !resolved("leaf").hasStatus)
     }
 
     @Test(arguments: [
